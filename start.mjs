@@ -39,6 +39,8 @@ if (sources.some((source) => newestMs(source) > builtMs)) {
   }
 }
 
+// With it, the shop is still there when all tabs were closed.
+if (!process.argv.includes("--keep")) process.argv.push("--keep");
 // The server runs in this same process, so that Ctrl-C reaches it once and directly.
 const server = join(root, "signaling", "main.ts");
 process.argv[1] = server;

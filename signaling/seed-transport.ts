@@ -13,7 +13,8 @@ import type { Lane } from "../src/core/protocol/effect.ts";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../src/core/protocol/protocol-versions.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "../src/driver/link-runner.ts";
-import type { Clock, Transport, TransportHandlers } from "../src/driver/ports.ts";
+import type { Clock, TransportHandlers } from "../src/driver/ports.ts";
+import type { StoreTransport } from "../src/store-parts.ts";
 import { NONCE_BYTES } from "../src/wire/handshake.ts";
 import {
   decodeLinkPayload,
@@ -45,12 +46,15 @@ interface SeedLink {
   readonly runner: LinkRunner;
 }
 
-export class SeedTransport implements Transport {
+export class SeedTransport implements StoreTransport {
   readonly #options: SeedTransportOptions;
   readonly #flusher = new TurnFlusher(queueMicrotask);
   readonly #up = new Map<NodeId, SeedLink>();
   readonly #opened = new Map<NodeId, SeedLink>();
   #handlers: TransportHandlers | undefined;
+  #cut: Parameters<StoreTransport["setCut"]>[0] = "none";
+  /** It is at the server itself and looks for no other. */
+  readonly seedState = "none";
 
   constructor(options: SeedTransportOptions) {
     this.#options = options;
@@ -69,7 +73,21 @@ export class SeedTransport implements Transport {
     return Promise.resolve();
   }
 
+  /** Cuts the links to these nodes until they are set free again. */
+  setCut(cut: "all" | "none" | readonly NodeId[]): void {
+    this.#cut = cut;
+    for (const peer of [...this.#up.keys(), ...this.#opened.keys()]) if (this.#isCut(peer)) this.disconnect(peer);
+  }
+
+  /** The server cannot be away from itself. */
+  setServerCut(): void {}
+
+  #isCut(peer: NodeId): boolean {
+    return this.#cut === "all" || (this.#cut !== "none" && this.#cut.includes(peer));
+  }
+
   connect(peer: NodeId): void {
+    if (this.#isCut(peer)) return;
     if (this.#handlers === undefined || this.#up.has(peer) || this.#opened.has(peer)) return;
     this.#tell(peer, { kind: "ask", session: 0, frame: NO_FRAME });
   }
@@ -112,7 +130,7 @@ export class SeedTransport implements Transport {
   }
 
   #onRelay(from: NodeId, bytes: Uint8Array): void {
-    if (this.#handlers === undefined) return;
+    if (this.#handlers === undefined || this.#isCut(from)) return;
     let payload: RelayPayload;
     try {
       payload = decodeRelayPayload(bytes);

@@ -5,7 +5,13 @@ import { settingsFrom, UsageError } from "./settings.ts";
 const here = fileURLToPath(new URL(".", import.meta.url));
 
 test("without flags it uses port 8787, only this computer and the folder .tabring", () => {
-  expect(settingsFrom([], {})).toEqual({ port: 8787, host: "127.0.0.1", data: ".tabring", staticFolder: undefined });
+  expect(settingsFrom([], {})).toEqual({
+    port: 8787,
+    host: "127.0.0.1",
+    data: ".tabring",
+    staticFolder: undefined,
+    keep: false,
+  });
 });
 
 test("flags work in both forms, --port wins over PORT, and HOST is ignored", () => {
@@ -15,7 +21,9 @@ test("flags work in both forms, --port wins over PORT, and HOST is ignored", () 
     host: "0.0.0.0",
     data: "elsewhere",
     staticFolder: here,
+    keep: false,
   });
+  expect(settingsFrom(["--keep", "--port", "0"], {})).toMatchObject({ keep: true, port: 0 });
   expect(settingsFrom([], { PORT: "9000", HOST: "x86_64-linux-gnu" })).toMatchObject({
     port: 9000,
     host: "127.0.0.1",
@@ -30,6 +38,7 @@ describe("an invalid setting is refused in two or three sentences", () => {
     [["9000"], '"9000" has no flag before it. Nothing was started. Use --port N'],
     [["--port"], "--port has no value. Nothing was started. Write --port N."],
     [["--host="], "--host has no value."],
+    [["--keep=yes"], "--keep takes no value."],
     [["--data", ""], "--data has no value."],
     [["--port", "many"], 'The port is "many", but must be a number from 0 to 65535.'],
     [["--port", "65536"], 'The port is "65536"'],

@@ -21,12 +21,14 @@ export interface Settings {
   readonly data: string;
   /** Undefined if the flag was not given. */
   readonly staticFolder: string | undefined;
+  /** Whether the server's node holds data. */
+  readonly keep: boolean;
 }
 
 const FLAGS = { port: "N", host: "ADDRESS", data: "FOLDER", static: "FOLDER" } as const;
 const USE = `Use ${Object.entries(FLAGS)
   .map(([name, value]) => `--${name} ${value}`)
-  .join(", ")}`;
+  .join(", ")} and --keep`;
 
 /** @throws UsageError */
 export function settingsFrom(args: readonly string[], environment: NodeJS.ProcessEnv = process.env): Settings {
@@ -47,19 +49,26 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     host: given.host ?? DEFAULT_HOST,
     data: given.data ?? ".tabring",
     staticFolder: given.static,
+    keep: given.keep === "",
   };
 }
 
-function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, string>> {
-  const options = Object.fromEntries(Object.keys(FLAGS).map((name) => [name, { type: "string" as const }]));
+function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS | "keep", string>> {
+  const named = Object.keys(FLAGS).map((name) => [name, { type: "string" as const }]);
+  const options = { ...Object.fromEntries(named), keep: { type: "boolean" as const } };
   // Not strict, because the error messages of strict parsing are written for programmers.
   const { tokens } = parseArgs({ args: [...args], options, strict: false, tokens: true });
-  const values: Partial<Record<keyof typeof FLAGS, string>> = {};
+  const values: Partial<Record<keyof typeof FLAGS | "keep", string>> = {};
   for (const token of tokens) {
     if (token.kind === "option-terminator") continue;
     if (token.kind === "positional")
       // Without a "--" before them, npm keeps the flags for itself and passes only their values on.
       throw new UsageError(`${JSON.stringify(token.value)} has no flag before it`, `${USE}; with npm, after "--"`);
+    if (token.name === "keep") {
+      if (token.value !== undefined) throw new UsageError("--keep takes no value", "Write --keep alone");
+      values.keep = "";
+      continue;
+    }
     if (!isFlag(token.name)) throw new UsageError(`There is no flag ${token.rawName}`, USE);
     if (token.value === undefined || token.value === "")
       throw new UsageError(`${token.rawName} has no value`, `Write ${token.rawName} ${FLAGS[token.name]}`);

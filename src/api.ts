@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /**
  * The public types of a store. `Store` is what `openStore` returns; `api/` has the types of its arguments and results.
  * `store.ts` implements it.
@@ -20,7 +21,9 @@ import type { Bucket, BucketEntry, BucketOptions, BucketSettings } from "./api/b
 import type { StoreEvents } from "./api/events.ts";
 import type { FaultControls } from "./api/faults.ts";
 import type { StoreInspector } from "./api/inspector.ts";
+import type { Live } from "./api/live.ts";
 import type { MembershipPlan, NodeInfo, OperatorChange } from "./api/membership.ts";
+import type { Invite } from "./api/open-store-options.ts";
 import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./api/requests.ts";
 import type { Canary, ClusterStatistics } from "./api/statistics.ts";
 import type { StoreStatus } from "./api/status.ts";
@@ -32,6 +35,7 @@ export type * from "./api/buckets.ts";
 export type * from "./api/events.ts";
 export type * from "./api/faults.ts";
 export type * from "./api/inspector.ts";
+export type * from "./api/live.ts";
 export type * from "./api/membership.ts";
 export type * from "./api/open-store-options.ts";
 export type * from "./api/requests.ts";
@@ -40,23 +44,48 @@ export type * from "./api/status.ts";
 
 /** One node of a cluster, in this tab. */
 export interface Store extends AsyncDisposable {
+  /** What others need to open the same cluster. `inviteLink` makes a link of it. */
+  readonly invite: Invite;
   /** The state of this node and of its cluster, as far as it knows. The event `status` reports changes. */
   readonly status: StoreStatus;
   /**
-   * Reads the values of a key. Concurrent writes leave several (siblings): reconcile them, and write the result with
-   * the context of this read. Rejects with a `QuorumError` if fewer than r nodes answer in time.
+   * Reads the values of a key, as bytes. Concurrent writes leave several (siblings): reconcile them, and write the
+   * result with the context of this read. Rejects with a `QuorumError` if fewer than r nodes answer in time. `bucket`
+   * gives values of your own type instead.
+   *
+   * ```ts
+   * const { values, context } = await store.get("carts/ada");
+   * ```
    */
   get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult>;
   /**
    * Writes a value, and resolves when w nodes have stored it. Give it the context of the read that it follows, so that
    * it replaces what you have read. Rejects with a `QuorumError` if fewer than w nodes acknowledge it in time; the
    * write may still take effect then.
+   *
+   * ```ts
+   * await store.put("carts/ada", new TextEncoder().encode("Emma"), { context });
+   * ```
    */
   put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult>;
   /** Deletes a key, like a `put` without a value. A tombstone stays in its place. */
   delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult>;
-  /** The keys that begin with `name/`, with values of your own type. */
-  bucket<Value>(name: string, options: BucketOptions<Value>): Bucket<Value>;
+  /**
+   * The keys that begin with `name/`, with values of your own type. Without options, values are JSON, and the newest
+   * one is what you read; see `BucketOptions`.
+   *
+   * ```ts
+   * const notes = store.bucket<string>("notes");
+   * await notes.put("today", "buy milk");
+   * console.log((await notes.get("today")).value);
+   * ```
+   */
+  bucket<Value>(name: string, options?: BucketOptions<Value>): Bucket<Value>;
+  /**
+   * How many writes of this store's buckets are on fewer nodes than they asked for. They are kept, and handed on when
+   * other nodes answer. At 0, this device can be lost without losing a write of this page.
+   */
+  readonly unspread: Live<number>;
   /**
    * Sets the defaults for requests to one bucket, in the whole cluster. The new settings replace the old ones. It
    * resolves when this node has stored them; gossip brings them to the others, and each node uses what it knows. If two
@@ -174,6 +203,10 @@ export interface Store extends AsyncDisposable {
    * Calls a listener for each event of this name, until you call the returned function or the signal aborts. An error
    * in a listener does not affect the store or other listeners. The platform reports it like any error of an event
    * listener: `error` at the window, `uncaughtException` in Node.
+   *
+   * ```ts
+   * store.on("status", ({ state, reason }) => console.log(state, reason));
+   * ```
    */
   on<Name extends keyof StoreEvents>(
     name: Name,
@@ -183,7 +216,8 @@ export interface Store extends AsyncDisposable {
   /**
    * Resolves when this node is a member and another member answers it. If none answers within some seconds, it resolves
    * too. Rejects if the cluster refuses this node, for instance because of a wrong secret, and no other member accepts
-   * it.
+   * it. Rejects with a `NobodyThereError` if this node has found no member after 15 seconds. It goes on looking, and
+   * you may call `ready` again.
    */
   ready(options?: { signal?: AbortSignal }): Promise<void>;
   /**

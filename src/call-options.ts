@@ -9,6 +9,7 @@ import type {
   Codec,
   ExportOptions,
   GetOptions,
+  ListOptions,
   OperatorChange,
   PutOptions,
   RestoreOptions,
@@ -28,6 +29,7 @@ import {
   takeArgument,
   takeOptions,
 } from "./driver/arguments.ts";
+import { exactJson } from "./json.ts";
 
 /** The options of get, put and delete together: `update` passes the same object to both, and callers may too. */
 export type RequestOptions = GetOptions & PutOptions & { readonly intervalMs?: number };
@@ -71,12 +73,26 @@ export const CODEC = kind("an object with the functions `encode` and `decode`, s
   return typeof encode === "function" && typeof decode === "function";
 });
 
-const BUCKET: Kinds<BucketOptions<unknown>> = { codec: CODEC, reconcile: FUNCTION, ...QUORUMS, policy: POLICY };
+const BUCKET: Kinds<BucketOptions<unknown>> = {
+  codec: CODEC,
+  reconcile: FUNCTION,
+  ...QUORUMS,
+  policy: POLICY,
+  conflicts: oneOf("throw", "newest"),
+  overwrites: oneOf("nothing", "seen"),
+  offline: oneOf("fail", "keep"),
+  keys: oneOf("exact", "composed"),
+};
+/** Of buckets that were opened with a codec before these options existed. */
+const STRICT = { conflicts: "throw", overwrites: "nothing", offline: "fail", keys: "exact" } as const;
+const FRIENDLY = { conflicts: "newest", overwrites: "seen", offline: "keep", keys: "composed" } as const;
 
-export function bucketOptions<Value>(given: BucketOptions<Value>): BucketOptions<Value> {
+type ChosenOptions<Value> = BucketOptions<Value> & Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>>;
+
+export function bucketOptions<Value>(given: BucketOptions<Value> | undefined): ChosenOptions<Value> {
   const options = takeOptions("bucket", given, BUCKET as Kinds<BucketOptions<Value>>);
-  takeArgument("The option `codec` of bucket", options.codec, CODEC, "Nothing was sent.");
-  return options;
+  const { codec } = options;
+  return codec === undefined ? { codec: exactJson(), ...FRIENDLY, ...options } : { ...STRICT, ...options, codec };
 }
 
 /** The node checks the numbers and the policy. */
@@ -95,6 +111,21 @@ export function operatorChange(given: OperatorChange): OperatorChange {
   takeArgument("The `kind` of a membership change", change.kind, CHANGE.kind, nothing);
   if (change.kind === "remove") takeArgument("The `node` to remove", change.node, TEXT, nothing);
   return change as OperatorChange;
+}
+
+/** The most keys in a list. */
+const LIST_MAX = 10_000;
+const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
+  prefix: TEXT,
+  after: TEXT,
+  limit: kind(`a whole number from 1 to ${LIST_MAX}`, (given) => {
+    return typeof given === "number" && Number.isInteger(given) && given >= 1 && given <= LIST_MAX;
+  }),
+  signal: SIGNAL,
+};
+
+export function listOptions(call: string, given: unknown): ListOptions & { readonly signal?: AbortSignal } {
+  return { limit: LIST_MAX, ...takeOptions(call, given, LIST, "Nothing is listed.") };
 }
 
 const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {

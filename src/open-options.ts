@@ -9,6 +9,7 @@ import {
   type Kind,
   type Kinds,
   NUMBER,
+  SIGNAL,
   TEXT,
   isPlain,
   kind,
@@ -85,11 +86,14 @@ const OPEN: Kinds<OpenStoreOptions> = {
   writesProtocol: NUMBER,
   merges: MERGES,
   canaryMs: ANY,
+  shared: FLAG,
+  signal: SIGNAL,
 };
 
+/** Without `secret` and `seeds`, both are undefined: the cluster is one of this browser alone. */
 export function openOptions(given: OpenStoreOptions): OpenStoreOptions {
   const options = takeOptions("openStore", given, OPEN, NOTHING, "refused");
   takeArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);
-  takeArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);
+  if (options.secret !== undefined) takeArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);
   return options;
 }

@@ -3,7 +3,7 @@
  * `page-store.ts` runs a node on them. If a step fails, everything opened before it is closed again.
  */
 
-import type { OpenStoreOptions } from "./api.ts";
+import type { Invite, OpenStoreOptions, Store } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import {
   claimFounding,
@@ -12,11 +12,13 @@ import {
   demandLocks,
   demandPage,
   discardIdentity,
+  localSecret,
   profileZone,
 } from "./browser/identity.ts";
 import { IndexedDbStorage } from "./browser/indexeddb-storage.ts";
 import { pageClock } from "./browser/page-clock.ts";
 import { SAME_BROWSER } from "./browser/same-browser-room.ts";
+import { inTurnOfTabs } from "./browser/turn-of-tabs.ts";
 import { WebRtcTransport } from "./browser/webrtc-transport.ts";
 import { LIGHT_CANARY, canaryFault } from "./canary.ts";
 import {
@@ -30,9 +32,10 @@ import {
 import { WrongSecretError } from "./base/errors.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
 import { MemoryStorage } from "./driver/memory-storage.ts";
+import { asError } from "./driver/request-errors.ts";
 import { InvalidClusterOptionsError, openOptions } from "./open-options.ts";
 import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
-import type { TabringStore } from "./store.ts";
+import { sharedStore } from "./shared-stores.ts";
 import type { StoreParts } from "./store-parts.ts";
 
 const random = (bytes: number): Uint8Array<ArrayBuffer> => crypto.getRandomValues(new Uint8Array(bytes));
@@ -53,23 +56,59 @@ export function newCluster(): { cluster: string; secret: string } {
   return { cluster: toHex(random(8)), secret };
 }
 
+/** The options with a secret and with the places to meet. */
+type FullOptions = OpenStoreOptions & Required<Pick<OpenStoreOptions, "secret" | "seeds">>;
+
 /**
  * Opens this tab's node of a cluster.
  *
  * ```ts
- * const store = await openStore({ ...newCluster(), seeds: ["same-browser"], found: true });
- * await store.ready();
- * await store.put("greeting", new TextEncoder().encode("hello"));
+ * const store = await openStore({ cluster: "my-app" });
+ * const notes = store.bucket<string>("notes");
+ * await notes.put("today", "buy milk");
  * ```
  *
  * Resolves when the storage is open and the node looks for its cluster; `ready()` resolves when it answers
  * requests. Rejects with a named error if an option is not valid or this page cannot run a node, for instance
  * because it is not secure (https or localhost) or may not store data.
  */
-export async function openStore(given: OpenStoreOptions): Promise<TabringStore> {
+export async function openStore(given: OpenStoreOptions): Promise<Store> {
   const options = openOptions(given);
-  const secret = parseSecret(options.secret);
-  if (secret === undefined)
+  const { cluster, secret, seeds, light, signal } = options;
+  const isLocal = secret === undefined && seeds === undefined;
+  // The secret of a local cluster is not known yet, and is always valid.
+  const parameters = demandSound(isLocal ? { ...options, ...newCluster(), cluster, seeds: [SAME_BROWSER] } : options);
+  demandPage();
+  const open = async (): Promise<Store> => openOwn(await fullOptions(options), parameters);
+  const { shared = isLocal } = options;
+  const opening = shared ? sharedStore(JSON.stringify([cluster, secret, light === true]), open) : open();
+  return signal === undefined ? opening : untilAborted(opening, signal);
+}
+
+/** Tabs of this browser that name nothing but their cluster have its secret from the browser. */
+async function fullOptions(options: OpenStoreOptions): Promise<FullOptions> {
+  const { cluster, secret, seeds = [SAME_BROWSER], light, found = light !== true } = options;
+  if (secret !== undefined) return { ...options, secret, seeds };
+  return { ...options, secret: await localSecret(cluster, () => newCluster().secret), seeds, found };
+}
+
+async function untilAborted(opening: Promise<Store>, signal: AbortSignal): Promise<Store> {
+  const closeLater = (): void => void opening.then((store) => store.close()).catch(() => undefined);
+  return new Promise((resolve, reject) => {
+    const abort = (): void => {
+      closeLater();
+      reject(asError(signal.reason));
+    };
+    if (signal.aborted) return abort();
+    signal.addEventListener("abort", abort);
+    opening.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
+/** Throws a named error if an option is out of range or contradicts another. Returns the parameters for a founder. */
+function demandSound(options: OpenStoreOptions): ClusterParameters {
+  const { seeds = [] } = options;
+  if (parseSecret(options.secret ?? "") === undefined)
     throw new WrongSecretError(
       "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. Ask for the whole invite link again.",
     );
@@ -89,29 +128,35 @@ export async function openStore(given: OpenStoreOptions): Promise<TabringStore> 
         ? "A light client stores nothing and cannot found a cluster. Nothing was opened. Leave out `light` or `found`."
         : `${LIGHT_CANARY}, so it cannot have a canary. Nothing was opened. Leave out \`light\` or \`canaryMs\`.`,
     );
-  const isAlone = options.seeds.includes(SAME_BROWSER);
-  if (isAlone && options.seeds.length > 1)
+  if (seeds.includes(SAME_BROWSER) && seeds.length > 1)
     throw new InvalidClusterOptionsError(
       `"${SAME_BROWSER}" stands for no server at all, but \`seeds\` contains others too. Nothing was opened. Use it alone, or only addresses.`,
     );
   const canaryWrong = options.canaryMs === undefined ? undefined : canaryFault(options.canaryMs);
   if (canaryWrong !== undefined) throw new InvalidClusterOptionsError(`${canaryWrong}. Nothing was opened.`);
-
   demandCluster(options.cluster);
-  demandPage();
+  return parameters;
+}
+
+function openOwn(options: FullOptions, parameters: ClusterParameters): Promise<Store> {
+  const secret = parseSecret(options.secret)!;
   const make: MakeOpening = (closeBecause, before) =>
     options.light === true
-      ? lightOpening(options, secret, isAlone)
+      ? lightOpening(options, secret)
       : memberOpening(options, secret, parameters, closeBecause, before);
   return PageStore.open(make, options.canaryMs);
 }
 
-function transportOf(self: NodeId, { cluster, seeds }: OpenStoreOptions, secret: Uint8Array): WebRtcTransport {
+function inviteOf({ cluster, secret, seeds }: FullOptions): Invite {
+  return { cluster, secret, seeds, ...(seeds.includes(SAME_BROWSER) && { found: true }) };
+}
+
+function transportOf(self: NodeId, { cluster, seeds }: FullOptions, secret: Uint8Array): WebRtcTransport {
   return new WebRtcTransport({ self, cluster, secret, seeds: [...seeds], random, clock: pageClock });
 }
 
 async function memberOpening(
-  options: OpenStoreOptions,
+  options: FullOptions,
   secret: Uint8Array,
   parameters: ClusterParameters,
   closeBecause: CloseBecause,
@@ -122,6 +167,7 @@ async function memberOpening(
     const parts: StoreParts = {
       ...options,
       node: identity.node,
+      invite: inviteOf(options),
       storage: new IndexedDbStorage({
         databaseName: identity.databaseName,
         storeId: identity.storeId,
@@ -137,6 +183,7 @@ async function memberOpening(
       expects: options.quorum,
       // Without a server no other node can be met, and each node founds its own cluster.
       ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(options.cluster, identity) }),
+      inTurnOfTabs,
       discard: () => discardIdentity(identity),
       onClosed: () => identity.release(),
     };
@@ -150,19 +197,21 @@ async function memberOpening(
 }
 
 /** A light client has a new node id at each opening, and no database, lock or zone. */
-async function lightOpening(options: OpenStoreOptions, secret: Uint8Array, isAlone: boolean): Promise<Opening> {
+async function lightOpening(options: FullOptions, secret: Uint8Array): Promise<Opening> {
   // The tabs of one browser find each other by Web Locks.
-  if (isAlone) await demandLocks();
+  if (options.seeds.includes(SAME_BROWSER)) await demandLocks();
   const node = toHex(random(16)) as NodeId;
   const parts: StoreParts = {
     node,
     cluster: options.cluster,
+    invite: inviteOf(options),
     storage: new MemoryStorage(),
     transport: transportOf(node, options, secret),
     clock: pageClock,
     random,
     zone: "light",
     expects: options.quorum,
+    inTurnOfTabs,
     light: true,
   };
   return { parts, found: undefined };

@@ -15,7 +15,7 @@ import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import type { StoreStatus } from "./api.ts";
 import { nodeId } from "./memory-cluster.ts";
 import { type MakeOpening, PageStore } from "./page-store.ts";
-import { json } from "./bucket.ts";
+import { json } from "./json.ts";
 
 const utf8 = new TextEncoder();
 

@@ -78,6 +78,10 @@ export class PageStore extends TabringStore {
       : status;
   }
 
+  protected override get isOver(): boolean {
+    return this.#page === "closed";
+  }
+
   override async closeBecause(why: string, data?: Closure["data"]): Promise<void> {
     this.#page = "closed";
     this.#turns++;

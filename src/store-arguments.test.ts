@@ -2,7 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { utf8Encode } from "./base/bytes.ts";
-import { json, mergeOf } from "./bucket.ts";
+import { mergeOf } from "./buckets/bucket.ts";
+import { json } from "./json.ts";
 import { InvalidKeyError } from "./base/errors.ts";
 import { InvalidArgumentError } from "./driver/arguments.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -85,7 +86,7 @@ test.each<[string, () => unknown, RegExp]>([
   ["a misspelt option", () => loose["put"]!("k", value, { contxt: value }), /no option `contxt`.*`context`/],
   ["another letter", () => loose["delete"]!("k", { W: 2 }), /Did you mean `w`/],
   ["a bucket without a name", () => loose["bucket"]!(undefined, { codec }), /bucket's name is undefined/],
-  ["a bucket without a codec", () => loose["bucket"]!("carts", {}), /`codec` of bucket is undefined/],
+  ["a bucket's unknown way with conflicts", () => loose["bucket"]!("carts", { conflicts: "first" }), /"first"/],
   ["half a codec", () => loose["bucket"]!("carts", { codec: JSON }), /`encode` and `decode`/],
   ["a bucket's unknown policy", () => loose["bucket"]!("carts", { codec, policy: "lww" }), /"lww"/],
   ["settings that there are not", () => loose["setBucket"]!("carts", { n: 5 }), /no option `n`.*It has `r`, `w`/],

@@ -1,6 +1,6 @@
 /** What a store is made of, and what the files that implement it share. */
 
-import type { Merge, StoreStatus } from "./api.ts";
+import type { Invite, Merge, StoreStatus } from "./api.ts";
 import type { Prng } from "./base/prng.ts";
 import type { View } from "./core/membership/membership.ts";
 import { type Config, defaultConfig } from "./core/protocol/config.ts";
@@ -37,6 +37,8 @@ type Configured = { readonly [Name in (typeof CONFIGURABLE)[number]]?: Config[Na
 export interface StoreParts extends Configured {
   readonly node: NodeId;
   readonly cluster: string;
+  /** What others need to open the cluster; undefined in tests. */
+  readonly invite?: Invite;
   readonly storage: Storage;
   readonly transport: StoreTransport;
   readonly clock: Clock;
@@ -50,6 +52,8 @@ export interface StoreParts extends Configured {
    * node must not found now. By default it always may.
    */
   readonly claimFounding?: () => Promise<(() => Promise<void>) | undefined>;
+  /** Runs work while no other tab of this browser runs work of the same name. By default nothing is waited for. */
+  readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>) => Promise<Result>;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */
   readonly discard?: () => Promise<void>;
   /** Runs once, as the last step of closing the store. */

@@ -14,6 +14,7 @@ import type {
   ClusterStatistics,
   GetOptions,
   GetResult,
+  Invite,
   NodeInfo,
   PreferenceEntry,
   PutOptions,
@@ -24,18 +25,19 @@ import type {
   StoreStatus,
 } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
-import { NotReadyError, ParametersDifferError, WrongSecretError } from "./base/errors.ts";
+import { NobodyThereError, NotReadyError, ParametersDifferError, WrongSecretError } from "./base/errors.ts";
 import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
-import { makeBucket } from "./bucket.ts";
+import { type BucketHost, makeBucket } from "./buckets/bucket.ts";
 import { CANARY, CLUSTER_STATISTICS, EVENT, SETTINGS, STOPPABLE, requestOptions } from "./call-options.ts";
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, RunningCanary, canaryFault, clientKey } from "./canary.ts";
 import { type BucketEntry, MERGE_MARK, bucketNamed } from "./core/membership/buckets.ts";
 import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
-import type { NodeId, OperationId } from "./core/protocol/identifiers.ts";
+import type { Key, Millis, NodeId, OperationId } from "./core/protocol/identifiers.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
+import { writersOf } from "./core/requests/request-quorum.ts";
 import { Ring } from "./core/ring/ring.ts";
 import {
   NO_STATISTICS,
@@ -48,22 +50,30 @@ import { FUNCTION, OBJECT, takeArgument, takeOptions } from "./driver/arguments.
 import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
 import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
+import { FollowedPrefixes } from "./buckets/followed-keys.ts";
 import { Founding } from "./founding.ts";
 import { Listeners } from "./listeners.ts";
+import { KeyForms } from "./buckets/key-forms.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { DepartedError } from "./operator.ts";
+import { readPrefix } from "./buckets/prefix-reader.ts";
+import { SeenVersions } from "./buckets/seen-versions.ts";
 import { backupCalls } from "./store-backups.ts";
 import { StoreFaults } from "./store-faults.ts";
 import { inspectorOf } from "./store-inspector.ts";
 import { StoreMembership } from "./store-membership.ts";
 import { type StoreHost, type StoreParts, configOf } from "./store-parts.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store-status.ts";
+import { UnspreadWrites } from "./buckets/unspread-writes.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
 
 /** Changes of the status within this time are reported together. */
 const STATUS_MS = 30;
 /** How long `ready` waits for a link to another member, or for a member that does not refuse this node. */
 const READY_PATIENCE_MS = 4_000;
+/** How long `ready` waits for any member. A node that may found its cluster first makes sure that there is none. */
+const NOBODY_MS = 15_000;
+const FOUNDING_MS = 60_000;
 
 const NOTHING_CHANGED = "Nothing was changed.";
 
@@ -99,9 +109,60 @@ export class TabringStore implements Store {
   };
   readonly #membership = new StoreMembership(this.#host);
   readonly #backups = backupCalls(this.#host);
+  readonly #requests = {
+    get: (key: string, options: GetOptions) => this.get(key, options),
+    put: (key: string, value: Uint8Array | null, options: PutOptions, at?: Millis) =>
+      this.#put(key, value === null ? null : takeValue(value), options, clientKey, at),
+    now: () => this.#parts.clock.now(),
+    wall: () => this.faults.clock.wall(),
+    pause: (ms: Millis) => new Promise<void>((resolve) => void this.#parts.clock.after(ms, resolve)),
+    isOpen: () => !this.isOver,
+  };
+  readonly #isSpread = (key: Key, { report }: PutResult, w: number | undefined): boolean => {
+    const { view } = this.#driver;
+    return view !== undefined && report.answered.length >= writersOf(view, key, w);
+  };
+  readonly #unspread = new UnspreadWrites(this.#requests, this.#isSpread);
+  readonly unspread = this.#unspread.count;
+  readonly #buckets: BucketHost = {
+    ...this.#requests,
+    seen: new SeenVersions(),
+    forms: new KeyForms(),
+    unspread: this.#unspread,
+    followed: new FollowedPrefixes({
+      follow: (prefix, signal) => this.#driver.follow(prefix, signal),
+      readAll: async (prefix, signal) => {
+        if (this.#parts.light !== true) return readPrefix(this.#driver, prefix, signal);
+        // A light client cannot list what older members have, but it can read one key.
+        const key = prefix as Key;
+        return [{ key, set: (await this.#driver.get(key, undefined, undefined, signal)).set }];
+      },
+      after: (ms, callback) => this.#parts.clock.after(ms, callback),
+      isOpen: () => !this.isOver,
+    }),
+    isSpread: this.#isSpread,
+    newOperation: () => toHex(this.#parts.random(16)),
+    throughFirstOwner: (key, context) => {
+      const first = this.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node;
+      return first === undefined ? context : encodeContext({ key, clock: decodeContext(key, context).clock, first });
+    },
+    inTurnOfTabs: (name, work) =>
+      this.#parts.inTurnOfTabs === undefined
+        ? work()
+        : this.#parts.inTurnOfTabs(`tabring/${this.#parts.cluster}/update/${name}`, work),
+    policyOf: (bucket) => bucketNamed(this.#driver.view?.buckets ?? [], bucket)?.properties.policy,
+    mergeNamed: (merge) => {
+      const { merges = {} } = this.#parts;
+      return Object.hasOwn(merges, merge) ? merges[merge] : undefined;
+    },
+  };
 
   constructor(parts: StoreParts) {
     this.begin(parts);
+  }
+
+  get invite(): Invite {
+    return plainCopy(this.#parts.invite ?? { cluster: this.#parts.cluster, secret: "", seeds: [] });
   }
 
   get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult> {
@@ -138,6 +199,7 @@ export class TabringStore implements Store {
     value: Uint8Array | null,
     given?: PutOptions,
     parse = clientKey,
+    at = this.faults.clock.wall(),
   ): Promise<PutResult> {
     const parsed = parse(key);
     const options = requestOptions(value === null ? "delete" : "put", given);
@@ -156,7 +218,7 @@ export class TabringStore implements Store {
         value,
         context: context?.clock ?? [],
         operation,
-        at: this.faults.clock.wall(),
+        at,
         w,
         pw,
         dw,
@@ -169,14 +231,8 @@ export class TabringStore implements Store {
     return { context: encodeContext({ key: parsed, clock, first: report.coordinator }), siblings, report };
   }
 
-  bucket<Value>(name: string, options: BucketOptions<Value>): Bucket<Value> {
-    return makeBucket(this, name, options, {
-      policyOf: (bucket) => bucketNamed(this.#driver.view?.buckets ?? [], bucket)?.properties.policy,
-      mergeNamed: (merge) => {
-        const { merges = {} } = this.#parts;
-        return Object.hasOwn(merges, merge) ? merges[merge] : undefined;
-      },
-    });
+  bucket<Value>(name: string, options?: BucketOptions<Value>): Bucket<Value> {
+    return makeBucket(this.#buckets, name, options);
   }
 
   async setBucket(name: string, settings: BucketSettings): Promise<void> {
@@ -339,6 +395,7 @@ export class TabringStore implements Store {
   async ready(options?: { signal?: AbortSignal }): Promise<void> {
     const { signal } = takeOptions("ready", options, STOPPABLE);
     const patience = new AbortController();
+    const hope = new AbortController();
     const isReady = (): boolean => {
       const { state, role, members, reachable } = this.status;
       if (state === "closed") throw new NotReadyError(`This node is closed: ${this.#closure.why}.`);
@@ -346,14 +403,32 @@ export class TabringStore implements Store {
       const isPatient = !patience.signal.aborted;
       if (state === "starting" || state === "waiting") {
         // One node with another secret in the room must not turn away a newcomer that the others would accept.
-        if (isPatient || this.#refusal === undefined) return false;
-        throw this.#refusal;
+        if (!isPatient && this.#refusal !== undefined) throw this.#refusal;
+        if (hope.signal.aborted) throw new NobodyThereError(this.#whyNobody());
+        return false;
       }
       const others = role === "light" ? reachable : reachable - 1;
       return !isPatient || others > 0 || (members <= 1 && role !== "light");
     };
-    const cancel = this.#parts.clock.after(READY_PATIENCE_MS, () => patience.abort());
-    await this.#until(isReady, [signal, patience.signal]).finally(cancel);
+    const { clock } = this.#parts;
+    const timers = [
+      clock.after(READY_PATIENCE_MS, () => patience.abort()),
+      clock.after(this.#founding === undefined ? NOBODY_MS : FOUNDING_MS, () => hope.abort()),
+    ];
+    await this.#until(isReady, [signal, patience.signal, hope.signal]).finally(() => {
+      for (const cancel of timers) cancel();
+    });
+  }
+
+  #whyNobody(): string {
+    switch (this.#parts.transport.seedState) {
+      case "connecting":
+        return "No server answers at the addresses in `seeds`. Check them, and whether the server runs.";
+      case "connected":
+        return "The server answers, but no node of this cluster is there. Open a page that has its data, or found it with `found: true`.";
+      default:
+        return "No tab of this browser has this cluster open. Open one that has its data, or found it with `found: true`.";
+    }
   }
 
   /**
@@ -450,6 +525,11 @@ export class TabringStore implements Store {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** Closed, and not only until its page comes back. */
+  protected get isOver(): boolean {
+    return this.#closing !== undefined;
   }
 
   #n(): number {

@@ -66,7 +66,11 @@ const DOORS: readonly { readonly from: string; readonly may: readonly string[]; 
       ],
       types: ["src/core/"],
     },
-    { from: "signaling/", may: ["src/wire/", "src/driver/", "src/core/", "src/base/"], types: [] },
+    {
+      from: "signaling/",
+      may: ["src/wire/", "src/driver/", "src/core/", "src/base/", "src/api.ts", "src/store.ts", "src/invite.ts"],
+      types: ["src/store-parts.ts"],
+    },
   ];
 
 /**

@@ -6,6 +6,7 @@
  */
 
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
+import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { Invite } from "../invite.ts";
@@ -92,7 +93,7 @@ export class ClusterState {
       this.phase = "open";
       void rememberInvite(this.invite);
       this.#listen(store, stop.signal);
-      await store.ready({ signal: stop.signal });
+      await readyAtLast(store, stop.signal);
       if (!stop.signal.aborted) this.#isReady();
     } catch (error) {
       if (stop.signal.aborted) return;
@@ -204,4 +205,14 @@ export class ClusterState {
     if (note.what === "merged" && !note.changed) return;
     this.trace = [{ number: ++this.#traced, atMs: Date.now(), note }, ...this.trace].slice(0, TRACE_MAX);
   }
+}
+
+/** A shop may be opened before any other tab of its cluster. Its status says what it waits for. */
+async function readyAtLast(store: Store, signal: AbortSignal): Promise<void> {
+  for (;;)
+    try {
+      return await store.ready({ signal });
+    } catch (error) {
+      if (!(error instanceof NobodyThereError)) throw error;
+    }
 }

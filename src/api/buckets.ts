@@ -1,6 +1,7 @@
 /** Buckets: keys under one name, with one type of value and their own defaults. */
 
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
+import type { Entry, ListOptions, Live } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
 
 export type { BucketEntry, BucketPolicy };
@@ -13,8 +14,13 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
+/**
+ * If you leave out `codec`, values are JSON, and the bucket behaves as most people expect: `conflicts` is "newest",
+ * `overwrites` is "seen", `offline` is "keep" and `keys` is "composed". With a codec these four are "throw", "nothing",
+ * "fail" and "exact", as they were before they could be chosen.
+ */
 export interface BucketOptions<Value> {
-  readonly codec: Codec<Value>;
+  readonly codec?: Codec<Value>;
   /**
    * Makes one value out of two or more siblings. It may change the values that it gets. If you leave it out, the policy
    * that `setBucket` has set decides: the newest value by wall clock, or the result of the merge with that name.
@@ -27,6 +33,29 @@ export interface BucketOptions<Value> {
   readonly pw?: number;
   readonly dw?: number;
   readonly policy?: "siblings" | "last-write-wins";
+  /**
+   * What `value` is if there are several and nothing else makes one of them.
+   * - throw: an `UnknownMergeError`.
+   * - newest: what was written last, by the clocks of the writers; undefined if that was a delete. The others stay in
+   *   `values`, and in the store until somebody writes who has seen them.
+   */
+  readonly conflicts?: "throw" | "newest";
+  /**
+   * What a put or a delete without a `context` replaces.
+   * - nothing: it stands beside what is there.
+   * - seen: what this store has last read or written of the key. If that is nothing, it reads first. What nobody here
+   *   has seen is never replaced.
+   */
+  readonly overwrites?: "nothing" | "seen";
+  /**
+   * What happens if fewer nodes answer than a request asks for.
+   * - fail: a `QuorumError`.
+   * - keep: a read returns what there is. A write is kept on as many nodes as there are, at least one, and is handed on
+   *   later. `reached` says so. A request of a node that has just opened waits until the node is ready.
+   */
+  readonly offline?: "fail" | "keep";
+  /** With "composed", "café" is one key however its accent was typed. With "exact", each spelling is its own key. */
+  readonly keys?: "exact" | "composed";
 }
 
 /**
@@ -74,26 +103,102 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
   readonly values: readonly Value[];
   /** The one value, reconciled if there are siblings; undefined if the key has none. */
   readonly value: Value | undefined;
+  /** False if fewer nodes answered than were asked for, so that there may be something newer. */
+  readonly reached: boolean;
 }
 
-/** Keys under one name, with one type of value, one way to reconcile siblings and one set of defaults. */
+export interface BucketPutResult extends PutResult {
+  /** False if fewer nodes have the write so far than it asked for. `Store.unspread` counts such writes. */
+  readonly reached: boolean;
+}
+
+/**
+ * Keys under one name, with one type of value, one way to reconcile siblings and one set of defaults.
+ *
+ * ```ts
+ * const notes = store.bucket<string>("notes");
+ * await notes.put("today", "buy milk");
+ * ```
+ */
 export interface Bucket<Value> {
+  /**
+   * Reads a key.
+   *
+   * ```ts
+   * const { value = "nothing yet" } = await notes.get("today");
+   * ```
+   */
   get(key: string, options?: GetOptions): Promise<BucketGetResult<Value>>;
-  put(key: string, value: Value, options?: PutOptions): Promise<PutResult>;
-  delete(key: string, options?: PutOptions): Promise<PutResult>;
+  /**
+   * Writes a value. Throws an `InvalidArgumentError` if the codec cannot express it.
+   *
+   * ```ts
+   * await notes.put("today", "buy tea");
+   * ```
+   */
+  put(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult>;
+  /**
+   * Deletes a key.
+   *
+   * ```ts
+   * await notes.delete("yesterday");
+   * ```
+   */
+  delete(key: string, options?: PutOptions): Promise<BucketPutResult>;
+  /**
+   * Writes a first value, unless the key has one; then `created` is false. All tabs may do so as they open: equal
+   * values count once. A value that was written while others were away gives way to any that they have.
+   *
+   * ```ts
+   * await notes.create("welcome", "Tap here to write");
+   * ```
+   */
+  create(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult & { readonly created: boolean }>;
   /**
    * Reads the value, passes it to `change` (undefined if there is none) and writes the result with the context of the
-   * read.
+   * read. Changes of one key run one after another in all tabs of a browser. If another device wrote in between, and
+   * `conflicts` is "newest", the change is made again on what it wrote. To count on many devices at once, use a
+   * counter.
+   *
+   * ```ts
+   * await store.bucket<number>("visits").update("today", (visits = 0) => visits + 1);
+   * ```
    */
   update(
     key: string,
     change: (value: Value | undefined) => Value,
     options?: PutOptions & GetOptions,
-  ): Promise<{ value: Value; result: PutResult }>;
+  ): Promise<{ value: Value; result: BucketPutResult }>;
+  /**
+   * What is in the bucket now, sorted by key. Rejects with an `IncompleteListError` if too few nodes answer, unless
+   * `offline` is "keep": then it is what there is.
+   *
+   * ```ts
+   * for (const { key, value } of await notes.list({ prefix: "2026-" })) console.log(key, value);
+   * ```
+   */
+  list(options?: ListOptions & { readonly signal?: AbortSignal }): Promise<readonly Entry<Value>[]>;
+  /**
+   * One key, kept up to date: the nodes that have it tell of each change. A write of this page is there at once. You
+   * get the same object for the same key.
+   *
+   * ```ts
+   * notes.live("today").subscribe((text) => (document.title = text ?? "nothing yet"));
+   * ```
+   */
+  live(key: string): Live<Value | undefined>;
+  /**
+   * All keys, or those that the options name, kept up to date and sorted by key.
+   *
+   * ```ts
+   * notes.live().subscribe((entries) => console.log(entries.length));
+   * ```
+   */
+  live(options?: ListOptions): Live<readonly Entry<Value>[]>;
   /**
    * Yields the present state and then every new one. It reads the key again every `intervalMs`, 1,000 by default, until
-   * the signal aborts. If the codec or the reconciler throws, that state is skipped and the error is reported like an
-   * error of an event listener.
+   * the signal aborts or the store is closed. If the codec or the reconciler throws, that state is skipped and the
+   * error is reported like an error of an event listener.
    */
   watch(key: string, options?: GetOptions & { intervalMs?: number }): AsyncIterable<BucketGetResult<Value>>;
 }

@@ -4,21 +4,35 @@ import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { Durability } from "../core/protocol/identifiers.ts";
 import type { Merge } from "./buckets.ts";
 
+/** How others come in: a cluster, its secret, and where its nodes meet. */
+export interface Invite {
+  readonly cluster: string;
+  readonly secret: string;
+  readonly seeds: readonly string[];
+  /** Whoever has the invite may found the cluster; see `OpenStoreOptions.found`. */
+  readonly found?: boolean;
+}
+
 export interface OpenStoreOptions {
   /**
    * The id of the cluster: 1 to 64 characters of a-z, A-Z, 0-9, `-` and `_`. It names the cluster's room at the server
    * and is not secret.
    */
   readonly cluster: string;
-  /** The secret of the cluster: 32 bytes in base64url, as in the invite link. It is never sent. */
-  readonly secret: string;
+  /**
+   * The secret of the cluster: 32 bytes in base64url, as in the invite link. It is never sent.
+   *
+   * Leave out `secret` and `seeds` together for a cluster of the tabs of this browser. The browser then draws a secret
+   * and keeps it. `found` and `shared` are true by default, and `store.invite` has what others need.
+   */
+  readonly secret?: string;
   /**
    * WebSocket addresses of servers, tried in turn.
    *
    * `["same-browser"]` stands for no server at all: only the tabs of this browser (one profile, one origin) find each
    * other. They still use WebRTC and prove the secret to each other. This needs Web Locks, for a light client too.
    */
-  readonly seeds: readonly string[];
+  readonly seeds?: readonly string[];
   /**
    * With `true`, this node founds the cluster if there is none yet, and joins it otherwise. So all tabs can use the
    * same options: if several open at once, one of them founds.
@@ -87,4 +101,12 @@ export interface OpenStoreOptions {
   readonly merges?: Readonly<Record<string, Merge>>;
   /** Starts a canary at once, with this interval in milliseconds; see `Store.startCanary`. None by default. */
   readonly canaryMs?: number;
+  /**
+   * With `true`, everybody in this page who opens the cluster so gets the same store, with the options of the first.
+   * `close` closes it when all of them have called it. So a component that a framework mounts twice, or a file that the
+   * development server runs again, adds no member. False by default, except without `secret` and `seeds`.
+   */
+  readonly shared?: boolean;
+  /** Gives the opening up. What was opened by then is closed. */
+  readonly signal?: AbortSignal;
 }

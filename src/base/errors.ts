@@ -255,6 +255,13 @@ export class NotReadyError extends TabringError {
   }
 }
 
+/** This node looks for members of its cluster and has found none so far. It goes on looking. Nothing was lost. */
+export class NobodyThereError extends TabringError {
+  constructor(why: string) {
+    super("nobody-there", `${why} This node goes on looking, and nothing is lost.`);
+  }
+}
+
 /** Too many requests are running at this node, or at every node that could take this one. It was not started. */
 export class OverloadedError extends TabringError {
   constructor() {
@@ -380,6 +387,16 @@ export class ChangedArchiveError extends ArchiveError {
     super(
       "changed-archive",
       `The archive has changed since it was verified. By then ${keys} keys had been restored as ordinary writes, and nothing else was overwritten. Restore again and pass the same bytes both times; keys that are already restored stay as they are.`,
+    );
+  }
+}
+
+/** Too few nodes answer to be sure that no key is missing from a list. Nothing was changed. */
+export class IncompleteListError extends TabringError {
+  constructor(bucket: string) {
+    super(
+      "incomplete-list",
+      `Too few nodes answer to list all keys of ${bucket}. Nothing was changed and all data is safe. Open the tabs or devices that have it, or give the bucket \`offline: "keep"\` to list what there is.`,
     );
   }
 }

@@ -8,7 +8,7 @@
  * writes for old ones (riak_kv issue 679). For the same reason localStorage is not used: it outlives the database.
  */
 
-import { deleteDB, openDB, type DBSchema } from "idb";
+import { deleteDB, openDB, type DBSchema, type IDBPDatabase } from "idb";
 import { toHex } from "../base/bytes.ts";
 import type { NodeMeta } from "../core/protocol/effect.ts";
 import { StorageError, TabringError } from "../base/errors.ts";
@@ -269,34 +269,63 @@ export async function discardIdentity({ databaseName }: Pick<Identity, "database
   }
 }
 
+interface ProfileSchema extends DBSchema {
+  profile: { key: string; value: string };
+}
+
+/** Opens what this browser remembers for all its tabs at this origin. */
+async function withProfile<Result>(use: (database: IDBPDatabase<ProfileSchema>) => Promise<Result>): Promise<Result> {
+  const database = await openDB<ProfileSchema>(PROFILE_DATABASE, 1, {
+    upgrade(upgraded) {
+      upgraded.createObjectStore("profile");
+    },
+  });
+  try {
+    return await use(database);
+  } finally {
+    database.close();
+  }
+}
+
+/** The text that this browser remembers under a name, drawn at the first use. Tabs that start together agree. */
+async function profileText(name: string, draw: () => string): Promise<string> {
+  return withProfile(async (database) => {
+    const transaction = database.transaction("profile", "readwrite", { durability: "strict" });
+    let text = await transaction.store.get(name);
+    if (text === undefined) {
+      text = draw();
+      await transaction.store.put(text, name);
+    }
+    await transaction.done;
+    return text;
+  });
+}
+
 /** The failure domain of this browser: 32 random hexadecimal digits for each profile and origin. */
 export async function profileZone(options: IdentityHost = {}): Promise<string> {
   usable(options);
-  interface ProfileSchema extends DBSchema {
-    profile: { key: "zone"; value: string };
-  }
   try {
-    const database = await openDB<ProfileSchema>(PROFILE_DATABASE, 1, {
-      upgrade(upgraded) {
-        upgraded.createObjectStore("profile");
-      },
-    });
-    try {
-      // One transaction reads and writes it, so tabs that start together agree.
-      const transaction = database.transaction("profile", "readwrite", { durability: "strict" });
-      let zone = await transaction.store.get("zone");
-      if (zone === undefined) {
-        zone = toHex(crypto.getRandomValues(new Uint8Array(16)));
-        await transaction.store.put(zone, "zone");
-      }
-      await transaction.done;
-      return zone;
-    } finally {
-      database.close();
-    }
+    return await profileText("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
   } catch (error) {
     throw new StorageError(
       `The browser's database failed while reading this profile's id (${String(error)}). Nothing was lost. Allow this site to store data, or name a zone.`,
+    );
+  }
+}
+
+const secretName = (cluster: string): string => `secret/${cluster}`;
+
+/**
+ * The secret of a cluster that was opened without one. It lies beside the data, because whatever runs at this origin
+ * can read both.
+ */
+export async function localSecret(cluster: string, draw: () => string, options: IdentityHost = {}): Promise<string> {
+  usable(options);
+  try {
+    return await profileText(secretName(cluster), draw);
+  } catch (error) {
+    throw new StorageError(
+      `The browser's database failed while reading the cluster's secret (${String(error)}). Nothing was lost. Allow this site to store data, or pass a secret.`,
     );
   }
 }
@@ -339,6 +368,8 @@ export async function forgetCluster(
       await release();
     }
   }
+  // A tab that still has the cluster open needs its secret.
+  if (held.length === 0) await withProfile((database) => database.delete("profile", secretName(cluster)));
   return { deleted, held };
 }
 

@@ -276,7 +276,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: [
       "src/core/membership/buckets.ts",
       "src/core/requests/request-quorum.ts",
-      "src/bucket.ts",
+      "src/buckets/bucket.ts",
       "src/reconcile/last-write-wins.ts",
     ],
     scenarios: ["bucket-in-two-halves", "last-write-wins-under-skew"],

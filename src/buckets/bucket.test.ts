@@ -1,13 +1,18 @@
 /** How a bucket turns siblings into one value, and which options it passes on to the store. */
 
 import { describe, expect, test } from "vitest";
-import type { BucketOptions, GetOptions, GetResult, Merge, PutOptions, PutResult } from "./api.ts";
-import { json, makeBucket, mergeOf } from "./bucket.ts";
-import { utf8Encode } from "./base/bytes.ts";
-import type { BucketPolicy } from "./core/membership/buckets.ts";
-import type { Sibling } from "./core/replica/dvvset.ts";
-import { UnknownMergeError } from "./base/errors.ts";
-import type { OperationId } from "./core/protocol/identifiers.ts";
+import type { BucketOptions, GetOptions, GetResult, Merge, PutOptions, PutResult } from "../api.ts";
+import { type BucketHost, makeBucket, mergeOf } from "./bucket.ts";
+import { utf8Encode } from "../base/bytes.ts";
+import type { BucketPolicy } from "../core/membership/buckets.ts";
+import type { Sibling } from "../core/replica/dvvset.ts";
+import { UnknownMergeError } from "../base/errors.ts";
+import { FollowedPrefixes } from "./followed-keys.ts";
+import { json } from "../json.ts";
+import { KeyForms } from "./key-forms.ts";
+import { SeenVersions } from "./seen-versions.ts";
+import { UnspreadWrites } from "./unspread-writes.ts";
+import type { OperationId } from "../core/protocol/identifiers.ts";
 
 type Numbers = number[];
 const codec = json<Numbers>();
@@ -25,24 +30,40 @@ function world(values: readonly (Numbers | null)[], set?: BucketPolicy, merges: 
     checksum: 0,
   }));
   const context = utf8Encode("seen");
-  const store = {
-    get: async (key: string | Uint8Array, options: GetOptions = {}) => {
-      asked.push({ key: String(key), options });
+  const requests = {
+    get: async (key: string, options: GetOptions) => {
+      asked.push({ key, options });
       return Promise.resolve({ siblings, context, clock: [], values: [] } as unknown as GetResult);
     },
-    put: async (key: string | Uint8Array, _: Uint8Array, options: PutOptions = {}) => {
-      asked.push({ key: String(key), options });
-      return Promise.resolve({} as PutResult);
+    put: async (key: string, _: Uint8Array | null, options: PutOptions) => {
+      asked.push({ key, options });
+      return Promise.resolve({ siblings: 1 } as PutResult);
     },
-    delete: async () => Promise.resolve({} as PutResult),
+    now: () => 0,
+    wall: () => 0,
+    pause: async () => Promise.resolve(),
+    isOpen: () => true,
+  };
+  const host: BucketHost = {
+    ...requests,
+    seen: new SeenVersions(),
+    forms: new KeyForms(),
+    unspread: new UnspreadWrites(requests, () => true),
+    followed: new FollowedPrefixes({
+      follow: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) }),
+      readAll: () => Promise.resolve([]),
+      after: () => () => undefined,
+      isOpen: () => true,
+    }),
+    isSpread: () => true,
+    newOperation: () => "0".repeat(32),
+    throughFirstOwner: (_, context) => context,
+    inTurnOfTabs: (_, work) => work(),
+    policyOf: () => set,
+    mergeNamed: (name) => merges[name],
   };
   const bucket = (options: Partial<BucketOptions<Numbers>> = {}) =>
-    makeBucket<Numbers>(
-      store,
-      "carts",
-      { codec, ...options },
-      { policyOf: () => set, mergeNamed: (name) => merges[name] },
-    );
+    makeBucket<Numbers>(host, "carts", { codec, ...options });
   return { asked, bucket };
 }
 
@@ -101,10 +122,11 @@ test("a request passes on only the options that were given, so that the bucket's
   await bucket().get("ada");
   await bucket().put("ada", [2]);
   await bucket({ r: 1, pr: 1, w: 2, pw: 2, policy: "siblings" }).update("ada", () => [3]);
+  const operation = "0".repeat(32);
   expect(asked).toEqual([
     { key: "carts/ada", options: {} },
-    { key: "carts/ada", options: {} },
+    { key: "carts/ada", options: { operation } },
     { key: "carts/ada", options: { r: 1, pr: 1 } },
-    { key: "carts/ada", options: { w: 2, pw: 2, policy: "siblings", context: utf8Encode("seen") } },
+    { key: "carts/ada", options: { w: 2, pw: 2, policy: "siblings", context: utf8Encode("seen"), operation } },
   ]);
 });

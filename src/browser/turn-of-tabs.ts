@@ -1,0 +1,14 @@
+/** Lets the tabs of one browser do something one after another. */
+
+/** A tab that the browser has frozen may hold its turn. The others go on without it after this time. */
+const WAIT_MS = 3_000;
+
+export async function inTurnOfTabs<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
+  // TypeScript's types promise it, but an insecure page has none.
+  const { locks } = navigator as { readonly locks?: LockManager };
+  let begun: Promise<Result> | undefined;
+  const begin = (): Promise<Result> => (begun ??= work());
+  // It rejects if the wait is over, if the browser refuses locks, or as the work does.
+  await locks?.request(name, { signal: AbortSignal.timeout(WAIT_MS) }, begin).catch(() => undefined);
+  return begin();
+}

@@ -1,0 +1,111 @@
+/** Lists and live values of a bucket, on real nodes in memory. */
+
+import { afterEach, expect, test } from "vitest";
+import { InvalidArgumentError } from "../driver/arguments.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+import type { Entry, Live } from "../api.ts";
+import type { TabringStore } from "../store.ts";
+
+let cluster: MemoryCluster;
+afterEach(() => cluster.close());
+
+async function open(size: number): Promise<readonly [TabringStore, TabringStore, TabringStore]> {
+  cluster = await MemoryCluster.of(size);
+  return cluster.stores as unknown as readonly [TabringStore, TabringStore, TabringStore];
+}
+const during = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
+const keysOf = (entries: readonly Entry<unknown>[]): string[] => entries.map(({ key }) => key);
+
+/** What a live value has told, from its start. */
+function told<Value>(live: Live<Value>): Value[] {
+  const values: Value[] = [];
+  live.subscribe((value) => values.push(value));
+  return values;
+}
+
+test("a list has every key once, in order, by prefix and by pages, and no deleted ones", async () => {
+  const [ada, bob] = await open(3);
+  const todos = ada.bucket<number>("todos");
+  await during(Promise.all(Array.from({ length: 30 }, (_, i) => todos.put(`${i % 2 === 0 ? "a" : "b"}/${i + 10}`, i))));
+  await during(todos.delete("a/10"));
+  await during(ada.bucket<number>("other").put("a/99", 1));
+  const his = bob.bucket<number>("todos");
+  const all = await during(his.list());
+  expect(all).toHaveLength(29);
+  expect(keysOf(all)).toEqual([...keysOf(all)].sort());
+  expect(all[0]).toMatchObject({ key: "a/12", value: 2, conflict: false });
+  const page = await during(his.list({ prefix: "b/", limit: 10 }));
+  const next = await during(his.list({ prefix: "b/", after: page.at(-1)!.key }));
+  expect([...keysOf(page), ...keysOf(next)]).toEqual(keysOf(all).filter((key) => key.startsWith("b/")));
+  await expect(his.list({ limit: 10_001 })).rejects.toBeInstanceOf(InvalidArgumentError);
+});
+
+test("a change arrives in other stores by itself, and is there at once in its own", async () => {
+  const [ada, bob] = await open(3);
+  const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
+  const texts = told(his.live("today"));
+  const lists = told(his.live());
+  const mine = told(hers.live("today"));
+  await cluster.clock.pass(3_000);
+  expect([texts, mine]).toEqual([
+    [undefined, undefined],
+    [undefined, undefined],
+  ]);
+  const put = hers.put("today", "tea");
+  await Promise.resolve();
+  await Promise.resolve();
+  expect(mine.at(-1)).toBe("tea");
+  await during(put);
+  await cluster.clock.pass(50);
+  expect(texts.at(-1)).toBe("tea");
+  expect(lists.at(-1)).toMatchObject([{ key: "today", value: "tea" }]);
+  await during(hers.delete("today"));
+  await cluster.clock.pass(50);
+  expect([texts.at(-1), lists.at(-1)]).toEqual([undefined, []]);
+  expect(his.live("today")).toBe(his.live("today"));
+});
+
+test("a light client follows changes like a member", async () => {
+  const [ada] = await open(3);
+  const phone = await cluster.open(9, true);
+  const notes = phone.bucket<string>("notes");
+  const texts = told(notes.live("today"));
+  await cluster.clock.pass(3_000);
+  await during(ada.bucket<string>("notes").put("today", "tea"));
+  await cluster.clock.pass(50);
+  expect(texts.at(-1)).toBe("tea");
+  expect(keysOf(await during(notes.list()))).toEqual(["today"]);
+});
+
+test("with the others away a list shows what is here, and catches up when they are back", async () => {
+  const [ada, bob, eve] = await open(3);
+  await during(ada.bucket<string>("notes").put("one", "tea"));
+  await during(Promise.all([bob.close(), eve.close()]));
+  await cluster.clock.pass(20_000);
+  const notes = ada.bucket<string>("notes");
+  const live = notes.live();
+  const lists = told(live);
+  expect(keysOf(await during(notes.list()))).toEqual(["one"]);
+  expect(live.state).toBe("offline");
+  const again = await cluster.open(2);
+  await during(again.bucket<string>("notes").put("two", "milk"));
+  await cluster.clock.pass(5_000);
+  expect([live.state, keysOf(lists.at(-1)!)]).toEqual(["live", ["one", "two"]]);
+});
+
+test("a loop over a live value ends with the store", async () => {
+  const [ada] = await open(1);
+  const notes = ada.bucket<string>("notes");
+  await during(notes.put("today", "tea"));
+  const seen: (string | undefined)[] = [];
+  const loop = (async () => {
+    for await (const value of notes.live("today")) {
+      seen.push(value);
+      if (seen.length === 2) break;
+    }
+  })();
+  await cluster.clock.pass(3_000);
+  await during(notes.put("today", "milk"));
+  await loop;
+  expect(seen).toEqual(["tea", "milk"]);
+});
