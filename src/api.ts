@@ -80,10 +80,10 @@ export interface Store extends AsyncDisposable {
    * console.log((await notes.get("today")).value);
    * ```
    */
-  bucket<Value>(name: string, options?: BucketOptions<Value>): Bucket<Value>;
+  bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value>;
   /**
-   * How many writes of this store's buckets are on fewer nodes than they asked for. They are kept, and handed on when
-   * other nodes answer. At 0, this device can be lost without losing a write of this page.
+   * How many keys this store has written, since it was opened, to fewer nodes than it asked for. Such writes are kept,
+   * and spread when other nodes answer. Other tabs of this browser count as nodes; see `StoreStatus.oneZone`.
    */
   readonly unspread: Live<number>;
   /**

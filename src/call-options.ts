@@ -45,6 +45,8 @@ const REQUEST: Kinds<RequestOptions> = {
   timeoutMs: MILLIS,
   signal: SIGNAL,
   intervalMs: MILLIS,
+  // Not limited like a timer: a value may last for years.
+  expiresMs: kind(MILLIS.wanted, (given) => typeof given === "number" && given >= 0),
 };
 
 export function requestOptions(call: string, given: unknown): RequestOptions {
@@ -89,8 +91,8 @@ const FRIENDLY = { conflicts: "newest", overwrites: "seen", offline: "keep", key
 
 type ChosenOptions<Value> = BucketOptions<Value> & Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>>;
 
-export function bucketOptions<Value>(given: BucketOptions<Value> | undefined): ChosenOptions<Value> {
-  const options = takeOptions("bucket", given, BUCKET as Kinds<BucketOptions<Value>>);
+export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
+  const options = takeOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET);
   const { codec } = options;
   return codec === undefined ? { codec: exactJson(), ...FRIENDLY, ...options } : { ...STRICT, ...options, codec };
 }

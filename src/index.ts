@@ -8,7 +8,7 @@ export { newCluster, openStore, parseSecret } from "./open-store.ts";
 export { InvalidClusterOptionsError } from "./open-options.ts";
 export { InvalidFaultError } from "./store-faults.ts";
 export { DepartedError, MembershipChangeError } from "./operator.ts";
-export { mergeOf } from "./buckets/bucket.ts";
+export { mergeOf } from "./buckets/versions.ts";
 export { inviteLink, parseInvite } from "./invite.ts";
 export { json } from "./json.ts";
 export { InvalidArgumentError } from "./driver/arguments.ts";

@@ -4,8 +4,7 @@
  */
 
 import type { Codec } from "./api.ts";
-import { utf8Decode, utf8Encode } from "./base/bytes.ts";
-import { InvalidArgumentError, wordsFor } from "./driver/arguments.ts";
+import { InvalidArgumentError, wordsFor } from "./driver/invalid-argument.ts";
 
 /**
  * Stores values as JSON text in UTF-8. Decoding throws a SyntaxError if the bytes are not valid JSON. Encoding
@@ -26,7 +25,7 @@ export function exactJson<Value>(): Codec<Value> {
 
 function encode(value: unknown, replacer?: (this: unknown, name: string, value: unknown) => unknown): Uint8Array {
   const text = value instanceof Promise ? undefined : (JSON.stringify(value, replacer) as string | undefined);
-  if (text !== undefined) return utf8Encode(text);
+  if (text !== undefined) return new TextEncoder().encode(text);
   throw new InvalidArgumentError(
     `The value is ${wordsFor(value)}, which JSON cannot express. Nothing was sent. ` +
       "Await a promise first. To store nothing, delete the key.",
@@ -34,8 +33,12 @@ function encode(value: unknown, replacer?: (this: unknown, name: string, value: 
 }
 
 function decode(bytes: Uint8Array): unknown {
-  const text = utf8Decode(bytes);
-  if (text === undefined) throw new SyntaxError("The value is not JSON: its bytes are not UTF-8.");
+  let text: string;
+  try {
+    text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    throw new SyntaxError("The value is not JSON: its bytes are not UTF-8.");
+  }
   return JSON.parse(text);
 }
 
@@ -45,7 +48,7 @@ function refuseChanged(this: unknown, name: string, value: unknown): unknown {
   const isProperty = !Array.isArray(this) && name !== "";
   // A property that is undefined is left out, and reads as undefined again.
   if ((original === undefined && isProperty) || isJson(original)) return value;
-  const what = typeof original === "number" || typeof original === "bigint" ? `${original}` : wordsFor(original);
+  const what = typeof original === "bigint" ? "a BigInt" : wordsFor(original).replace("type Object", "a class");
   throw new InvalidArgumentError(
     `${name === "" ? "The value" : `\`${name}\` in the value`} is ${what}, which JSON would change or lose. ` +
       "Nothing was sent. Store text, numbers, lists or plain objects instead, or give the bucket a codec of its own.",

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { utf8Encode } from "./base/bytes.ts";
-import { mergeOf } from "./buckets/bucket.ts";
+import { mergeOf } from "./buckets/versions.ts";
 import { json } from "./json.ts";
 import { InvalidKeyError } from "./base/errors.ts";
 import { InvalidArgumentError } from "./driver/arguments.ts";

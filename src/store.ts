@@ -28,16 +28,17 @@ import { toHex } from "./base/bytes.ts";
 import { NobodyThereError, NotReadyError, ParametersDifferError, WrongSecretError } from "./base/errors.ts";
 import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
-import { type BucketHost, makeBucket } from "./buckets/bucket.ts";
+import { makeBucket } from "./buckets/bucket.ts";
+import { bucketHost } from "./buckets/bucket-host.ts";
+import type { WriteTerms } from "./buckets/kept-requests.ts";
 import { CANARY, CLUSTER_STATISTICS, EVENT, SETTINGS, STOPPABLE, requestOptions } from "./call-options.ts";
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, RunningCanary, canaryFault, clientKey } from "./canary.ts";
-import { type BucketEntry, MERGE_MARK, bucketNamed } from "./core/membership/buckets.ts";
+import { type BucketEntry, MERGE_MARK } from "./core/membership/buckets.ts";
 import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
-import type { Key, Millis, NodeId, OperationId } from "./core/protocol/identifiers.ts";
+import type { NodeId, OperationId } from "./core/protocol/identifiers.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
-import { writersOf } from "./core/requests/request-quorum.ts";
 import { Ring } from "./core/ring/ring.ts";
 import {
   NO_STATISTICS,
@@ -50,21 +51,17 @@ import { FUNCTION, OBJECT, takeArgument, takeOptions } from "./driver/arguments.
 import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
 import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
-import { FollowedPrefixes } from "./buckets/followed-keys.ts";
+import { readableAt, withDeadline } from "./expiry.ts";
 import { Founding } from "./founding.ts";
 import { Listeners } from "./listeners.ts";
-import { KeyForms } from "./buckets/key-forms.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { DepartedError } from "./operator.ts";
-import { readPrefix } from "./buckets/prefix-reader.ts";
-import { SeenVersions } from "./buckets/seen-versions.ts";
 import { backupCalls } from "./store-backups.ts";
 import { StoreFaults } from "./store-faults.ts";
 import { inspectorOf } from "./store-inspector.ts";
 import { StoreMembership } from "./store-membership.ts";
 import { type StoreHost, type StoreParts, configOf } from "./store-parts.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store-status.ts";
-import { UnspreadWrites } from "./buckets/unspread-writes.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
 
 /** Changes of the status within this time are reported together. */
@@ -109,53 +106,16 @@ export class TabringStore implements Store {
   };
   readonly #membership = new StoreMembership(this.#host);
   readonly #backups = backupCalls(this.#host);
-  readonly #requests = {
-    get: (key: string, options: GetOptions) => this.get(key, options),
-    put: (key: string, value: Uint8Array | null, options: PutOptions, at?: Millis) =>
-      this.#put(key, value === null ? null : takeValue(value), options, clientKey, at),
-    now: () => this.#parts.clock.now(),
-    wall: () => this.faults.clock.wall(),
-    pause: (ms: Millis) => new Promise<void>((resolve) => void this.#parts.clock.after(ms, resolve)),
-    isOpen: () => !this.isOver,
-  };
-  readonly #isSpread = (key: Key, { report }: PutResult, w: number | undefined): boolean => {
-    const { view } = this.#driver;
-    return view !== undefined && report.answered.length >= writersOf(view, key, w);
-  };
-  readonly #unspread = new UnspreadWrites(this.#requests, this.#isSpread);
-  readonly unspread = this.#unspread.count;
-  readonly #buckets: BucketHost = {
-    ...this.#requests,
-    seen: new SeenVersions(),
-    forms: new KeyForms(),
-    unspread: this.#unspread,
-    followed: new FollowedPrefixes({
-      follow: (prefix, signal) => this.#driver.follow(prefix, signal),
-      readAll: async (prefix, signal) => {
-        if (this.#parts.light !== true) return readPrefix(this.#driver, prefix, signal);
-        // A light client cannot list what older members have, but it can read one key.
-        const key = prefix as Key;
-        return [{ key, set: (await this.#driver.get(key, undefined, undefined, signal)).set }];
-      },
-      after: (ms, callback) => this.#parts.clock.after(ms, callback),
-      isOpen: () => !this.isOver,
-    }),
-    isSpread: this.#isSpread,
-    newOperation: () => toHex(this.#parts.random(16)),
-    throughFirstOwner: (key, context) => {
-      const first = this.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node;
-      return first === undefined ? context : encodeContext({ key, clock: decodeContext(key, context).clock, first });
-    },
-    inTurnOfTabs: (name, work) =>
-      this.#parts.inTurnOfTabs === undefined
-        ? work()
-        : this.#parts.inTurnOfTabs(`tabring/${this.#parts.cluster}/update/${name}`, work),
-    policyOf: (bucket) => bucketNamed(this.#driver.view?.buckets ?? [], bucket)?.properties.policy,
-    mergeNamed: (merge) => {
-      const { merges = {} } = this.#parts;
-      return Object.hasOwn(merges, merge) ? merges[merge] : undefined;
-    },
-  };
+  readonly #over = new AbortController();
+  readonly #buckets = bucketHost(
+    this,
+    this.#host,
+    (key, value, options, terms) => this.#put(key, value, options, clientKey, terms),
+    this.#over.signal,
+  );
+  /** A bucket without options is one object, and so are its live values: pages ask for them while they draw. */
+  readonly #plainBuckets = new Map<string, unknown>();
+  readonly unspread: Store["unspread"] = this.#buckets.unspread.count;
 
   constructor(parts: StoreParts) {
     this.begin(parts);
@@ -180,8 +140,10 @@ export class TabringStore implements Store {
     const { set, first, report } = await this.#driver.get(parsed, quorum, options.timeoutMs, options.signal);
     const context = encodeContext({ key: parsed, clock: set.clock, first });
     if (set.siblings.length > 1) this.#listeners.tell("siblings", { key: parsed, siblings: set.siblings.length });
+    this.#buckets.expired.onRead(parsed, set);
     // The node keeps using its record, so the caller gets a copy.
-    const { siblings, clock } = plainCopy(set);
+    const { siblings: stored, clock } = plainCopy(set);
+    const siblings = stored.map((sibling) => readableAt(this.#host.wall(), sibling));
     const values = siblings.flatMap(({ value }) => (value === null ? [] : [value]));
     return { values, siblings, clock, context, report };
   }
@@ -199,7 +161,7 @@ export class TabringStore implements Store {
     value: Uint8Array | null,
     given?: PutOptions,
     parse = clientKey,
-    at = this.faults.clock.wall(),
+    terms: WriteTerms = { at: this.#host.wall() },
   ): Promise<PutResult> {
     const parsed = parse(key);
     const options = requestOptions(value === null ? "delete" : "put", given);
@@ -211,14 +173,16 @@ export class TabringStore implements Store {
         ? (toHex(this.#parts.random(16)) as OperationId)
         : parseOperation(options.operation);
     const context = options.context === undefined ? undefined : decodeContext(parsed, options.context);
+    const deadline = options.expiresMs === undefined ? undefined : terms.at + options.expiresMs;
+    const stored = value && withDeadline(value, deadline);
     this.#demandOpen();
     const { clock, siblings, report } = await this.#driver.put(
       parsed,
       {
-        value,
+        value: stored === value ? value : takeValue(stored),
         context: context?.clock ?? [],
         operation,
-        at,
+        ...terms,
         w,
         pw,
         dw,
@@ -231,8 +195,10 @@ export class TabringStore implements Store {
     return { context: encodeContext({ key: parsed, clock, first: report.coordinator }), siblings, report };
   }
 
-  bucket<Value>(name: string, options?: BucketOptions<Value>): Bucket<Value> {
-    return makeBucket(this.#buckets, name, options);
+  bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
+    if (options !== undefined) return makeBucket(this.#buckets, name, options);
+    if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
+    return this.#plainBuckets.get(name) as Bucket<Value>;
   }
 
   async setBucket(name: string, settings: BucketSettings): Promise<void> {
@@ -509,6 +475,7 @@ export class TabringStore implements Store {
         this.#queueStatus();
       }
     })();
+    if (this.isOver) this.#over.abort();
     this.#queueStatus();
     return this.#closing;
   }

@@ -20,7 +20,7 @@ export interface Codec<Value> {
  * "fail" and "exact", as they were before they could be chosen.
  */
 export interface BucketOptions<Value> {
-  readonly codec?: Codec<Value>;
+  readonly codec: Codec<Value>;
   /**
    * Makes one value out of two or more siblings. It may change the values that it gets. If you leave it out, the policy
    * that `setBucket` has set decides: the newest value by wall clock, or the result of the merge with that name.

@@ -54,6 +54,11 @@ export interface PutOptions {
    * not create a sibling.
    */
   readonly operation?: string;
+  /**
+   * Reads leave the value out after so many milliseconds, by the wall clock of the reader, and then delete it. It holds
+   * for this write alone: the next one names its own time, or never expires.
+   */
+  readonly expiresMs?: number;
   /** What becomes of concurrent writes. Defaults to the bucket's setting, otherwise to "siblings". */
   readonly policy?: "siblings" | "last-write-wins";
 }

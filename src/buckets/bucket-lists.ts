@@ -1,150 +1,136 @@
 /** Lists and live values of one bucket, made of the keys that its store follows (`followed-keys.ts`). */
 
-import type { Entry, ListOptions, Live } from "../api.ts";
+import type { BucketOptions, Entry, ListOptions, Live } from "../api.ts";
 import { IncompleteListError } from "../base/errors.ts";
 import { listOptions } from "../call-options.ts";
-import type { Key } from "../core/protocol/identifiers.ts";
-import type { Sibling } from "../core/replica/dvvset.ts";
-import { callAside } from "../driver/request-errors.ts";
-import type { FollowedPrefixes } from "./followed-keys.ts";
-import { LiveSource } from "../live.ts";
-
-export type Version = Pick<Sibling, "at" | "value"> & { readonly operation: string };
-
-export interface ListedBucket<Value> {
-  readonly name: string;
-  /** Lists what there is if too few nodes answer. */
-  readonly keeps: boolean;
-  /** The one value of several versions, and how many there are; see `BucketGetResult`. */
-  valueOf(
-    address: Key,
-    versions: readonly Version[],
-  ): { readonly values: readonly Value[]; readonly value: Value | undefined };
-  /** The key as the store has it. */
-  addressOf(key: string): Promise<Key>;
-}
+import { LiveSource, reportAside } from "../live.ts";
+import type { BucketHost } from "./bucket-host.ts";
+import type { FollowedKeys, Shown } from "./followed-keys.ts";
+import { commonPrefix, formsOf } from "./key-forms.ts";
+import type { VersionReader } from "./versions.ts";
+import { WeakValues } from "./weak-values.ts";
 
 export class BucketLists<Value> {
-  readonly #followed: FollowedPrefixes;
-  readonly #bucket: ListedBucket<Value>;
-  readonly #live = new Map<string, LiveSource<Value | undefined>>();
-  /** By the versions that they show. */
-  readonly #entries = new WeakMap<readonly Version[], Entry<Value> | null>();
+  readonly #host: BucketHost;
+  readonly #name: string;
+  readonly #options: BucketOptions<Value>;
+  readonly #versions: VersionReader<Value>;
+  readonly #live = new WeakValues<Live<unknown>>();
+  /** An entry that has not changed stays the same object, so that frameworks need not draw it again. */
+  readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
 
-  constructor(followed: FollowedPrefixes, bucket: ListedBucket<Value>) {
-    this.#followed = followed;
-    this.#bucket = bucket;
+  constructor(host: BucketHost, name: string, options: BucketOptions<Value>, versions: VersionReader<Value>) {
+    this.#host = host;
+    this.#name = name;
+    this.#options = options;
+    this.#versions = versions;
   }
 
   async list(given: unknown): Promise<readonly Entry<Value>[]> {
     const { signal, ...options } = listOptions("list", given);
     signal?.throwIfAborted();
-    const keys = this.#followed.of(this.#addressOf(options.prefix));
-    let stop = (): void => undefined;
+    const keys = this.#host.followed.of(this.#prefixOf(options));
+    let wake = (): void => undefined;
+    const changed = (): void => wake();
+    const stop = keys.watch(changed);
+    signal?.addEventListener("abort", changed);
     try {
-      await new Promise<void>((resolve, reject) => {
-        const look = (): void => {
-          if (keys.state !== "loading") resolve();
-        };
-        signal?.addEventListener("abort", () => reject(signal.reason as Error), { once: true });
-        stop = keys.watch(look);
-        look();
-      });
-      if (keys.state === "offline" && !this.#bucket.keeps) throw new IncompleteListError(this.#bucket.name);
-      return this.#shown(keys, options);
+      while (keys.state === "loading") {
+        await new Promise<void>((resolve) => (wake = resolve));
+        signal?.throwIfAborted();
+      }
+      this.#host.demandOpen();
+      if (keys.state === "offline" && !(this.#options.offline === "keep" && keys.hasAnswers))
+        throw new IncompleteListError(this.#name);
+      keys.expire();
+      return this.#page(keys, options, (shown) => this.#read(shown));
     } finally {
       stop();
+      signal?.removeEventListener("abort", changed);
     }
   }
 
   live(given: unknown): Live<unknown> {
-    return typeof given === "string" ? this.#liveValue(given) : this.#liveList(given);
+    if (typeof given === "string" || typeof given === "number")
+      return this.#live.of(`key ${given}`, () => this.#liveValue(given));
+    const options = listOptions("live", given);
+    const { prefix = "", after, limit } = options;
+    return this.#live.of(JSON.stringify([prefix, after, limit]), () => this.#liveList(options));
   }
 
-  #liveValue(key: string): Live<Value | undefined> {
-    const known = this.#live.get(key);
-    if (known !== undefined) return known;
+  #liveValue(given: string | number): Live<Value | undefined> {
+    const forms = formsOf(this.#name, given, this.#options.keys);
     const source: LiveSource<Value | undefined> = new LiveSource<Value | undefined>(undefined, "loading", () => {
-      let stop = (): void => undefined;
-      let ended = false;
-      const begin = (address: Key): void => {
-        if (ended) return;
-        const keys = this.#followed.of(address);
-        const show = (): void => {
-          const versions = [...keys.entries()].find(([other]) => other === address)?.[1];
-          source.set(versions === undefined ? undefined : this.#entryOf(address, versions)?.value, keys.state);
-        };
-        stop = keys.watch(show);
-        show();
+      const show = (): void => {
+        const shown = key.shown();
+        source.set(shown && this.#liveEntry(shown)?.value, key.state());
+        if (this.#host.closed.aborted) source.end();
       };
-      this.#bucket.addressOf(key).then(begin, (error: unknown) => callAside(() => rethrow(error)));
-      return () => {
-        ended = true;
-        stop();
-      };
+      const key = this.#host.followed.watchKey(forms, () => source.refresh(show));
+      show();
+      return key.stop;
     });
-    this.#live.set(key, source);
     return source;
   }
 
-  #liveList(given: unknown): Live<readonly Entry<Value>[]> {
-    const options = listOptions("live", given);
+  #liveList(options: ListOptions): Live<readonly Entry<Value>[]> {
+    const prefix = this.#prefixOf(options);
+    // Listeners get a copy, which they may sort.
+    let before: readonly Entry<Value>[] = [];
     const source: LiveSource<readonly Entry<Value>[]> = new LiveSource<readonly Entry<Value>[]>([], "loading", () => {
-      const keys = this.#followed.of(this.#addressOf(options.prefix));
+      const keys = this.#host.followed.of(prefix);
       const show = (): void => {
-        const entries = this.#shown(keys, options);
-        const { current } = source;
-        const isSame = entries.length === current.length && entries.every((entry, i) => entry === current[i]);
-        source.set(isSame ? current : entries, keys.state);
+        const entries = this.#page(keys, options, (shown) => this.#liveEntry(shown));
+        const isSame = entries.length === before.length && entries.every((entry, i) => entry === before[i]);
+        before = entries;
+        source.set(isSame ? source.current : [...entries], keys.state);
+        if (this.#host.closed.aborted) source.end();
       };
-      const stop = keys.watch(show);
+      const stop = keys.watch(() => source.refresh(show));
       show();
       return stop;
     });
     return source;
   }
 
-  #addressOf(prefix = ""): string {
-    return `${this.#bucket.name}/${prefix}`;
+  #prefixOf({ prefix = "" }: ListOptions): string {
+    return commonPrefix(formsOf(this.#name, prefix, this.#options.keys));
   }
 
-  #shown(
-    keys: { entries(): Iterable<readonly [Key, readonly Version[]]> },
-    { after, limit }: ListOptions,
-  ): readonly Entry<Value>[] {
-    const first = this.#addressOf().length;
-    const found: Entry<Value>[] = [];
-    for (const [address, versions] of keys.entries()) {
-      if (after !== undefined && address.slice(first) <= after) continue;
-      const entry = this.#entryOf(address, versions);
-      if (entry !== undefined) found.push(entry);
+  #page(
+    keys: FollowedKeys,
+    { prefix = "", after, limit }: ListOptions,
+    entryOf: (shown: Shown) => Entry<Value> | undefined,
+  ): Entry<Value>[] {
+    const { all } = formsOf(this.#name, prefix, this.#options.keys);
+    const last = after === undefined ? "" : `${this.#name}/${after}`;
+    const addresses = [...keys.shown.keys()].filter((key) => key > last && all.some((form) => key.startsWith(form)));
+    const entries: Entry<Value>[] = [];
+    for (const address of addresses.sort()) {
+      const entry = entryOf(keys.shown.get(address)!);
+      if (entry !== undefined && entries.push(entry) === limit) break;
     }
-    return found.sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, limit);
+    return entries;
   }
 
-  /** Undefined if the key is deleted, or if it has bytes that the codec does not read. */
-  #entryOf(address: Key, versions: readonly Version[]): Entry<Value> | undefined {
-    let entry = this.#entries.get(versions);
-    if (entry === undefined) {
-      entry = this.#read(address, versions) ?? null;
-      this.#entries.set(versions, entry);
-    }
-    return entry ?? undefined;
+  /** One value that cannot be read must not end a live list: it is left out, and its error is reported once. */
+  #liveEntry(shown: Shown): Entry<Value> | undefined {
+    if (!this.#entries.has(shown))
+      try {
+        this.#entries.set(shown, this.#read(shown));
+      } catch (error) {
+        this.#entries.set(shown, undefined);
+        reportAside(error);
+      }
+    return this.#entries.get(shown);
   }
 
-  #read(address: Key, versions: readonly Version[]): Entry<Value> | undefined {
-    try {
-      const { values, value } = this.#bucket.valueOf(address, versions);
-      if (value === undefined) return undefined;
-      const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
-      return { key: address.slice(this.#addressOf().length), value, at, conflict: values.length > 1 };
-    } catch (error) {
-      callAside(() => rethrow(error));
-      return undefined;
-    }
+  /** Undefined if the key is deleted. */
+  #read({ address, versions, clock }: Shown): Entry<Value> | undefined {
+    const { values, value } = this.#versions.read(address, versions);
+    if (this.#options.overwrites === "seen" && clock.length > 0) this.#host.seen.add(address, clock);
+    if (value === undefined) return undefined;
+    const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
+    return { key: address.slice(this.#name.length + 1), value, at, conflict: values.length > 1 };
   }
-}
-
-function rethrow(error: unknown): never {
-  throw error;
 }

@@ -1,187 +1,264 @@
 /**
  * What a store knows of the keys that its lists and live values show: the records under a prefix, as the members tell
- * of them, and this store's own writes until then. Everybody who shows the same prefix shares them.
+ * of them, and this store's own writes until then. Everything that shows the same keys shares them.
  *
- * States: loading, live, offline (too few members answer), ended. They are followed while somebody shows them, and for
- * LINGER_MS longer, because the next page of a list often follows.
+ * States: loading, live, offline (too few members answer, or the store is closed). Keys are followed while something
+ * shows them, and for LINGER_MS longer, because the next page of a list often follows.
  *
- * Members with an older build cannot be followed. If they are needed, all keys are read again every POLL_MS.
+ * Members with an older build cannot be followed. If they are needed, the keys are read again every POLL_MS.
  */
 
 import type { Live } from "../api.ts";
 import type { Followed } from "../core/follow/followed.ts";
-import { type DvvSet, type Sibling, sync } from "../core/replica/dvvset.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { type Clock, type DvvSet, EMPTY, descends, equal, sync } from "../core/replica/dvvset.ts";
+import { deadlineOf, readableAt } from "../expiry.ts";
+import { type RequestHost, pause } from "./kept-requests.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { Version } from "./versions.ts";
 
 const LINGER_MS: Millis = 3_000;
 const POLL_MS: Millis = 1_000;
 const AGAIN_MS: Millis = 250;
-/** How long an own write is shown without a word of it from the members, once it is stored. */
-const OWN_MS: Millis = 2_000;
+/** Keys are "offline" if nothing has arrived for so long while they were loading. */
+const LOADING_MS: Millis = 15_000;
+/** How long a stored write is shown at most before the members tell of it. */
+const OWN_MS: Millis = 15_000;
+/** Timers stand still while a device sleeps, so deadlines are compared with the wall clock at least this often. */
+const DEADLINES_MS: Millis = 10_000;
 
-export interface FollowHost {
+type State = Live<unknown>["state"];
+
+export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed"> {
   follow(prefix: string, signal: AbortSignal): AsyncIterable<Followed>;
-  /** Reads all keys with this prefix from members that cannot be followed. */
-  readAll(prefix: string, signal: AbortSignal): Promise<readonly { readonly key: Key; readonly set: DvvSet }[]>;
-  after(ms: Millis, callback: () => void): () => void;
-  isOpen(): boolean;
+  readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
+  readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
+  onRead(key: Key, set: DvvSet): void;
+  isLight(): boolean;
 }
 
-const NOTHING: Followed = { records: [], complete: false, waits: false, older: false };
+/** The versions of a key, deleted ones included. It is the same object until they change. */
+export interface Shown {
+  readonly address: Key;
+  readonly versions: readonly Version[];
+  /** Empty while an own write hides what the members have. */
+  readonly clock: Clock;
+}
 
-/** A write of this store that the members have not told of yet. */
-type OwnWrite = Pick<Sibling, "at" | "value"> & { readonly operation: string };
+/** What the coordinator has answered to a write. */
+interface Stored {
+  readonly clock: Clock;
+  readonly isAlone: boolean;
+}
 
 export class FollowedKeys {
+  readonly shown = new Map<Key, Shown>();
+  state: State = "loading";
+  /** False as long as no member has answered, this node included. */
+  hasAnswers = false;
+  readonly prefix: string;
+  /** Only the key that equals the prefix is wanted. */
+  readonly isOneKey: boolean;
   readonly #host: FollowHost;
-  readonly #prefix: string;
-  readonly #stopped: () => void;
   readonly #records = new Map<Key, DvvSet>();
-  readonly #own = new Map<Key, OwnWrite>();
+  readonly #own = new Map<Key, { readonly write: Version; stored?: Stored; cancel?: () => void }>();
+  readonly #deadlines = new Map<Key, Millis>();
   readonly #watchers = new Set<() => void>();
-  #state: Live<unknown>["state"] = "loading";
-  #following: AbortController | undefined;
+  readonly #timers = new Map<string, () => void>();
+  readonly #stop = new AbortController();
   #older = false;
   #isPolling = false;
-  #cancelLinger: () => void = () => undefined;
 
-  /** `stopped` is called when nobody has watched for a while. */
-  constructor(host: FollowHost, prefix: string, stopped: () => void) {
+  constructor(host: FollowHost, prefix: string, isOneKey: boolean, stopped: () => void) {
     this.#host = host;
-    this.#prefix = prefix;
-    this.#stopped = stopped;
+    this.prefix = prefix;
+    this.isOneKey = isOneKey;
+    this.#stop.signal.addEventListener("abort", stopped);
+    if (host.closed.aborted) this.state = "offline";
+    else void this.#follow();
   }
 
-  get state(): Live<unknown>["state"] {
-    return this.#state;
-  }
-
-  /** Each key with its siblings, deleted ones included. An own write that is on its way stands alone. */
-  *entries(): Generator<readonly [Key, readonly OwnWrite[]]> {
-    for (const [key, { siblings }] of this.#records) {
-      const own = this.#own.get(key);
-      yield [key, own === undefined ? siblings : [own]];
-    }
-    for (const [key, own] of this.#own) if (!this.#records.has(key)) yield [key, [own]];
+  has(key: string): boolean {
+    return this.isOneKey ? key === this.prefix : key.startsWith(this.prefix);
   }
 
   /** Calls `changed` after each change, until the returned function is called. */
   watch(changed: () => void): () => void {
     const watcher = (): void => changed();
     this.#watchers.add(watcher);
-    this.#cancelLinger();
-    if (this.#following === undefined) void this.#follow();
+    this.#timers.get("linger")?.();
     return () => {
-      if (!this.#watchers.delete(watcher) || this.#watchers.size > 0) return;
-      this.#cancelLinger = this.#host.after(LINGER_MS, () => this.#stop());
+      if (this.#watchers.delete(watcher) && this.#watchers.size === 0)
+        this.#arm("linger", LINGER_MS, () => this.stop());
     };
   }
 
   /** This store writes a key. Returns what is to be called when it has, or could not. */
-  writes(key: Key, { operation, at, value }: OwnWrite): (stored: boolean) => void {
-    if (this.#following === undefined || !key.startsWith(this.#prefix)) return () => undefined;
-    // The caller may use its buffer again.
-    const write = { operation, at, value: value === null ? null : new Uint8Array(value) };
-    this.#own.set(key, write);
-    this.#changed();
+  writes(key: Key, write: Version): (stored: Stored | undefined) => void {
+    this.#own.get(key)?.cancel?.();
+    this.#own.set(key, { write });
+    this.#show([key]);
     const end = (): void => {
-      if (this.#own.get(key) !== write) return;
       this.#own.delete(key);
-      this.#changed();
+      this.#show([key]);
     };
     return (stored) => {
-      if (!stored || this.#shows(key, write)) end();
-      else this.#host.after(OWN_MS, end);
+      if (this.#own.get(key)?.write !== write) return;
+      if (stored === undefined || this.#stop.signal.aborted) return end();
+      this.#own.set(key, { write, stored, cancel: this.#host.after(OWN_MS, end) });
+      this.#show([key]);
     };
   }
 
-  #stop(): void {
-    this.#following?.abort();
-    this.#stopped();
+  /** Hides the values whose deadline has passed. */
+  expire(): void {
+    const wall = this.#host.wall();
+    this.#show([...this.#deadlines].flatMap(([key, deadline]) => (deadline <= wall ? [key] : [])));
+  }
+
+  stop(): void {
+    this.#stop.abort();
+    for (const cancel of this.#timers.values()) cancel();
+    for (const { cancel } of this.#own.values()) cancel?.();
+    this.state = "offline";
+    this.#show([]);
   }
 
   async #follow(): Promise<void> {
-    const following = new AbortController();
-    const { signal } = following;
-    this.#following = following;
-    while (!signal.aborted && this.#host.isOpen()) {
+    const { signal } = this.#stop;
+    this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
+    while (!signal.aborted) {
       try {
-        for await (const followed of this.#host.follow(this.#prefix, signal)) {
-          if (signal.aborted) return;
-          this.#take(followed);
-          if (followed.older && !this.#isPolling) void this.#poll(signal);
+        for await (const { records, complete, waits, older } of this.#host.follow(this.prefix, signal)) {
+          this.#older = older;
+          this.hasAnswers ||= complete || !(waits || older || this.#host.isLight());
+          this.#merge(records, complete ? "live" : waits || older ? this.state : "offline");
+          if (older && !this.#isPolling) void this.#poll();
         }
       } catch {
-        // The node is closed for now, or nobody can be asked. The store may come back with its page.
-        if (!signal.aborted) this.#take({ ...NOTHING, waits: this.#state === "loading" });
+        // The node is closed for now. The store may come back with its page.
+        if (this.state === "live") this.#merge([], "offline");
       }
-      if (!signal.aborted) await this.#pause(AGAIN_MS);
+      await pause(this.#host, AGAIN_MS, signal);
     }
   }
 
-  async #poll(signal: AbortSignal): Promise<void> {
+  async #poll(): Promise<void> {
+    const { signal } = this.#stop;
+    const key = this.prefix as Key;
+    const read = async () =>
+      this.isOneKey ? [{ key, set: await this.#host.readKey(key, signal) }] : this.#host.readPrefix(key, signal);
     this.#isPolling = true;
     while (!signal.aborted && this.#older) {
-      const records = await this.#host.readAll(this.#prefix, signal).catch(() => undefined);
-      if (!signal.aborted && this.#older && records !== undefined) this.#merge(records, "live");
-      await this.#pause(POLL_MS);
+      const records = await read().catch(() => undefined);
+      this.hasAnswers ||= records !== undefined;
+      if (this.#older) this.#merge(records ?? [], records === undefined ? "offline" : "live");
+      await pause(this.#host, POLL_MS, signal);
     }
     this.#isPolling = false;
   }
 
-  #pause(ms: Millis): Promise<void> {
-    return new Promise((resolve) => void this.#host.after(ms, resolve));
+  #merge(records: Followed["records"], state: State): void {
+    if (this.#stop.signal.aborted) return;
+    const changed = records.flatMap(({ key, set }) => {
+      const before = this.#records.get(key) ?? EMPTY;
+      const merged = sync(before, set);
+      if (!this.has(key) || equal(before, merged)) return [];
+      this.#records.set(key, merged);
+      return [key];
+    });
+    if (changed.length === 0 && state === this.state) return;
+    this.hasAnswers ||= changed.length > 0;
+    this.state = state;
+    if (state === "loading") this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
+    else this.#timers.get("loading")?.();
+    this.#show(changed);
   }
 
-  #take({ records, complete, waits, older }: Followed): void {
-    this.#older = older;
-    const isPolled = older && this.#state === "live";
-    this.#merge(records, complete || isPolled ? "live" : waits ? this.#state : "offline");
-  }
-
-  #merge(records: Followed["records"], state: Live<unknown>["state"]): void {
-    if (records.length === 0 && state === this.#state) return;
-    this.#state = state;
-    for (const { key, set } of records) {
-      const before = this.#records.get(key);
-      this.#records.set(key, before === undefined ? set : sync(before, set));
-      const own = this.#own.get(key);
-      if (own !== undefined && this.#shows(key, own)) this.#own.delete(key);
-    }
-    this.#changed();
-  }
-
-  #shows(key: Key, { operation }: OwnWrite): boolean {
-    return this.#records.get(key)?.siblings.some((sibling) => sibling.operation === operation) === true;
-  }
-
-  #changed(): void {
+  #show(keys: readonly Key[]): void {
+    const wall = this.#host.wall();
+    for (const key of keys) this.#showKey(key, wall);
+    let next = Infinity;
+    for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
+    if (next < Infinity) this.#arm("expiry", Math.max(0, Math.min(next - wall, DEADLINES_MS)), () => this.expire());
     for (const watcher of [...this.#watchers]) watcher();
+  }
+
+  #showKey(address: Key, wall: Millis): void {
+    const set = this.#records.get(address) ?? EMPTY;
+    const own = this.#own.get(address);
+    this.#deadlines.delete(address);
+    if (own !== undefined) {
+      const { write, stored, cancel } = own;
+      const isTold =
+        set.siblings.some(({ operation }) => operation === write.operation) ||
+        (stored?.isAlone === true && descends(set.clock, stored.clock));
+      if (!isTold) {
+        if (this.shown.get(address)?.versions[0] !== write)
+          this.shown.set(address, { address, versions: [write], clock: [] });
+        return;
+      }
+      cancel?.();
+      this.#own.delete(address);
+    }
+    if (set === EMPTY) return void this.shown.delete(address);
+    const deadlines = set.siblings.flatMap(({ value }) => deadlineOf(value) ?? []).filter((at) => at > wall);
+    if (deadlines.length > 0) this.#deadlines.set(address, Math.min(...deadlines));
+    this.shown.set(address, { address, versions: set.siblings.map((one) => readableAt(wall, one)), clock: set.clock });
+    this.#host.onRead(address, set);
+  }
+
+  #arm(name: "linger" | "loading" | "expiry", ms: Millis, callback: () => void): void {
+    this.#timers.get(name)?.();
+    if (!this.#stop.signal.aborted && !this.#host.closed.aborted)
+      this.#timers.set(name, this.#host.after(ms, callback));
   }
 }
 
-/** The followed keys of a store, by prefix. */
+export interface WatchedKey {
+  shown(): Shown | undefined;
+  state(): State;
+  readonly stop: () => void;
+}
+
+/** All keys that a store follows. */
 export class FollowedPrefixes {
   readonly #host: FollowHost;
-  readonly #prefixes = new Map<string, FollowedKeys>();
+  readonly #all = new Set<FollowedKeys>();
 
   constructor(host: FollowHost) {
     this.#host = host;
+    host.closed.addEventListener("abort", () => {
+      for (const keys of [...this.#all]) keys.stop();
+    });
   }
 
-  /** Ask for it anew each time: it is given up when nobody watches. */
-  of(prefix: string): FollowedKeys {
-    const stopped = (): void => void this.#prefixes.delete(prefix);
-    const known = this.#prefixes.get(prefix) ?? new FollowedKeys(this.#host, prefix, stopped);
-    this.#prefixes.set(prefix, known);
-    return known;
+  /** These keys, and maybe more. Watch them at once: they are given up when their last watcher has gone. */
+  of(prefix: string, isOneKey = false): FollowedKeys {
+    for (const keys of this.#all) if (keys.has(prefix) && (isOneKey || !keys.isOneKey)) return keys;
+    const keys: FollowedKeys = new FollowedKeys(this.#host, prefix, isOneKey, () => this.#all.delete(keys));
+    this.#all.add(keys);
+    return keys;
   }
 
-  /** See `FollowedKeys.writes`. */
-  writes(key: Key, write: OwnWrite): (stored: boolean) => void {
-    const ends = [...this.#prefixes.values()].map((followed) => followed.writes(key, write));
-    return (stored) => {
-      for (const end of ends) end(stored);
+  /** Calls `changed` when the key's versions or its state have changed, and when the store closes. */
+  watchKey({ all }: KeyForms, changed: () => void): WatchedKey {
+    const forms = all.map((form) => ({ form, keys: this.of(form, true) }));
+    const shown = () => forms.map(({ form, keys }) => keys.shown.get(form)).find((one) => one !== undefined);
+    const state = () => forms.find(({ keys }) => keys.state !== "live")?.keys.state ?? "live";
+    let before = [shown(), state()];
+    const look = (): void => {
+      if (before[0] === shown() && before[1] === state() && !this.#host.closed.aborted) return;
+      before = [shown(), state()];
+      changed();
     };
+    const stops = forms.map(({ keys }) => keys.watch(look));
+    return { shown, state, stop: () => stops.forEach((stop) => stop()) };
+  }
+
+  /** See `FollowedKeys.writes`. Undefined if nothing shows the key. */
+  writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
+    const ends = [...this.#all].filter((keys) => keys.has(key)).map((keys) => keys.writes(key, write));
+    return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
   }
 }

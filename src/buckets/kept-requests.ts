@@ -1,79 +1,104 @@
 /**
  * Requests that do not fail because other nodes are away. They ask for the usual quorum first. If fewer nodes answer, a
- * read returns what there is, and a write is kept on as many nodes as there are, at least one. Both attempts of a write
- * have one operation id, so the store counts them once.
+ * read returns what there is, and a write is kept on as many nodes as there are, at least one.
  *
- * A node that has just opened is waited for, because its first request often comes before it has met its cluster.
+ * They wait for a node that has just opened, because the first request often comes before it has met its cluster.
  */
 
-import type { Context, GetOptions, GetResult, PutOptions, PutResult } from "../api.ts";
-import { NotReadyError, QuorumError } from "../base/errors.ts";
-import type { Millis } from "../core/protocol/identifiers.ts";
+import type { GetOptions, GetResult, PutOptions, PutResult } from "../api.ts";
+import { NotReadyError, QuorumError, TooManySiblingsError } from "../base/errors.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import { encodeContext } from "../wire/context.ts";
 
-/** How long to wait for the quorum before what there is will do. */
+/** How long to wait for the quorum before fewer nodes will do. */
 const QUORUM_MS: Millis = 2_000;
 /** The time limit of a request that names none. A newcomer needs some seconds to meet its cluster. */
 const REQUEST_MS: Millis = 15_000;
 const NOT_READY_PAUSE_MS: Millis = 50;
 
-export interface RequestHost {
-  get(key: string, options: GetOptions): Promise<GetResult>;
-  /** `value` is null for a delete. With `at`, the write is dated so, and not by this node's clock. */
-  put(key: string, value: Uint8Array | null, options: PutOptions, at?: Millis): Promise<PutResult>;
-  now(): Millis;
-  /** By the clock on the wall, which dates writes. */
-  wall(): Millis;
-  pause(ms: Millis): Promise<void>;
-  /** False once the store is closed for good. */
-  isOpen(): boolean;
+/** What only the store itself says about a write; see `ClientWrite`. */
+export interface WriteTerms {
+  readonly at: Millis;
+  readonly siblingsMax?: number | undefined;
 }
 
-export interface KeptWrite {
-  readonly value: Uint8Array | null;
-  readonly context: Context | undefined;
-  readonly operation: string;
-  readonly at?: Millis | undefined;
+export interface RequestHost {
+  get(key: string, options: GetOptions): Promise<GetResult>;
+  /** `value` is null for a delete. The store keeps these very bytes. */
+  put(key: string, value: Uint8Array | null, options: PutOptions, terms: WriteTerms): Promise<PutResult>;
+  self(): NodeId;
+  now(): Millis;
+  /** The wall clock, which dates writes. */
+  wall(): Millis;
+  /** Returns a function that cancels the call. */
+  after(ms: Millis, callback: () => void): () => void;
+  /** Aborts once the store is closed for good. */
+  readonly closed: AbortSignal;
 }
 
 /** `reached` is false if fewer nodes have answered than were asked for. */
-export async function keptGet(
-  host: RequestHost,
-  key: string,
-  options: GetOptions,
-): Promise<GetResult & { readonly reached: boolean }> {
-  const attempt = (timeoutMs: Millis, fewer: boolean) =>
-    host.get(key, { ...options, timeoutMs, ...(fewer && { r: 1, pr: 0 }) });
-  const { result, reached } = await kept(host, options, attempt);
-  return { ...result, reached };
+export type Kept<Result> = Result & { readonly reached: boolean };
+
+/** Waits so long, or until the signal aborts. */
+export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted === true) return resolve();
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = host.after(ms, end);
+    signal?.addEventListener("abort", end);
+  });
 }
 
-export async function keptPut(
-  host: RequestHost,
-  key: string,
-  { value, context, operation, at }: KeptWrite,
-  options: PutOptions,
-): Promise<PutResult> {
-  const { result } = await kept(host, options, (timeoutMs, fewer) =>
-    host.put(key, value, { ...options, context, operation, timeoutMs, ...(fewer && { w: 1, pw: 0, dw: 0 }) }, at),
+export function keptGet(host: RequestHost, key: Key, options: GetOptions): Promise<Kept<GetResult>> {
+  return kept(host, options, (timeoutMs, missed) =>
+    host.get(key, { ...options, timeoutMs, ...(missed !== undefined && { r: 1, pr: 0 }) }),
   );
-  return result;
+}
+
+/** `options` must name the operation, so that both attempts are one write. */
+export function keptPut(
+  host: RequestHost,
+  key: Key,
+  value: Uint8Array | null,
+  options: PutOptions,
+  terms: WriteTerms,
+): Promise<Kept<PutResult>> {
+  return kept(host, options, async (timeoutMs, missed) => {
+    if (missed === undefined) return host.put(key, value, { ...options, timeoutMs }, terms);
+    const fewer = { ...options, timeoutMs, w: 1, pw: 0, dw: Math.min(1, options.dw ?? 0) };
+    if (missed.answered.length === 0) return host.put(key, value, fewer, { at: terms.at });
+    try {
+      // A node has stored it. If it was replaced since then, it must not be written anew.
+      return await host.put(key, value, fewer, { at: terms.at, siblingsMax: 0 });
+    } catch (error) {
+      if (!(error instanceof TooManySiblingsError)) throw error;
+      const { siblings, report } = await host.get(key, { r: 1, pr: 0, timeoutMs });
+      const context = options.context ?? encodeContext({ key, clock: [], first: host.self() });
+      return { context, siblings: siblings.length, report };
+    }
+  });
 }
 
 async function kept<Result>(
   host: RequestHost,
   { timeoutMs = REQUEST_MS }: { readonly timeoutMs?: Millis },
-  attempt: (timeoutMs: Millis, fewer: boolean) => Promise<Result>,
-): Promise<{ readonly result: Result; readonly reached: boolean }> {
+  attempt: (timeoutMs: Millis, missed: QuorumError | undefined) => Promise<Result>,
+): Promise<Kept<Result>> {
   const deadline = host.now() + timeoutMs;
-  let fewer = false;
+  let missed: QuorumError | undefined;
   for (;;) {
     const leftMs = Math.max(1, deadline - host.now());
     try {
-      return { result: await attempt(fewer ? leftMs : Math.min(QUORUM_MS, leftMs), fewer), reached: !fewer };
+      const result = await attempt(Math.ceil(missed === undefined ? Math.min(QUORUM_MS, leftMs / 2) : leftMs), missed);
+      return { ...result, reached: missed === undefined };
     } catch (error) {
-      if (error instanceof QuorumError && !fewer) fewer = true;
-      else if (error instanceof NotReadyError && host.isOpen() && host.now() < deadline)
-        await host.pause(NOT_READY_PAUSE_MS);
+      if (error instanceof QuorumError && missed === undefined) missed = error;
+      else if (error instanceof NotReadyError && !host.closed.aborted && host.now() < deadline)
+        await pause(host, NOT_READY_PAUSE_MS);
       else throw error;
     }
   }

@@ -1,42 +1,47 @@
 /**
- * One key for each text, however its accents were typed. Phones and computers encode "é" as one character or as two,
- * and people cannot see the difference. New keys are stored in the composed form (Unicode's NFC). A key that exists in
- * another form, because an older program wrote it, keeps that form.
- *
- * Limits: KEYS_MAX answers are remembered; a forgotten one is looked up again.
+ * Keys as callers type them. Phones and computers encode "é" as one character or as two, and people cannot see the
+ * difference. New keys are stored in the composed form (Unicode's NFC). A key that exists in another form keeps it.
  */
 
-const KEYS_MAX = 1_000;
+import type { BucketOptions } from "../api.ts";
+import { InvalidKeyError } from "../base/errors.ts";
+import { clientKey } from "../canary.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { wordsFor } from "../driver/invalid-argument.ts";
 
-export class KeyForms {
-  readonly #stored = new Map<string, string>();
+export interface KeyForms {
+  /** Where to look for the key, in this order. The form as typed comes first, in case several exist. */
+  readonly all: readonly Key[];
+  /** Where it is stored if none of them exists. */
+  readonly fresh: Key;
+}
 
-  /**
-   * The form in which the key is stored, or is to be stored. `exists` says whether the store has a key in exactly this
-   * form; undefined if it cannot be sure now.
-   */
-  async of(key: string, exists: (form: string) => Promise<boolean | undefined>): Promise<string> {
-    const composed = key.normalize("NFC");
-    const decomposed = key.normalize("NFD");
-    if (composed === decomposed) return key;
-    const known = this.#stored.get(composed);
-    if (known !== undefined) return known;
-    let isSure = true;
-    let found = composed;
-    for (const form of new Set([composed, decomposed, key])) {
-      const answer = await exists(form);
-      if (answer === undefined) isSure = false;
-      if (answer !== true) continue;
-      found = form;
-      break;
-    }
-    if (isSure) this.#remember(composed, found);
-    return found;
+/** Throws an `InvalidKeyError` unless the key is text or a number. Objects would all share "[object Object]". */
+export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknown>["keys"]): KeyForms {
+  if (typeof key !== "string" && !(typeof key === "number" && Number.isFinite(key)))
+    throw new InvalidKeyError(`A key of a bucket is text, but this is ${wordsFor(key)}. Nothing was sent.`);
+  const text = String(key);
+  const fresh = clientKey(`${bucket}/${keys === "composed" ? text.normalize("NFC") : text}`);
+  if (keys !== "composed") return { all: [fresh], fresh };
+  const all = new Set([`${bucket}/${text}`, fresh, `${bucket}/${text.normalize("NFD")}`]);
+  return { all: [...all].filter(isKey), fresh };
+}
+
+/** The decomposed form is longer, and may be too long. */
+function isKey(text: string): text is Key {
+  try {
+    return clientKey(text) === text;
+  } catch {
+    return false;
   }
+}
 
-  #remember(composed: string, stored: string): void {
-    this.#stored.set(composed, stored);
-    const [oldest] = this.#stored.keys();
-    if (this.#stored.size > KEYS_MAX && oldest !== undefined) this.#stored.delete(oldest);
+/** What all forms begin with, in whole characters. */
+export function commonPrefix({ all, fresh }: KeyForms): string {
+  let prefix = "";
+  for (const character of fresh) {
+    if (!all.every((form) => form.startsWith(character, prefix.length))) break;
+    prefix += character;
   }
+  return prefix;
 }

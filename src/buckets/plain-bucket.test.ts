@@ -81,12 +81,12 @@ test.each<readonly [string, unknown, RegExp]>([
   ["a date", { at: new Date(0) }, /`at` in the value is of type Date/],
   ["no number", [1, NaN], /`1` in the value is NaN/],
   ["an infinite number", Infinity, /Infinity/],
-  ["a large integer", { id: 1n }, /`id` in the value is 1/],
+  ["a large integer", { id: 1n }, /`id` in the value is a BigInt/],
   ["nothing", undefined, /The value is undefined/],
   ["a hole in a list", [undefined], /`0` in the value is undefined/],
   ["a function", { run: () => 1 }, /`run` in the value is a function/],
   ["bytes", { photo: new Uint8Array(2) }, /Uint8Array/],
-  ["an object of a class", new (class Person {})(), /of type Object/],
+  ["an object of a class", new (class Person {})(), /of a class/],
 ])("%s is refused by name, and nothing is stored", async (_, value, text) => {
   const [store] = await open(1);
   const bucket = store.bucket<unknown>("things");

@@ -1,50 +1,47 @@
 /**
- * What this store has last read or written of each key, for buckets whose writes replace it, and the turns of writers:
- * two changes of one key never run at the same time in one store.
+ * What this store has read, shown or written of each key, for buckets whose writes replace it.
  *
  * Limits: KEYS_MAX keys. A forgotten key is read again before the next write.
  */
 
-import type { Context } from "../api.ts";
-import { joinClocks } from "../core/replica/dvvset.ts";
+import { SIBLINGS_MAX } from "../base/limits.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
-import { decodeContext, encodeContext } from "../wire/context.ts";
+import { type Clock, type Sibling, covers, joinClocks } from "../core/replica/dvvset.ts";
 
-const KEYS_MAX = 10_000;
+const KEYS_MAX = 20_000;
+
+interface Seen {
+  readonly clock: Clock;
+  /** Own writes that the clock may not cover: they failed, or their dot was not reported. */
+  readonly unplaced: readonly string[];
+}
 
 export class SeenVersions {
-  readonly #contexts = new Map<Key, Context>();
-  readonly #turns = new Map<Key, Promise<unknown>>();
+  readonly #keys = new Map<Key, Seen>();
 
-  of(key: Key): Context | undefined {
-    return this.#contexts.get(key);
+  of(key: Key): Seen | undefined {
+    return this.#keys.get(key);
   }
 
   /** A read that began before the last write may end after it, so what was seen earlier stays seen. */
-  add(key: Key, context: Context): void {
-    const before = this.#contexts.get(key);
-    const now = decodeContext(key, context);
-    const clock = before === undefined ? now.clock : joinClocks(decodeContext(key, before).clock, now.clock);
-    this.#contexts.delete(key);
-    this.#contexts.set(key, encodeContext({ key, clock, first: now.first }));
-    const [oldest] = this.#contexts.keys();
-    if (this.#contexts.size > KEYS_MAX && oldest !== undefined) this.#contexts.delete(oldest);
+  add(key: Key, clock: Clock, unplaced: readonly string[] = []): void {
+    const before = this.#keys.get(key) ?? { clock: [], unplaced: [] };
+    this.#keys.delete(key);
+    this.#keys.set(key, {
+      clock: joinClocks(before.clock, clock),
+      unplaced: [...before.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
+    });
+    if (this.#keys.size > KEYS_MAX) this.#keys.delete(this.#keys.keys().next().value!);
   }
 
-  /** A write has failed and may still take effect: the next one has to read first. */
-  forget(key: Key): void {
-    this.#contexts.delete(key);
-  }
-
-  /** Runs `work` when all earlier work on the key has ended, whether it succeeded or not. */
-  async inTurn<Result>(key: Key, work: () => Promise<Result>): Promise<Result> {
-    const before = this.#turns.get(key);
-    const turn = before === undefined ? work() : before.then(work, work);
-    this.#turns.set(key, turn);
-    try {
-      return await turn;
-    } finally {
-      if (this.#turns.get(key) === turn) this.#turns.delete(key);
-    }
+  /** Finds the unplaced writes among these siblings, so that the next write replaces them. Others stay unseen. */
+  place(key: Key, siblings: readonly Sibling[]): void {
+    const seen = this.#keys.get(key);
+    if (seen === undefined) return;
+    const dotsOf = (own: boolean) =>
+      siblings.flatMap(({ operation, dots }) => (seen.unplaced.includes(operation) === own ? dots : []));
+    const unseen = dotsOf(false).filter((dot) => !covers(seen.clock, dot));
+    const own = dotsOf(true).filter((dot) => !unseen.some((other) => covers([dot], other)));
+    this.#keys.set(key, { clock: own.reduce((clock, dot) => joinClocks(clock, [dot]), seen.clock), unplaced: [] });
   }
 }

@@ -1,70 +1,69 @@
 /**
- * Writes of this store that fewer nodes have than they asked for. The store tries each of them again when more nodes
- * answer, with its operation id, so that it counts once. A later write of the same key takes its place.
- *
- * States of a write: waiting, under way, spread (it is forgotten).
+ * Counts the keys whose last write from this store is on fewer nodes than it asked for. Hints and repair spread such a
+ * write. This class has it acknowledged again when enough nodes answer. It never writes it anew, because that would
+ * bring back a value that was replaced meanwhile.
  */
 
-import { NotReadyError, QuorumError, TabringError } from "../base/errors.ts";
+import type { PutOptions } from "../api.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import type { PutOptions, PutResult } from "../api.ts";
-import type { KeptWrite, RequestHost } from "./kept-requests.ts";
+import { type Clock, descends } from "../core/replica/dvvset.ts";
 import { LiveSource } from "../live.ts";
+import { type RequestHost, pause } from "./kept-requests.ts";
 
-const AGAIN_MS: Millis = 2_000;
+const AGAIN_MS: Millis = 1_000;
+const KEYS_AT_ONCE = 32;
 
-interface Waiting extends KeptWrite {
-  readonly options: PutOptions;
+export interface UnspreadWrite {
+  readonly options: PutOptions & { readonly w: number };
+  /** Covers the write. */
+  readonly clock: Clock;
 }
 
 export class UnspreadWrites {
   readonly count = new LiveSource(0, "live");
-  readonly #host: Pick<RequestHost, "put" | "pause" | "isOpen">;
-  readonly #isSpread: (key: Key, result: PutResult, w: number | undefined) => boolean;
-  readonly #waiting = new Map<Key, Waiting>();
+  readonly #host: RequestHost;
+  readonly #reachable: () => number;
+  readonly #waiting = new Map<Key, UnspreadWrite>();
   #running = false;
 
-  constructor(
-    host: Pick<RequestHost, "put" | "pause" | "isOpen">,
-    isSpread: (key: Key, result: PutResult, w: number | undefined) => boolean,
-  ) {
+  /** `reachable` counts the nodes that could take a copy now. */
+  constructor(host: RequestHost, reachable: () => number) {
     this.#host = host;
-    this.#isSpread = isSpread;
+    this.#reachable = reachable;
+    host.closed.addEventListener("abort", () => this.count.end());
   }
 
-  /** The latest write of a key, and whether enough nodes have it. */
-  wrote(key: Key, write: KeptWrite, options: PutOptions, reached: boolean): void {
-    if (reached) this.#waiting.delete(key);
-    else this.#waiting.set(key, { ...write, options });
+  /** The latest write of a key; undefined if enough nodes have it. */
+  set(key: Key, write: UnspreadWrite | undefined): void {
+    if (write === undefined) this.#waiting.delete(key);
+    else this.#waiting.set(key, write);
     this.count.set(this.#waiting.size);
     if (this.#waiting.size > 0 && !this.#running) void this.#run();
   }
 
   async #run(): Promise<void> {
+    const { closed } = this.#host;
     this.#running = true;
-    while (this.#waiting.size > 0 && this.#host.isOpen()) {
-      await this.#host.pause(AGAIN_MS);
-      for (const [key, write] of [...this.#waiting]) {
-        if (this.#waiting.get(key) !== write) continue;
-        const isOver = await this.#tryAgain(key, write);
-        if (isOver && this.#waiting.get(key) === write) this.#waiting.delete(key);
-        this.count.set(this.#waiting.size);
-        // The others would wait for the same nodes.
-        if (!isOver) break;
-      }
+    while (this.#waiting.size > 0 && !closed.aborted) {
+      await pause(this.#host, AGAIN_MS, closed);
+      const reachable = this.#reachable();
+      const due = [...this.#waiting].filter(([, { options }]) => options.w <= reachable);
+      while (due.length > 0 && !closed.aborted)
+        await Promise.allSettled(
+          due.splice(0, KEYS_AT_ONCE).map(async ([key, write]) => {
+            if ((await this.#hasSpread(key, write)) && this.#waiting.get(key) === write) this.set(key, undefined);
+          }),
+        );
     }
     this.#running = false;
   }
 
-  /** Returns true if the write has spread, or never will because the store refuses it. */
-  async #tryAgain(key: Key, { value, context, operation, at, options }: Waiting): Promise<boolean> {
-    try {
-      const { signal: _, ...rest } = options;
-      const result = await this.#host.put(key, value, { ...rest, context, operation }, at);
-      return this.#isSpread(key, result, options.w);
-    } catch (error) {
-      if (!(error instanceof TabringError)) throw error;
-      return !(error instanceof QuorumError || error instanceof NotReadyError);
-    }
+  async #hasSpread(key: Key, { options, clock }: UnspreadWrite): Promise<boolean> {
+    const { signal: _, ...again } = options;
+    const got = await this.#host.get(key, { r: again.w });
+    const own = got.siblings.find(({ operation }) => operation === again.operation);
+    if (own === undefined) return descends(got.clock, clock);
+    const { report } = await this.#host.put(key, own.value, again, { at: own.at, siblingsMax: 0 });
+    return report.answered.length >= again.w;
   }
 }

@@ -4,11 +4,9 @@
  * quorums and operation ids.
  */
 
-/** An argument has the wrong type, or an option has an unknown name or value. Nothing was done. */
-export class InvalidArgumentError extends TypeError {
-  override readonly name: string = "InvalidArgumentError";
-  readonly code = "invalid-argument";
-}
+import { InvalidArgumentError, wordsFor } from "./invalid-argument.ts";
+
+export { InvalidArgumentError, wordsFor };
 
 export interface Kind {
   readonly wanted: string;
@@ -63,14 +61,6 @@ export function oneOf(...choices: readonly string[]): Kind {
 
 export function isPlain(given: unknown): given is Readonly<Record<string, unknown>> {
   return typeof given === "object" && given !== null && !Array.isArray(given) && !ArrayBuffer.isView(given);
-}
-
-/** Describes a value in words. Leaves out its content, which may be a secret. */
-export function wordsFor(given: unknown): string {
-  if (typeof given === "string") return "text";
-  if (typeof given === "function") return "a function";
-  if (typeof given !== "object" || given === null) return String(given);
-  return `of type ${Object.prototype.toString.call(given).slice(8, -1)}`;
 }
 
 /**

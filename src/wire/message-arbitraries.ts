@@ -228,6 +228,7 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   dw: ownersQuorum,
   policy: fc.constantFrom("siblings", "last-write-wins", undefined),
   actor: maybe(actor),
+  siblingsMax: maybe(fc.nat(1)),
 });
 
 const report: fc.Arbitrary<RequestReport> = record({

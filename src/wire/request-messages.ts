@@ -203,6 +203,7 @@ export const coordinatePut = message<CoordinatePut>("coordinate-put", {
     dw: fromForm(2, optional("whether there is a dw", strictQuorum), undefined),
     policy: optional("whether there is a policy", choice("a conflict policy", ["siblings", "last-write-wins"])),
     actor: fromForm(3, optional("whether there is an actor", actor), undefined),
+    siblingsMax: fromForm(3, optional("whether siblings are limited", uint("a limit of siblings", 0, 1)), undefined),
   }),
 });
 

@@ -537,6 +537,11 @@ export interface ClientWrite {
    * uses its own. Set whenever the put may reach several coordinators; see `operation-dots.ts`.
    */
   readonly actor?: Actor | undefined;
+  /**
+   * The coordinator refuses a new write that would leave more siblings. With 1 it must replace all that the
+   * coordinator has. With 0 it must be there already, and is only replicated again. Older builds ignore it.
+   */
+  readonly siblingsMax?: number | undefined;
   /** Wall-clock time at the client's node. */
   readonly at: Millis;
   /** How many durable acknowledgements to wait for; undefined for the default of the bucket or the cluster. */

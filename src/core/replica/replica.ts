@@ -500,7 +500,7 @@ export class Replica {
     const { set, dot, aheadMs } = mint(all, write, actor, checksum);
     if (aheadMs > CLOCKS_DIFFER_MS) this.#env.note({ what: "clocks-differ", key: state.key, byMs: aheadMs });
     const siblings = set.siblings.length;
-    if (siblings > SIBLINGS_MAX) {
+    if (siblings > (write.siblingsMax ?? SIBLINGS_MAX)) {
       this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
       return;
     }

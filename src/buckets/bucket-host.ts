@@ -1,0 +1,92 @@
+/** What all buckets of a store share: its requests, what it has seen and follows, and the turns of writers. */
+
+import type { Store } from "../api.ts";
+import { toHex } from "../base/bytes.ts";
+import { bucketNamed } from "../core/membership/buckets.ts";
+import type { Key, NodeId } from "../core/protocol/identifiers.ts";
+import { writersOf } from "../core/requests/request-quorum.ts";
+import type { StoreHost } from "../store-parts.ts";
+import { ExpiredKeys } from "./expired-keys.ts";
+import { FollowedPrefixes } from "./followed-keys.ts";
+import type { RequestHost } from "./kept-requests.ts";
+import { SeenVersions } from "./seen-versions.ts";
+import { UnspreadWrites } from "./unspread-writes.ts";
+import type { MergeRules } from "./versions.ts";
+
+/** The keys are those of the store: `name/key`. */
+export interface BucketHost extends RequestHost, MergeRules {
+  readonly seen: SeenVersions;
+  readonly unspread: UnspreadWrites;
+  readonly followed: FollowedPrefixes;
+  readonly expired: ExpiredKeys;
+  /** How many copies a write asks for, however few nodes there are. */
+  writersOf(key: Key, w: number | undefined): number;
+  firstOwner(key: Key): NodeId;
+  newOperation(): string;
+  /** A random whole number from 0 to `bound` - 1. */
+  below(bound: number): number;
+  /** Runs `work` when all earlier work of this store on the key has ended, whether it succeeded or not. */
+  inTurn<Result>(key: Key, work: () => Promise<Result>): Promise<Result>;
+  /** Runs `work` while no other tab of this browser runs work on the key. */
+  inTurnOfTabs<Result>(key: Key, work: () => Promise<Result>): Promise<Result>;
+  /** Throws unless the store is open. */
+  demandOpen(): void;
+}
+
+export function bucketHost(
+  store: Pick<Store, "get" | "preferenceList">,
+  { parts, driver, wall, random, demandOpen }: StoreHost,
+  put: RequestHost["put"],
+  closed: AbortSignal,
+): BucketHost {
+  const requests: RequestHost = {
+    get: (key, options) => store.get(key, options),
+    put,
+    self: () => parts().node,
+    now: () => parts().clock.now(),
+    wall,
+    after: (ms, callback) => parts().clock.after(ms, callback),
+    closed,
+  };
+  const expired = new ExpiredKeys(requests);
+  const turns = new Map<Key, Promise<unknown>>();
+  return {
+    ...requests,
+    demandOpen,
+    expired,
+    seen: new SeenVersions(),
+    // Any key's preference list names all nodes that store data.
+    unspread: new UnspreadWrites(requests, () => store.preferenceList("any").filter((node) => node.reachable).length),
+    followed: new FollowedPrefixes({
+      ...requests,
+      onRead: (key, set) => expired.onRead(key, set),
+      isLight: () => parts().light === true,
+      follow: (prefix, signal) => driver().follow(prefix, signal),
+      readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
+      readPrefix: async (prefix, signal) => (await import("./prefix-reader.ts")).readPrefix(driver(), prefix, signal),
+    }),
+    writersOf(key, w) {
+      const { view } = driver();
+      return view === undefined ? (w ?? 1) : writersOf(view, key, w);
+    },
+    firstOwner: (key) =>
+      store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node,
+    newOperation: () => toHex(parts().random(16)),
+    below: (bound) => random().below(bound),
+    async inTurn(key, work) {
+      const turn = turns.get(key)?.then(work, work) ?? work();
+      turns.set(key, turn);
+      try {
+        return await turn;
+      } finally {
+        if (turns.get(key) === turn) turns.delete(key);
+      }
+    },
+    inTurnOfTabs: (key, work) => parts().inTurnOfTabs?.(`tabring/${parts().cluster}/update/${key}`, work) ?? work(),
+    policyOf: (bucket) => bucketNamed(driver().view?.buckets ?? [], bucket)?.properties.policy,
+    mergeNamed(merge) {
+      const { merges = {} } = parts();
+      return Object.hasOwn(merges, merge) ? merges[merge] : undefined;
+    },
+  };
+}
