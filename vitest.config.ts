@@ -20,20 +20,20 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        plugins: [svelte({ configFile: false })],
+        plugins: [svelte({ configFile: false }), pageSnippets("node")],
         test: {
           name: "node",
           environment: "node",
           // Files share a process and load common modules once, which takes a third of the time. It is safe because
           // the modules keep nothing but caches.
           isolate: false,
-          include: ["{src,signaling,app,e2e}/**/*.test.ts"],
+          include: ["{src,signaling,app,e2e,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**"],
         },
       },
       {
         extends: true,
-        plugins: [pageSnippets()],
+        plugins: [pageSnippets("browser")],
         // Otherwise Vite finds these packages in the first run on a fresh machine, and reloads the page under a test.
         optimizeDeps: {
           include: [
@@ -52,7 +52,7 @@ export default defineConfig({
         },
         test: {
           name: "browser",
-          include: ["{src,app}/**/*.browser.test.ts"],
+          include: ["{src,app}/**/*.browser.test.ts", "src/page-snippets-run.test.ts"],
           browser: {
             enabled: true,
             headless: true,

@@ -96,11 +96,12 @@ export class LiveSource<Value> implements Live<Value> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Value> {
-    let isFresh = false;
+    let isFresh = true;
     let wake = (): void => undefined;
     const stop = this.#add(
       () => {
-        isFresh = true;
+        // That the store has closed is no new value.
+        isFresh ||= !this.#ended;
         wake();
       },
       () => wake(),

@@ -1,6 +1,6 @@
 /**
  * README.md, CONTRIBUTING.md and docs/*.md without a browser: no code block is left out, each command exists with its
- * flags, and files and links are there. `page-snippets.browser.test.ts` runs the other blocks.
+ * flags, and files and links are there. `page-snippets-run.test.ts` runs the other blocks.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -80,6 +80,7 @@ function commandFault(line: string): string | undefined {
   if (program === undefined) return undefined;
   if (program === "npx") {
     const [tool = "", ...given] = rest;
+    if (tool === "tabring") return commandFault(["npm start --", ...given].join(" "));
     if (!existsSync(`${ROOT}node_modules/.bin/${tool}`)) return `there is no tool ${tool}`;
     const flag = given.find((word) => word.startsWith("-") && !TOOL_FLAGS[tool]?.includes(word));
     if (flag !== undefined) return `${flag} is not among the TOOL_FLAGS of ${tool}: add it there if it exists`;
@@ -87,6 +88,8 @@ function commandFault(line: string): string | undefined {
     return file === undefined ? undefined : `there is no file ${file}`;
   }
   if (program !== "npm") return `only npm and npx can be checked, not ${program}`;
+  // The tests of the package make and install it.
+  if (["install", "pack"].includes(rest[0] ?? "")) return undefined;
   const name = rest[0] === "run" ? rest[1] : rest[0];
   const command = scripts[name ?? ""];
   if (command === undefined) return `package.json has no script ${name}`;
@@ -193,8 +196,14 @@ describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
   const text = textOf(page);
 
   test("every code block is run or checked", () => {
-    const unknown = codeBlocks(page, text).filter(({ language }) => language !== SHELL && !RUN.has(language));
-    expect(unknown.map(({ line, language }) => `${page}:${line}: nobody runs "${language}"`)).toEqual([]);
+    const known = [SHELL, ...RUN.browser, ...RUN.node];
+    for (const { language, line, code } of codeBlocks(page, text)) {
+      // Such a block quotes a file that has a test of its own.
+      const file = / file=(\S+)$/.exec(language)?.[1];
+      const flat = (lines: string): string => lines.replace(/^ +/gm, "");
+      if (file === undefined) expect(known, `${page}:${line}`).toContain(language);
+      else expect(flat(textOf(file)), `${page}:${line}`).toContain(flat(code));
+    }
   });
 
   test("every command exists, with its flags", () => {

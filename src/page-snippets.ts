@@ -12,6 +12,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import type { Plugin } from "vite";
+import { ENTRY_POINTS } from "./entry-points.ts";
 
 export interface CodeBlock {
   /** Path from the repository's root. */
@@ -25,12 +26,12 @@ export interface CodeBlock {
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const LIST = "virtual:page-snippets";
 const BLOCK = "virtual:page-snippet/";
-/** Languages of blocks that run as modules. */
-export const RUN: ReadonlySet<string> = new Set(["ts", "js"]);
+/** Languages of blocks that run as modules, by where they run. */
+export const RUN = { browser: ["ts", "js"], node: ["ts node"] };
 
-/** README.md and every page under docs/. */
+/** README.md and the pages under docs/. The reference is generated, and has a test of its own. */
 export function pages(): readonly string[] {
-  const docs = readdirSync(`${ROOT}docs`).filter((name) => name.endsWith(".md"));
+  const docs = readdirSync(`${ROOT}docs`).filter((name) => name.endsWith(".md") && name !== "reference.md");
   return ["README.md", ...docs.sort().map((name) => `docs/${name}`)];
 }
 
@@ -54,8 +55,10 @@ export function codeBlocks(page: string, text: string): CodeBlock[] {
   return blocks;
 }
 
-export function scripts(): CodeBlock[] {
-  return pages().flatMap((page) => codeBlocks(page, textOf(page)).filter(({ language }) => RUN.has(language)));
+function scripts(place: keyof typeof RUN): CodeBlock[] {
+  return pages().flatMap((page) =>
+    codeBlocks(page, textOf(page)).filter(({ language }) => RUN[place].includes(language)),
+  );
 }
 
 interface Names {
@@ -117,24 +120,25 @@ export function moduleOf(
 const idOf = ({ page, line }: Pick<CodeBlock, "page" | "line">): string => `${BLOCK}${page}:${line}`;
 
 /** Serves `virtual:page-snippets`, the list of all blocks, and the blocks themselves. */
-export function pageSnippets(): Plugin {
+export function pageSnippets(place: keyof typeof RUN): Plugin {
   const resolved = (id: string): string => `\0${id}`;
   return {
     name: "tabring:page-snippets",
+    enforce: "pre",
     resolveId(id) {
-      if (id === "tabring") return `${ROOT}src/index.ts`;
+      if (Object.hasOwn(ENTRY_POINTS, id)) return ROOT + ENTRY_POINTS[id];
       return id === LIST || id.startsWith(BLOCK) ? resolved(id) : undefined;
     },
     load(id) {
       if (id === resolved(LIST)) {
-        const entries = scripts().map((block) => {
+        const entries = scripts(place).map((block) => {
           const { page, line } = block;
           return `{ page: ${JSON.stringify(page)}, line: ${line}, run: () => import(${JSON.stringify(idOf(block))}) }`;
         });
         return `export const snippets = [${entries.join(",\n")}];`;
       }
       if (!id.startsWith(resolved(BLOCK))) return undefined;
-      const all = scripts();
+      const all = scripts(place);
       const block = all.find((each) => resolved(idOf(each)) === id);
       if (block === undefined) throw new Error(`${id.slice(1)} is no code block any more`);
       const earlier = all.filter(({ page, line }) => page === block.page && line < block.line);

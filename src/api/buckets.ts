@@ -17,7 +17,7 @@ export interface Codec<Value> {
 /**
  * If you leave out `codec`, values are JSON, and the bucket behaves as most people expect: `conflicts` is "newest",
  * `overwrites` is "seen", `offline` is "keep" and `keys` is "composed". With a codec these four are "throw", "nothing",
- * "fail" and "exact", as they were before they could be chosen.
+ * "fail" and "exact".
  */
 export interface BucketOptions<Value> {
   readonly codec: Codec<Value>;
@@ -43,7 +43,7 @@ export interface BucketOptions<Value> {
   /**
    * What a put or a delete without a `context` replaces.
    * - nothing: it stands beside what is there.
-   * - seen: what this store has last read or written of the key. If that is nothing, it reads first. What nobody here
+   * - seen: what this store has read, shown or written of the key. If that is nothing, it reads first. What nobody here
    *   has seen is never replaced.
    */
   readonly overwrites?: "nothing" | "seen";
@@ -122,7 +122,8 @@ export interface BucketPutResult extends PutResult {
  */
 export interface Bucket<Value> {
   /**
-   * Reads a key.
+   * Reads a key. Rejects with a `QuorumError` if too few nodes answer, with an `UnknownMergeError` if there are several
+   * values and nothing makes one of them, and with what the codec throws.
    *
    * ```ts
    * const { value = "nothing yet" } = await notes.get("today");
@@ -130,7 +131,8 @@ export interface Bucket<Value> {
    */
   get(key: string, options?: GetOptions): Promise<BucketGetResult<Value>>;
   /**
-   * Writes a value. Throws an `InvalidArgumentError` if the codec cannot express it.
+   * Writes a value. Rejects with an `InvalidArgumentError` if JSON would change it, with a `ValueTooLargeError` above
+   * 1 MiB, and with a `QuorumError` if too few nodes store it.
    *
    * ```ts
    * await notes.put("today", "buy tea");
@@ -138,7 +140,7 @@ export interface Bucket<Value> {
    */
   put(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Deletes a key.
+   * Deletes a key. Rejects like `put`.
    *
    * ```ts
    * await notes.delete("yesterday");
@@ -146,8 +148,8 @@ export interface Bucket<Value> {
    */
   delete(key: string, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Writes a first value, unless the key has one; then `created` is false. All tabs may do so as they open: equal
-   * values count once. A value that was written while others were away gives way to any that they have.
+   * Writes a first value, unless the key has one or was deleted; then `created` is false. All tabs may do so as they
+   * open: equal values count once, and any other write is shown before them. Rejects like `put`.
    *
    * ```ts
    * await notes.create("welcome", "Tap here to write");
@@ -158,7 +160,7 @@ export interface Bucket<Value> {
    * Reads the value, passes it to `change` (undefined if there is none) and writes the result with the context of the
    * read. Changes of one key run one after another in all tabs of a browser. If another device wrote in between, and
    * `conflicts` is "newest", the change is made again on what it wrote. To count on many devices at once, use a
-   * counter.
+   * counter. Rejects like `get` and `put`, and with what `change` throws.
    *
    * ```ts
    * await store.bucket<number>("visits").update("today", (visits = 0) => visits + 1);
@@ -180,7 +182,7 @@ export interface Bucket<Value> {
   list(options?: ListOptions & { readonly signal?: AbortSignal }): Promise<readonly Entry<Value>[]>;
   /**
    * One key, kept up to date: the nodes that have it tell of each change. A write of this page is there at once. You
-   * get the same object for the same key.
+   * get the same object for the same key. Throws an `InvalidKeyError` if it is not a valid key.
    *
    * ```ts
    * notes.live("today").subscribe((text) => (document.title = text ?? "nothing yet"));
@@ -188,7 +190,8 @@ export interface Bucket<Value> {
    */
   live(key: string): Live<Value | undefined>;
   /**
-   * All keys, or those that the options name, kept up to date and sorted by key.
+   * All keys, or those that the options name, kept up to date and sorted by key. A value that cannot be decoded or
+   * merged is left out, and its error is reported like an error of an event listener.
    *
    * ```ts
    * notes.live().subscribe((entries) => console.log(entries.length));
@@ -196,9 +199,15 @@ export interface Bucket<Value> {
    */
   live(options?: ListOptions): Live<readonly Entry<Value>[]>;
   /**
-   * Yields the present state and then every new one. It reads the key again every `intervalMs`, 1,000 by default, until
-   * the signal aborts or the store is closed. If the codec or the reconciler throws, that state is skipped and the
-   * error is reported like an error of an event listener.
+   * Yields the present state and then every new one. It ends when the signal aborts or the store is closed. While too
+   * few nodes can tell of changes, it reads every `intervalMs`, 1,000 by default.
+   *
+   * Throws errors that will not go away, such as an `InvalidKeyError` or an `UnknownMergeError`. If the codec or the
+   * reconciler throws, that state is skipped and the error is reported like an error of an event listener.
+   *
+   * ```ts
+   * for await (const { values } of notes.watch("today")) console.log(values);
+   * ```
    */
   watch(key: string, options?: GetOptions & { intervalMs?: number }): AsyncIterable<BucketGetResult<Value>>;
 }

@@ -9,7 +9,7 @@
  * ```
  */
 export interface Live<Value> extends AsyncIterable<Value> {
-  /** The last that is known; undefined, or an empty list, before anything is. */
+  /** The last that is known; undefined, or an empty list, before anything is. It changes only while subscribed. */
   readonly current: Value;
   /**
    * - loading: nothing is known yet.

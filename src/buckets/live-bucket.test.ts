@@ -1,7 +1,8 @@
 /** Lists and live values of a bucket, on real nodes in memory. */
 
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { InvalidArgumentError } from "../driver/arguments.ts";
+import { json } from "../json.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import type { Entry, Live } from "../api.ts";
 import type { TabringStore } from "../store.ts";
@@ -52,9 +53,7 @@ test("a change arrives in other stores by itself, and is there at once in its ow
     [undefined, undefined],
   ]);
   const put = hers.put("today", "tea");
-  await Promise.resolve();
-  await Promise.resolve();
-  expect(mine.at(-1)).toBe("tea");
+  expect(hers.live("today").current).toBe("tea");
   await during(put);
   await cluster.clock.pass(50);
   expect(texts.at(-1)).toBe("tea");
@@ -62,7 +61,8 @@ test("a change arrives in other stores by itself, and is there at once in its ow
   await during(hers.delete("today"));
   await cluster.clock.pass(50);
   expect([texts.at(-1), lists.at(-1)]).toEqual([undefined, []]);
-  expect(his.live("today")).toBe(his.live("today"));
+  expect(bob.bucket("notes").live("today")).toBe(his.live("today"));
+  expect(bob.bucket("notes").live({ prefix: "t" })).toBe(his.live({ prefix: "t" }));
 });
 
 test("a light client follows changes like a member", async () => {
@@ -93,19 +93,77 @@ test("with the others away a list shows what is here, and catches up when they a
   expect([live.state, keysOf(lists.at(-1)!)]).toEqual(["live", ["one", "two"]]);
 });
 
-test("a loop over a live value ends with the store", async () => {
+test("loops get each change without polling, and end with the store", async () => {
+  const [ada, bob] = await open(3);
+  const notes = ada.bucket<string>("notes");
+  await during(notes.put("today", "tea"));
+  const collect = async <Value>(changes: AsyncIterable<Value>): Promise<Value[]> => {
+    const all: Value[] = [];
+    for await (const value of changes) all.push(value);
+    return all;
+  };
+  const loops = Promise.all([collect(notes.live("today")), collect(notes.live()), collect(notes.watch("today"))]);
+  await cluster.clock.pass(3_000);
+  const reads = vi.spyOn(ada, "get");
+  await cluster.clock.pass(20_000);
+  expect(reads).not.toHaveBeenCalled();
+  await during(bob.bucket<string>("notes").put("today", "milk"));
+  await during(ada.close());
+  const [values, lists, watched] = await loops;
+  expect(values).toEqual(["tea", "milk"]);
+  expect(lists).toMatchObject([[{ value: "tea" }], [{ value: "milk" }]]);
+  expect(watched).toMatchObject([{ value: "tea" }, { value: "milk" }]);
+  await expect(notes.list()).rejects.toMatchObject({ code: "not-ready" });
+});
+
+test("a write replaces what a live value has shown", async () => {
+  const [ada, bob] = await open(3);
+  const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
+  told(hers.live("today"));
+  told(his.live());
+  for (const [i, notes] of [hers, his, hers, his].entries()) await during(notes.put("today", `${i}`));
+  expect((await during(hers.get("today"))).values).toEqual(["3"]);
+});
+
+test("a write that fails disappears from live values again", async () => {
   const [ada] = await open(1);
   const notes = ada.bucket<string>("notes");
   await during(notes.put("today", "tea"));
-  const seen: (string | undefined)[] = [];
-  const loop = (async () => {
-    for await (const value of notes.live("today")) {
-      seen.push(value);
-      if (seen.length === 2) break;
-    }
-  })();
-  await cluster.clock.pass(3_000);
-  await during(notes.put("today", "milk"));
-  await loop;
-  expect(seen).toEqual(["tea", "milk"]);
+  const texts = told(notes.live("today"));
+  await cluster.clock.pass(100);
+  ada.faults.fillDisk(true);
+  await expect(during(notes.put("today", "milk"))).rejects.toThrow(/disk/);
+  expect(texts).toEqual([undefined, "tea", "milk", "tea"]);
+});
+
+test("changing a list changes no later one, and many writes in a row are told together", async () => {
+  const [ada] = await open(1);
+  const todos = ada.bucket<{ done: boolean }>("todos");
+  const lists = told(todos.live());
+  const puts = Promise.all(["a", "b", "c"].map((key) => todos.put(key, { done: false })));
+  await Promise.resolve();
+  expect(lists.map(keysOf)).toEqual([[], ["a", "b", "c"]]);
+  await during(puts);
+  (await during(todos.list()))[0]!.value.done = true;
+  expect((await during(todos.list()))[0]!.value).toEqual({ done: false });
+});
+
+test("what cannot be listed never looks empty", async () => {
+  const [ada, bob, eve] = await open(3);
+  const phone = await cluster.open(9, true);
+  await during(Promise.all([bob.close(), eve.close()]));
+  await cluster.clock.pass(20_000);
+  const refused = { code: "incomplete-list" };
+  await expect(during(ada.bucket("notes", { codec: json() }).list())).rejects.toMatchObject(refused);
+  await during(ada.close());
+  await expect(during(phone.bucket("notes").list())).rejects.toMatchObject(refused);
+});
+
+test("wrong arguments are refused at once", async () => {
+  const [ada] = await open(1);
+  const notes = ada.bucket<string>("notes");
+  expect(() => notes.live("x".repeat(2_000))).toThrow(/over the limit/);
+  expect(() => notes.live({ prefix: "\ud83d" })).toThrow(/surrogate/);
+  expect(() => notes.live().subscribe("draw" as never)).toThrow(InvalidArgumentError);
+  await expect(notes.watch("a", { r: 9 })[Symbol.asyncIterator]().next()).rejects.toThrow(/r is 9/);
 });

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
 import { json } from "../json.ts";
-import { MemoryCluster } from "../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../memory-cluster.ts";
 import type { TabringStore } from "../store.ts";
 
 let cluster: MemoryCluster;
@@ -15,6 +15,16 @@ async function open(size: number): Promise<readonly [TabringStore, TabringStore,
   return cluster.stores as unknown as readonly [TabringStore, TabringStore, TabringStore];
 }
 const during = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
+
+async function cutOffFirst(): Promise<void> {
+  for (const other of [2, 3]) cluster.hub.cut(nodeId(1), nodeId(other));
+  await cluster.clock.pass(20_000);
+}
+
+async function heal(): Promise<void> {
+  cluster.hub.heal();
+  await cluster.clock.pass(40_000);
+}
 
 test("saving twice leaves the second value, also without waiting for the first", async () => {
   const [store] = await open(3);
@@ -57,14 +67,25 @@ test("a deleted key is gone, also if another tab wrote it since this one looked"
   expect(await during(his.get("tomorrow"))).toMatchObject({ value: undefined, values: [] });
 });
 
-test("updates at the same moment all count, in one store and in two", async () => {
-  const [ada, bob] = await open(3);
+test("updates at the same moment all count: in one store, and on five devices and a phone with a slow network", async () => {
+  const [ada, bob] = await open(5);
+  await cluster.open(9, true);
   const add = (count = 0) => count + 1;
-  const [hers, his] = [ada.bucket<number>("counts"), bob.bucket<number>("counts")];
-  await during(Promise.all([hers.update("a", add), hers.update("a", add), hers.update("a", add)]));
-  expect((await during(his.get("a"))).value).toBe(3);
-  await during(Promise.all([hers.update("a", add), his.update("a", add)]));
-  expect((await during(hers.get("a"))).value).toBe(5);
+  const thrice = (store: TabringStore) => [1, 2, 3].map(() => store.bucket<number>("counts").update("a", add));
+  await during(Promise.all(thrice(ada)));
+  expect((await during(bob.bucket("counts").get("a"))).values).toEqual([3]);
+  for (const [i, store] of cluster.stores.entries()) store.faults.addLatency(5 * i);
+  await during(Promise.all(cluster.stores.flatMap(thrice)));
+  expect((await during(bob.bucket("counts").get("a"))).values).toEqual([21]);
+});
+
+test("updates on two sides of a partition are both kept", async () => {
+  const [ada, bob] = await open(3);
+  await cutOffFirst();
+  await during(ada.bucket<string>("notes").update("a", () => "tea"));
+  await during(bob.bucket<string>("notes").update("a", () => "milk"));
+  await heal();
+  expect(await during(ada.bucket("notes").list())).toMatchObject([{ value: "milk", conflict: true }]);
 });
 
 test("updates at the same moment also count with a codec", async () => {
@@ -146,4 +167,56 @@ test("a first value is written once, and never hides one that others have", asyn
   await during(hers.put("welcome", "Hello, Bob"));
   expect((await during(his.create("welcome", "Hello"))).created).toBe(false);
   expect((await during(his.get("welcome"))).value).toBe("Hello, Bob");
+});
+
+test("a first value neither returns after its delete, nor hides an earlier edit that its tab could not see", async () => {
+  const [ada, bob] = await open(3);
+  const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
+  await during(hers.create("gone", "Hello"));
+  await during(hers.delete("gone"));
+  expect((await during(his.create("gone", "Hello"))).created).toBe(false);
+  await cutOffFirst();
+  await during(his.put("welcome", "Hello, Bob"));
+  expect((await during(hers.create("welcome", "Hello"))).created).toBe(true);
+  await heal();
+  expect(await during(hers.list())).toMatchObject([{ key: "welcome", value: "Hello, Bob" }]);
+});
+
+test("a write that was replaced before its store saw it spread does not come back", async () => {
+  const [ada, bob] = await open(3);
+  await cutOffFirst();
+  await during(ada.bucket<string>("notes").put("today", "tea"));
+  const { context } = await during(ada.get("notes/today", { r: 1 }));
+  await during(bob.bucket<string>("notes").put("today", "milk", { context }));
+  await heal();
+  expect(ada.unspread.current).toBe(0);
+  expect((await during(bob.bucket("notes").get("today"))).values).toEqual(["milk"]);
+});
+
+test("saving again and again while alone replaces the own value, and keeps one that was never seen", async () => {
+  const [ada, bob] = await open(3);
+  const hers = ada.bucket<string>("notes");
+  await during(hers.put("today", "tea"));
+  await during(bob.bucket<string>("notes").put("today", "milk"));
+  await cutOffFirst();
+  for (const text of ["b", "br", "bread"]) await during(hers.put("today", text));
+  expect((await during(hers.get("today"))).values.toSorted()).toEqual(["bread", "milk"]);
+});
+
+test("a read follows the writes that were begun before it, also of a key with an accent", async () => {
+  const [ada] = await open(3);
+  const places = ada.bucket<number>("places");
+  for (const [i, key] of ["caf\u00e9", "cafe\u0301", "caf\u00e9"].entries()) void places.put(key, i);
+  expect((await during(places.get("cafe\u0301"))).values).toEqual([2]);
+});
+
+test("both spellings stay reachable where an older program wrote both", async () => {
+  const [ada] = await open(1);
+  const keys = ["cafe\u0301", "caf\u00e9"];
+  for (const [i, key] of keys.entries()) await during(ada.put(`places/${key}`, utf8Encode(`${i}`)));
+  const places = ada.bucket<number>("places");
+  for (const [i, key] of keys.entries()) {
+    expect((await during(places.get(key))).value).toBe(i);
+    expect((await during(places.list({ prefix: key }))).map(({ value }) => value)).toEqual([0, 1]);
+  }
 });

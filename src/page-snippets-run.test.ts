@@ -1,4 +1,4 @@
-/** Runs every TypeScript and JavaScript block of README.md and docs/*.md in a page with real stores, in order. */
+/** Runs every TypeScript and JavaScript block of README.md and docs/*.md with real stores, in a page or in Node. */
 
 import { snippets } from "virtual:page-snippets";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
@@ -16,12 +16,14 @@ async function closeStores(modules: readonly Readonly<Record<string, unknown>>[]
 }
 
 test("there are blocks to run", () => {
-  expect(snippets.length).toBeGreaterThan(10);
+  expect(snippets.length).toBeGreaterThan(0);
 });
 
 describe.each([...new Set(snippets.map(({ page }) => page))])("%s", (page) => {
   const modules: Readonly<Record<string, unknown>>[] = [];
-  beforeAll(() => void history.replaceState(null, "", location.pathname + location.search));
+  beforeAll(() => {
+    if (typeof history !== "undefined") history.replaceState(null, "", location.pathname + location.search);
+  });
   afterAll(() => closeStores(modules), CLOSED_MS);
 
   test.each(snippets.filter((snippet) => snippet.page === page))("the code at line $line runs", async ({ run }) => {

@@ -1,0 +1,13 @@
+/** For tests and tools: the source of each entry point of the package, from the repository's root. */
+export const ENTRY_POINTS: Readonly<Record<string, string>> = {
+  tabring: "src/index.ts",
+  "tabring/crdt": "src/crdt.ts",
+  "tabring/presence": "src/presence.ts",
+  "tabring/react": "src/react.ts",
+  "tabring/yjs": "src/yjs.ts",
+  "tabring/keyv": "src/keyv.ts",
+  "tabring/unstorage": "src/unstorage.ts",
+  "tabring/testing": "src/testing.ts",
+  "tabring/server": "signaling/store-server.ts",
+  "tabring/vite": "signaling/vite.ts",
+};
