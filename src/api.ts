@@ -18,6 +18,7 @@ import type {
   RewindReport,
 } from "./api/backups.ts";
 import type { Bucket, BucketEntry, BucketOptions, BucketSettings } from "./api/buckets.ts";
+import type { Channel } from "./api/channels.ts";
 import type { StoreEvents } from "./api/events.ts";
 import type { FaultControls } from "./api/faults.ts";
 import type { StoreInspector } from "./api/inspector.ts";
@@ -32,6 +33,7 @@ import type { StatisticsFigures } from "./core/statistics/statistics.ts";
 
 export type * from "./api/backups.ts";
 export type * from "./api/buckets.ts";
+export type * from "./api/channels.ts";
 export type * from "./api/events.ts";
 export type * from "./api/faults.ts";
 export type * from "./api/inspector.ts";
@@ -86,6 +88,17 @@ export interface Store extends AsyncDisposable {
    * and spread when other nodes answer. Other tabs of this browser count as nodes; see `StoreStatus.oneZone`.
    */
   readonly unspread: Live<number>;
+  /**
+   * Opens a channel for messages that no node stores, such as cursors. Light clients have channels too. Throws an
+   * `InvalidArgumentError` unless the name has 1 to 256 characters, and a `NotReadyError` if the store is closed.
+   *
+   * ```ts
+   * const chat = store.channel<string>("chat");
+   * chat.on((text, from) => console.log(from, text));
+   * chat.send("hello");
+   * ```
+   */
+  channel<Message>(name: string): Channel<Message>;
   /**
    * Sets the defaults for requests to one bucket, in the whole cluster. The new settings replace the old ones. It
    * resolves when this node has stored them; gossip brings them to the others, and each node uses what it knows. If two

@@ -6,6 +6,7 @@
 export type * from "./api.ts";
 export { newCluster, openStore, parseSecret } from "./open-store.ts";
 export { InvalidClusterOptionsError } from "./open-options.ts";
+export { ChannelLimitError } from "./store-channels.ts";
 export { InvalidFaultError } from "./store-faults.ts";
 export { DepartedError, MembershipChangeError } from "./operator.ts";
 export { mergeOf } from "./buckets/versions.ts";

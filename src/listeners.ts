@@ -22,7 +22,7 @@ export class Listeners<Events extends object> {
     this.#listeners.set(name, listeners);
     listeners.add(listener);
     const off = (): void => {
-      listeners.delete(listener);
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(name);
       signal?.removeEventListener("abort", off);
     };
     signal?.addEventListener("abort", off);

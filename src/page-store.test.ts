@@ -16,6 +16,7 @@ import type { StoreStatus } from "./api.ts";
 import { nodeId } from "./memory-cluster.ts";
 import { type MakeOpening, PageStore } from "./page-store.ts";
 import { json } from "./json.ts";
+import { presence } from "./presence.ts";
 
 const utf8 = new TextEncoder();
 
@@ -259,4 +260,30 @@ describe("a page that is left and shown again", () => {
     await browser.settle();
     expect(canary.report.rounds).toBe(stopped);
   });
+});
+
+test("channels and presence continue when the page comes back", async () => {
+  const other = await PageStore.open(browser.make, undefined, () => () => undefined);
+  store = await PageStore.open(browser.make, undefined, browser.watch);
+  browser.hub.transports.get(nodeId(2))!.connect(nodeId(1));
+  const heard: string[] = [];
+  const [near, far] = [store.channel<string>("chat"), other.channel<string>("chat")];
+  far.on((text) => far.send(`echo ${text}`));
+  near.on((text) => heard.push(text));
+  presence(store, { name: "Ada" });
+  const { others } = presence(other, { name: "Bob" });
+  await browser.settle();
+  near.send("before");
+  await browser.settle();
+  browser.watcher!.onLeaving();
+  near.send("away");
+  await browser.settle();
+  expect(others.current).toEqual([]);
+  browser.watcher!.onResumed("restored");
+  await browser.settle();
+  near.send("after");
+  await browser.settle();
+  expect(heard).toEqual(["echo before", "echo after"]);
+  expect(others.current).toEqual([{ node: nodeId(2), state: { name: "Ada" } }]);
+  await other.close();
 });

@@ -11,6 +11,7 @@ import type {
   BucketOptions,
   BucketSettings,
   Canary,
+  Channel,
   ClusterStatistics,
   GetOptions,
   GetResult,
@@ -52,11 +53,13 @@ import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
 import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
 import { readableAt, withDeadline } from "./expiry.ts";
+import { EXTENSION_HOST } from "./extension-host.ts";
 import { Founding } from "./founding.ts";
 import { Listeners } from "./listeners.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { DepartedError } from "./operator.ts";
 import { backupCalls } from "./store-backups.ts";
+import { StoreChannels } from "./store-channels.ts";
 import { StoreFaults } from "./store-faults.ts";
 import { inspectorOf } from "./store-inspector.ts";
 import { StoreMembership } from "./store-membership.ts";
@@ -107,6 +110,8 @@ export class TabringStore implements Store {
   readonly #membership = new StoreMembership(this.#host);
   readonly #backups = backupCalls(this.#host);
   readonly #over = new AbortController();
+  readonly #channels = new StoreChannels(this.#host, this.#over.signal);
+  readonly [EXTENSION_HOST] = this.#channels.extensionHost;
   readonly #buckets = bucketHost(
     this,
     this.#host,
@@ -199,6 +204,10 @@ export class TabringStore implements Store {
     if (options !== undefined) return makeBucket(this.#buckets, name, options);
     if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
     return this.#plainBuckets.get(name) as Bucket<Value>;
+  }
+
+  channel<Message>(name: string): Channel<Message> {
+    return this.#channels.open(name);
   }
 
   async setBucket(name: string, settings: BucketSettings): Promise<void> {
@@ -424,6 +433,7 @@ export class TabringStore implements Store {
       light: parts.light === true,
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });
+        this.#channels.onNote(note);
         const warning = warningOf(note);
         if (warning !== undefined) this.#listeners.tell("warning", warning);
         if (changesStatus(note)) this.#queueStatus();
@@ -434,6 +444,7 @@ export class TabringStore implements Store {
         this.#listeners.tell("refused", { error, peer });
         this.#queueStatus();
       },
+      onHeard: (channel, author, text) => this.#channels.onHeard(channel, author, text),
       onLinks: () => this.#queueStatus(),
       onDisk: () => this.#queueStatus(),
       onDeparted: (standing, by) => {

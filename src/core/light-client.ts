@@ -25,6 +25,7 @@ import type { Answer } from "./protocol/answer.ts";
 import type { Config } from "./protocol/config.ts";
 import type { Effect, NodePhase, Note } from "./protocol/effect.ts";
 import type { NodeEvent } from "./protocol/event.ts";
+import { ChannelRouter } from "./channels/channel-router.ts";
 import { Follower } from "./follow/follower.ts";
 import { FailureDetector } from "./membership/failure-detector.ts";
 import { PeerSender } from "./membership/peer-sender.ts";
@@ -72,6 +73,7 @@ export class LightClient {
   readonly #collector: StatisticsCollector;
   readonly #clients: ClientRequests;
   readonly #follower: Follower;
+  readonly #channels: ChannelRouter;
   #now: Millis = 0;
   #phase: NodePhase = "starting";
   #effects: Effect[] = [];
@@ -103,6 +105,7 @@ export class LightClient {
       followed: (request, what) => this.#answer(request, { kind: "followed", what }),
       askSelf: undefined,
     });
+    this.#channels = new ChannelRouter(env, this.#detector, "light");
     this.#hedging = new Hedging(options.config.hedges);
     this.#clients = new ClientRequests(
       env,
@@ -199,6 +202,7 @@ export class LightClient {
       hedging: this.#hedging.memory,
       survey: this.#collector.memory,
       follower: this.#follower.memory,
+      channels: this.#channels.memory,
     };
   }
 
@@ -265,6 +269,7 @@ export class LightClient {
     "client-gather-more": ({ request }) => this.#answer(request, NOTHING_GATHERED),
     "client-follow": ({ request, prefix }) => this.#follower.start(request, prefix),
     "client-follow-more": ({ request }) => this.#follower.more(request),
+    "channel-post": ({ post }) => this.#channels.send(post),
     "client-sizes": ({ request }) => this.#answer(request, { kind: "report-sizes", sizes: [] }),
     "client-statistics": ({ request, timeoutMs = this.#config.requestTimeoutMs }) =>
       this.#collector.start(request, timeoutMs),
@@ -338,6 +343,9 @@ export class LightClient {
         break;
       case "follow-news":
         this.#follower.onNews(message);
+        break;
+      case "channel-message":
+        this.#channels.onMessage(message);
         break;
       case "probe":
         this.#detector.onProbe(from, message);

@@ -9,6 +9,7 @@ import { HistoryLedger } from "./backup/history-ledger.ts";
 import { HistoryPruner } from "./backup/history-pruner.ts";
 import { PartitionReadServer } from "./backup/partition-read-server.ts";
 import { PartitionReader } from "./backup/partition-reader.ts";
+import { ChannelRouter } from "./channels/channel-router.ts";
 import { FollowRelay } from "./follow/follow-relay.ts";
 import { FollowServer } from "./follow/follow-server.ts";
 import { Follower } from "./follow/follower.ts";
@@ -126,6 +127,7 @@ export class NodeParts {
   readonly followServer: FollowServer;
   readonly follower: Follower;
   readonly followRelay: FollowRelay;
+  readonly channels: ChannelRouter;
   readonly limits: PeerLimits;
   readonly admission: Admission;
   readonly slowPeers: SlowPeers;
@@ -232,6 +234,7 @@ export class NodeParts {
           .filter((member) => member.node !== env.self && !isGone(member))
           .map((member) => member.node),
     });
+    this.channels = new ChannelRouter(env, this.detector, "member");
     this.sender = new PeerSender(env, this.detector, {
       mayReceive: (peer, message) => !bringsRecords(message) || !this.replicaServer.isStranger(peer),
       sent: (peer, message) => this.slowPeers.onSent(peer, message),

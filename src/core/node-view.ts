@@ -179,6 +179,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     follower: parts.follower.memory,
     followSource: parts.followServer.memory,
     followRelay: parts.followRelay.memory,
+    channels: parts.channels.memory,
     limits: parts.limits.memory,
     admission: parts.admission.memory,
     slowPeers: parts.slowPeers.memory,

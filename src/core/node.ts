@@ -211,6 +211,7 @@ export class DynamoNode {
     "client-gather-more": ({ request }) => this.#parts.partitionReader.more(request),
     "client-follow": ({ request, prefix }) => this.#parts.follower.start(request, prefix),
     "client-follow-more": ({ request }) => this.#parts.follower.more(request),
+    "channel-post": ({ post }) => this.#parts.channels.send(post),
     "set-bucket": ({ request, name, properties }) => {
       const what = { kind: "bucket-set", refusal: { code: "not-ready" } } as const;
       if (this.#phase === "starting") this.#effects.push({ kind: "answer", request, what });
@@ -520,6 +521,7 @@ export class DynamoNode {
     },
     "follow-page": (message, from) => this.#parts.follower.onPage(from, message),
     "follow-news": (message) => this.#parts.follower.onNews(message),
+    "channel-message": (message) => this.#parts.channels.onMessage(message),
     "release-request": (message, from) => this.#parts.release.onRequest(from, message),
     "release-reply": (message, from) => this.#parts.release.onReleaseReply(from, message),
     "known-request": ({ request, incarnation, version }, from) => {

@@ -19,7 +19,7 @@ import type { Followed } from "../core/follow/followed.ts";
 import type { Gathered, Gathering } from "../core/backup/partition-read.ts";
 import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../core/protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, PartitionSize } from "../core/protocol/message.ts";
+import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../core/protocol/message.ts";
 import type { ChangeRefusal, MembershipChange } from "../core/membership/membership-change.ts";
 import type { View } from "../core/membership/membership.ts";
 import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
@@ -59,6 +59,8 @@ export interface DriverOptions {
   readonly onRefused?: (error: Error, peer: NodeId | undefined) => void;
   /** The node no longer belongs to the cluster, and other nodes have all its data. */
   readonly onDeparted?: (standing: "left" | "removed", by: NodeId) => void;
+  /** A message of a channel has arrived. */
+  readonly onHeard?: (channel: string, author: NodeId, text: string) => void;
   /** A link came up or was lost. */
   readonly onLinks?: () => void;
   /** `diskRefusal` has changed. */
@@ -149,6 +151,11 @@ export class Driver {
   /** Founds the cluster; see the event `found-cluster`. */
   found(parameters: ClusterParameters): void {
     this.#step({ kind: "found-cluster", parameters });
+  }
+
+  /** Sends a message on a channel. It is lost if the node is not open. */
+  post(post: ChannelPost): void {
+    this.#step({ kind: "channel-post", post });
   }
 
   setHidden(hidden: boolean): void {
@@ -408,6 +415,8 @@ export class Driver {
         return void this.#disk.loadLeaves(effect);
       case "answer":
         return this.#callers.answer(effect.request, effect.what);
+      case "channel-heard":
+        return this.#options.onHeard?.(effect.channel, effect.author, effect.text);
       case "departed":
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":

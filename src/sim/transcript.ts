@@ -185,6 +185,8 @@ const messages: Formats<Message, "kind"> = {
   "follow-page": (message, names) =>
     `follow-page #${message.request} ${message.outcome} ${message.records.map(({ key, set }) => `${key} ${formatSet(set, names)}`).join(", ")}${message.next === undefined ? "" : " and more"}`,
   "follow-news": (message, names) => `follow-news ${message.key} ${formatSet(message.set, names)}`,
+  "channel-message": ({ channel, author, sequence }, names) =>
+    `channel-message ${channel} ${names.node(author)}:${sequence}`,
   "recent-request": (message) =>
     `recent-request #${message.request} ${message.log === undefined ? "head" : `since ${message.since.map(({ position, partitions }) => `${position} (${partitions.length})`).join(", ")}`}`,
   "recent-reply": (message) =>
@@ -294,6 +296,7 @@ const events: Formats<NodeEvent, "kind"> = {
   "client-gather-more": (event) => `client-gather-more #${event.request}`,
   "client-follow": (event) => `client-follow #${event.request} ${event.prefix}`,
   "client-follow-more": (event) => `client-follow-more #${event.request}`,
+  "channel-post": ({ post }) => `channel-post ${post.channel}`,
   "set-bucket": (event) => `set-bucket #${event.request} ${event.name} ${formatBucket(event.properties)}`,
   "client-statistics": (event) => `client-statistics #${event.request}`,
   "client-abandoned": (event) => `client-abandoned #${event.request}`,
@@ -367,6 +370,7 @@ const effects: Formats<Effect, "kind"> = {
   "load-leaves": (effect) => `load-leaves #${effect.ticket}`,
   scan: (effect) => `scan #${effect.ticket} ${effect.store} after ${effect.after === "" ? "start" : effect.after}`,
   answer: (effect, names) => `${effect.what.kind} #${effect.request}${formatAnswer(effect.what, names)}`,
+  "channel-heard": ({ channel, author }, names) => `channel-heard ${channel} from ${names.node(author)}`,
   departed: (effect) => `departed ${effect.standing}`,
   note: (effect, names) => `* ${formatNote(effect.note, names)}`,
 };

@@ -15,6 +15,7 @@ import { OversizedError, ProtocolVersionError, UnknownMessageError } from "../ba
 import type { Epoch } from "../core/protocol/identifiers.ts";
 import type { Message } from "../core/protocol/message.ts";
 import { formOf, FORMS, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
+import { channelMessage } from "./channel-messages.ts";
 import type { Field } from "./fields.ts";
 import { MESSAGE_BYTES_MAX } from "./frame.ts";
 import * as membership from "./membership-messages.ts";
@@ -96,6 +97,7 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "follow-request": { id: 57, body: transfer.followRequest },
   "follow-page": { id: 58, body: transfer.followPage },
   "follow-news": { id: 59, body: transfer.followNews },
+  "channel-message": { id: 60, body: channelMessage },
   "sizes-request": { id: 55, body: statistics.sizesRequest },
   "sizes-reply": { id: 56, body: statistics.sizesReply },
   "statistics-request": { id: 48, body: statistics.statisticsRequest },

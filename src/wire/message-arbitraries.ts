@@ -509,6 +509,15 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     upTo: uint,
   }),
   "follow-news": record({ prefix: fc.constantFrom("", "carts/", "ä/"), key, set: dvvSet }),
+  "channel-message": record({
+    author: nodeId,
+    stream: uint,
+    sequence: uint,
+    to: maybe(nodeIds),
+    covered: nodeIds,
+    channel: key,
+    text: fc.json({ maxDepth: 1 }),
+  }),
   "statistics-request": record({ request: uint }),
   "statistics-reply": record({ request: uint, statistics }),
 };

@@ -105,6 +105,7 @@ export function familyOf(kind: Flight["kind"], role: Flight["role"]): Family {
     case "gossip-digest":
     case "gossip-versions":
     case "gossip-news":
+    case "channel-message":
     case "load-news":
     case "light-hello":
     case "view-request":

@@ -116,6 +116,8 @@ export type Effect =
   | { readonly kind: "answer"; readonly request: RequestId; readonly what: Answer }
   /** This node has left the cluster, and others have all its data: the host may delete its disk. */
   | { readonly kind: "departed"; readonly standing: "left" | "removed"; readonly by: NodeId }
+  /** A message of a channel has arrived for this node. */
+  | { readonly kind: "channel-heard"; readonly channel: string; readonly author: NodeId; readonly text: string }
   /** An entry of the trace. Changes nothing. */
   | { readonly kind: "note"; readonly note: Note };
 

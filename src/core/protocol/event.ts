@@ -7,7 +7,7 @@ import type { Gathering } from "../backup/partition-read.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
 import type { MembershipChange } from "../membership/membership-change.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
-import type { ClientWrite, Message } from "./message.ts";
+import type { ChannelPost, ClientWrite, Message } from "./message.ts";
 import type { ProtocolRange } from "./protocol-versions.ts";
 
 export type NodeEvent = { readonly at: Millis } & (
@@ -58,6 +58,8 @@ export type NodeEvent = { readonly at: Millis } & (
   | { readonly kind: "client-follow"; readonly request: RequestId; readonly prefix: string }
   /** Waits for the next news. */
   | { readonly kind: "client-follow-more"; readonly request: RequestId }
+  /** Sends a message on a channel; not answered. */
+  | { readonly kind: "channel-post"; readonly post: ChannelPost }
   /** Sets the defaults for requests to a bucket; answered by `bucket-set`. */
   | {
       readonly kind: "set-bucket";

@@ -466,6 +466,24 @@ export interface FollowNews {
   readonly set: DvvSet;
 }
 
+/** What a caller sends on a channel. */
+export interface ChannelPost {
+  readonly channel: string;
+  readonly text: string;
+  /** Undefined: for all nodes. */
+  readonly to: readonly NodeId[] | undefined;
+}
+/** "Tell your listeners, and pass it on." Neither answered nor stored. */
+export interface ChannelMessage extends ChannelPost {
+  readonly kind: "channel-message";
+  readonly author: NodeId;
+  /** Names one start of the author, within which `sequence` grows. */
+  readonly stream: number;
+  readonly sequence: number;
+  /** Nodes to which it need not be passed on, beside the author. */
+  readonly covered: readonly NodeId[];
+}
+
 /** "What have you counted since you started?" Nothing depends on the answer. */
 export interface StatisticsRequest {
   readonly kind: "statistics-request";
@@ -522,6 +540,7 @@ export type Message =
   | FollowRequest
   | FollowPage
   | FollowNews
+  | ChannelMessage
   | StatisticsRequest
   | StatisticsReply;
 

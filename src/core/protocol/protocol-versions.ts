@@ -9,7 +9,7 @@
  *       requests count their hops; durability of writes (dw, buffers); load in the gossip and beside sizes; one
  *       more count in the statistics
  *   3   a forwarded put names the actor of its dot, so that all retries have the same dot; the report of a
- *       request says whose disk refused; long clocks are shortened by proof; keys can be followed
+ *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -77,6 +77,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "follow-request": [3],
   "follow-page": [3],
   "follow-news": [3],
+  "channel-message": [3],
   "light-hello": [2],
   "view-request": [2],
   "view-reply": [2],

@@ -189,6 +189,7 @@ export class InternedStates {
           shows ||= effect.note.what === "tombstone-reaped" || effect.note.what === "clock-shortened";
           break;
         case "connect":
+        case "channel-heard":
         case "departed":
           break;
         default:

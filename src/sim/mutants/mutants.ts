@@ -1330,6 +1330,32 @@ export const mutants = mutantsIn<Mutant>({
         '{ outcome: "page", records: records.slice(0, -1), damaged, next: done ? undefined : entries.at(-1)?.address }',
     },
   },
+  "core/channels/channel-router.ts": {
+    "late-copy-is-heard": {
+      trap: "A message of a channel arrives twice, and after a newer one.",
+      bug: "Only a copy of the latest message is dropped.",
+      caughtBy: ["scenario"],
+      scenario: "channel-across-gaps",
+      find: "sequence <= known.sequence",
+      replace: "sequence === known.sequence",
+    },
+    "restarted-sender-is-unheard": {
+      trap: "A reloaded tab is not heard.",
+      bug: "Messages are counted by author, not by its start.",
+      caughtBy: ["scenario"],
+      scenario: "channel-across-gaps",
+      find: "`${author} ${stream}`",
+      replace: "author",
+    },
+    "addressed-message-needs-a-link": {
+      trap: "A light client cannot answer another one.",
+      bug: "A message for some nodes is sent to these alone.",
+      caughtBy: ["scenario"],
+      scenario: "channel-across-gaps",
+      find: "isFor(node) || (needsMembers && passesOn)",
+      replace: "isFor(node)",
+    },
+  },
   "core/follow/follow-server.ts": {
     "followed-past-the-end-of-the-log": {
       trap: "A live list lacks a change for ever.",

@@ -76,6 +76,13 @@ export class ScenarioChecks {
         return valuesOf(this.#clients.get(node, key, more));
       case "disk":
         return valuesOf(this.#recordOf(node, key));
+      case "heard":
+        return this.#cluster.heard.flatMap((one) => (one.node === node ? [one.text] : [])).join(" ") || "nothing";
+      case "follows": {
+        const followed = this.#clients.followed.get(node);
+        if (followed === undefined) throw new ScenarioError(`${subject} follows nothing`);
+        return word === undefined ? followed.state : valuesOf(followed.records.get(key));
+      }
       case "answer":
         return this.#clients.answerAt(node);
       case "bucket": {

@@ -19,6 +19,8 @@ import { ScenarioError, duration, numbersOf } from "./scenario-words.ts";
 export const WAIT_MS_MAX: Millis = 20_000;
 
 export class ScenarioClients {
+  /** What each node has learned of the keys that it follows. */
+  readonly followed = new Map<NodeId, { readonly records: Map<Key, DvvSet>; state: string }>();
   readonly #cluster: ScenarioCluster;
   readonly #world: Simulator;
   readonly #transcript: ScenarioTranscript;
@@ -54,6 +56,11 @@ export class ScenarioClients {
     const node = this.#cluster.node(nodeName);
     const [verb, keyText = "", ...rest] = words;
     if (verb === "bucket") return this.#setBucket(node, keyText, rest);
+    if (verb === "follow") return this.#follow(node, keyText);
+    if (verb === "send") {
+      const to = rest.length === 0 ? undefined : this.#cluster.several(rest);
+      return this.#world.post(node, { channel: "chat", text: keyText, to });
+    }
     if (verb !== "put" && verb !== "get" && verb !== "delete")
       throw new ScenarioError(`${nodeName} ${verb ?? ""} is no command`);
     const key = keyText as Key;
@@ -69,6 +76,17 @@ export class ScenarioClients {
       const bytes = value === undefined ? null : utf8Encode(times === 1 ? value : value.replace("#", String(i)));
       this.#ask(node, rest.includes("later"), (done) => this.#write(node, key, bytes, rest, done));
     }
+  }
+
+  #follow(node: NodeId, prefix: string): void {
+    const followed = { records: new Map<Key, DvvSet>(), state: "waiting" };
+    this.followed.set(node, followed);
+    const request = this.#world.follow(node, prefix, (what) => {
+      if (what === undefined) return;
+      for (const { key, set } of what.records) followed.records.set(key, set);
+      followed.state = what.complete ? "complete" : what.waits ? "waiting" : "incomplete";
+      this.#world.followMore(node, request);
+    });
   }
 
   #setBucket(node: NodeId, name: string, [policy = "", ...rest]: readonly string[]): void {

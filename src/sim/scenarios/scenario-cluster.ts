@@ -46,6 +46,8 @@ export class ScenarioCluster {
   readonly durability: DurabilityChecker;
   readonly convergence: ConvergenceChecker;
   readonly nodes = new Map<string, NodeId>();
+  /** The messages of channels that have arrived, in their order. */
+  readonly heard: { readonly node: NodeId; readonly text: string }[] = [];
   readonly #answers: AnswerChecker;
   readonly #hedging = new HedgingChecker();
   readonly #config: Config;
@@ -225,5 +227,6 @@ export class ScenarioCluster {
     this.durability.onStep(node, event, effects);
     this.#hedging.onStep(node, event, effects, this.#config.slowReplyMs, this.simulator.nameOf(node));
     this.transcript.onStep(node, event, effects);
+    for (const effect of effects) if (effect.kind === "channel-heard") this.heard.push({ node, text: effect.text });
   }
 }

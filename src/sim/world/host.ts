@@ -412,6 +412,7 @@ export class Host {
         return this.#answer(effect.request, effect.what);
       case "departed":
         return queue.after(0, () => this.#depart(effect.standing));
+      case "channel-heard":
       case "note":
         return;
       default:

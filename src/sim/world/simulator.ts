@@ -14,7 +14,7 @@ import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { Followed } from "../../core/follow/followed.ts";
 import type { Gathered, Gathering } from "../../core/backup/partition-read.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, PartitionSize } from "../../core/protocol/message.ts";
+import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../../core/protocol/message.ts";
 import type { ChangeRefusal, MembershipChange } from "../../core/membership/membership-change.ts";
 import type { View } from "../../core/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
@@ -362,6 +362,10 @@ export class Simulator extends EventQueue {
 
   followMore(node: NodeId, request: RequestId): void {
     this.#host(node).receive({ kind: "client-follow-more", request });
+  }
+
+  post(node: NodeId, post: ChannelPost): void {
+    this.#host(node).receive({ kind: "channel-post", post });
   }
 
   #tell(what: string): void {
