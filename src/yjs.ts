@@ -1,0 +1,211 @@
+/**
+ * `tabring/yjs`: a Yjs provider. Each change takes two ways. The store (`yjs/stored-document.ts`) keeps it and brings
+ * it to every page in the end. A channel brings it sooner, if it fits into a message and is not lost.
+ *
+ * States of a change: unsaved, being saved, saved on fewer nodes than a quorum, spread.
+ */
+
+import { Awareness } from "y-protocols/awareness";
+import * as Y from "yjs";
+import type { Channel, Live, Store } from "./api.ts";
+import { NotReadyError } from "./base/errors.ts";
+import type { Millis } from "./core/protocol/identifiers.ts";
+import { kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { callAside } from "./driver/request-errors.ts";
+import { type ExtensionHost, extensionHost } from "./extension-host.ts";
+import { LiveSource } from "./live.ts";
+import { throttle } from "./throttle.ts";
+import { fromBase64, toBase64 } from "./yjs/base64.ts";
+import { shareAwareness } from "./yjs/shared-awareness.ts";
+import { StoredDocument, mergeAll, reportUnexpected } from "./yjs/stored-document.ts";
+
+const SEND_MS: Millis = 25;
+const SAVE_MS: Millis = 200;
+/** How long the author of a change has to store it, before a page that has heard it does. */
+const ADOPT_MS: Millis = 3_000;
+/** Fits into a message as base64. */
+const SENT_BYTES_MAX = 12_000;
+
+const NOTHING = "No provider was made.";
+const NAME = kind("text of 1 to 128 characters", (name) => typeof name === "string" && /^.{1,128}$/s.test(name));
+const DOC = kind("a Y.Doc of the only copy of Yjs in this page", (doc) => doc instanceof Y.Doc);
+const OPTIONS = { awareness: kind("an Awareness of y-protocols", (given) => given instanceof Awareness) };
+
+/**
+ * Keeps a Yjs document under a name in a store, and carries its changes and its awareness to the other pages. What the
+ * document contains already is merged with what the store has. Throws an `InvalidArgumentError` for a wrong argument,
+ * and a `NotReadyError` if the store is closed.
+ *
+ * ```ts
+ * import * as Y from "yjs";
+ *
+ * const doc = new Y.Doc();
+ * const provider = new TabringProvider(store, "meeting", doc);
+ * await provider.synced;
+ * doc.getText("body").insert(0, "Agenda\n");
+ * ```
+ */
+export class TabringProvider {
+  /** The document that it keeps. */
+  readonly doc: Y.Doc;
+  /** Cursors and names, for the binding of an editor: the one that you gave, or one of its own. */
+  readonly awareness: Awareness;
+  /**
+   * Resolves when the document has what the reachable nodes have. Rejects with a `NotReadyError` if the provider or its
+   * store ends before.
+   */
+  readonly synced: Promise<void>;
+  /** How many changes of this page are not on a quorum of nodes yet. */
+  readonly unspread: Live<number>;
+  readonly #count = new LiveSource(0, "live");
+  readonly #store: Store;
+  readonly #host: ExtensionHost;
+  readonly #stored: StoredDocument;
+  readonly #channel: Channel<string>;
+  readonly #ended = new AbortController();
+  readonly #sendSoon: () => void;
+  readonly #saveSoon: () => void;
+  readonly #unsent: Uint8Array[] = [];
+  readonly #unsaved: Uint8Array[] = [];
+  /** Updates that were not made here, and that the store may have already. */
+  readonly #foreign = new Set<Uint8Array>();
+  readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(store: Store, name: string, doc: Y.Doc, options?: { readonly awareness?: Awareness }) {
+    const host = extensionHost(store, "TabringProvider");
+    takeArgument("The document's name", name, NAME, NOTHING);
+    this.doc = takeArgument("The document", doc, DOC, NOTHING);
+    const { awareness } = takeOptions<{ awareness?: Awareness }>("TabringProvider", options, OPTIONS, NOTHING);
+    const { signal: ended } = this.#ended;
+    this.#store = store;
+    this.#host = host;
+    this.#channel = store.channel(`$yjs/${name}`);
+    this.unspread = this.#count;
+    this.awareness = awareness ?? new Awareness(doc);
+    const unshare = shareAwareness(store, `$yjs/${name}`, this.awareness, this);
+    this.#sendSoon = throttle(host, SEND_MS, () => this.#send());
+    this.#saveSoon = throttle(host, SAVE_MS, () => void this.flush().catch(reportUnexpected));
+    const before = doc.store.clients.size > 0 ? Y.encodeStateAsUpdate(doc) : undefined;
+    doc.on("update", this.#onUpdate);
+    doc.on("destroy", this.destroy);
+    this.#channel.on((text) => this.#onHeard(fromBase64(text)));
+    this.#stored = new StoredDocument(store, host, { name, gc: doc.gc, ended }, (update) => this.#apply(update));
+    this.synced = this.#stored.load();
+    const loaded = this.synced.catch(reportUnexpected);
+    if (before !== undefined) {
+      // Only then is it known how much of it is new.
+      this.#saving = loaded;
+      this.#onChange(before, false);
+    }
+    const uncount = store.unspread.subscribe(() => this.#show());
+    host.over.addEventListener("abort", this.destroy, { signal: ended });
+    ended.addEventListener("abort", () => {
+      uncount();
+      unshare();
+      if (awareness === undefined) this.awareness.destroy();
+    });
+  }
+
+  /**
+   * Resolves when all changes so far are stored on at least one node, so that they survive a reload. Changes are saved
+   * without it too, at most five times a second. Rejects with a `NotReadyError` if the store closes before.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * const provider = new TabringProvider(store, "meeting", new Y.Doc());
+   * provider.doc.getText("body").insert(0, "Minutes\n");
+   * await provider.flush();
+   * ```
+   */
+  flush(): Promise<void> {
+    return (this.#saving = this.#saving.then(() => this.#save()));
+  }
+
+  /**
+   * Stops the provider. Changes made before are still saved while the store is open. It is called when the document is
+   * destroyed or the store closes. A second call does nothing.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * new TabringProvider(store, "meeting", new Y.Doc()).destroy();
+   * ```
+   */
+  readonly destroy = (): void => {
+    if (this.#ended.signal.aborted) return;
+    this.#ended.abort(
+      new NotReadyError("The provider or its store has ended. What was saved is safe. Make a new one."),
+    );
+    this.doc.off("update", this.#onUpdate);
+    this.doc.off("destroy", this.destroy);
+    this.#channel.close();
+    if (this.#changes.unsaved === 0) this.#foreign.clear();
+    void this.flush()
+      .catch(reportUnexpected)
+      .finally(() => this.#count.end());
+  };
+
+  readonly #onUpdate = (update: Uint8Array, origin: unknown, _: Y.Doc, { local }: Y.Transaction): void => {
+    if (origin !== this) this.#onChange(update, local);
+  };
+
+  #onChange(update: Uint8Array, isLocal: boolean): void {
+    if (isLocal) this.#unsaved.push(update);
+    else this.#foreign.add(update);
+    this.#unsent.push(update);
+    this.#changes.unsaved++;
+    this.#show();
+    this.#sendSoon();
+    this.#saveSoon();
+  }
+
+  #onHeard(update: Uint8Array): void {
+    // Throws for anything else than an update, which must not get among those to be saved.
+    Y.decodeUpdate(update);
+    if (this.#foreign.size === 0) this.#adoptLater([update]);
+    this.#foreign.add(update);
+    this.#apply(update);
+  }
+
+  /** The author of these updates may close its page before it has stored them. */
+  #adoptLater(updates: readonly Uint8Array[]): void {
+    this.#host.after(ADOPT_MS, () => {
+      const waiting = updates.filter((update) => this.#foreign.has(update));
+      if (waiting.length === 0) return;
+      if (this.#stored.lacking(waiting).length > 0) return this.#saveSoon();
+      for (const update of waiting) this.#foreign.delete(update);
+      this.#adoptLater([...this.#foreign]);
+    });
+  }
+
+  #apply(update: Uint8Array): void {
+    // The document's observers run within this call, and may throw.
+    if (!this.#ended.signal.aborted) callAside(() => Y.applyUpdate(this.doc, update, this));
+  }
+
+  #send(): void {
+    const update = mergeAll(this.#unsent.splice(0));
+    if (update.length <= SENT_BYTES_MAX && !this.#ended.signal.aborted) this.#channel.send(toBase64(update));
+  }
+
+  async #save(): Promise<void> {
+    const changes = this.#changes;
+    // A change may build on one that was only heard. Without that one it could never be applied.
+    const updates = [...this.#stored.lacking([...this.#foreign]), ...this.#unsaved.splice(0)];
+    this.#foreign.clear();
+    changes.saving = changes.unsaved;
+    changes.unsaved = 0;
+    const reached = updates.length === 0 || (await this.#stored.add(mergeAll(updates)));
+    if (!reached) changes.belowQuorum += changes.saving;
+    changes.saving = 0;
+    this.#show();
+  }
+
+  #show(): void {
+    const changes = this.#changes;
+    if (this.#store.unspread.current === 0) changes.belowQuorum = 0;
+    this.#count.set(changes.unsaved + changes.saving + changes.belowQuorum);
+  }
+}
