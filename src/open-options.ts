@@ -1,6 +1,6 @@
 /** Checks and copies the options of `openStore`, so that the caller may change its object while the store opens. */
 
-import type { OpenStoreOptions } from "./api.ts";
+import type { LocalStoreOptions, OpenStoreOptions } from "./api.ts";
 import { TabringError } from "./base/errors.ts";
 import type { ClusterParameters } from "./core/protocol/config.ts";
 import {
@@ -17,6 +17,7 @@ import {
   takeArgument,
   takeOptions,
 } from "./driver/arguments.ts";
+import { ICE_OPTION } from "./wire/signaling-news.ts";
 
 const NOTHING = "Nothing was opened.";
 
@@ -88,10 +89,11 @@ const OPEN: Kinds<OpenStoreOptions> = {
   canaryMs: ANY,
   shared: FLAG,
   signal: SIGNAL,
+  iceServers: ICE_OPTION,
 };
 
 /** Without `secret` and `seeds`, both are undefined: the cluster is one of this browser alone. */
-export function openOptions(given: OpenStoreOptions): OpenStoreOptions {
+export function openOptions(given: OpenStoreOptions | LocalStoreOptions): OpenStoreOptions | LocalStoreOptions {
   const options = takeOptions("openStore", given, OPEN, NOTHING, "refused");
   takeArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);
   if (options.secret !== undefined) takeArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);

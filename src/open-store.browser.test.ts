@@ -5,6 +5,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { forgetCluster } from "./browser/identity.ts";
 import type { OpenStoreOptions } from "./api.ts";
+import { inviteLink, parseInvite } from "./invite.ts";
 import { newCluster, openStore } from "./open-store.ts";
 
 const broken = (): never => {
@@ -104,4 +105,45 @@ test.each([false, true])("a worker is refused as a node, and nothing stays open 
   expect(said).toMatch(/^InsecureContextError: A worker cannot be a node: .* Nothing was stored or sent\./);
   await expectNothingLeft();
   worker.terminate();
+});
+
+describe("a page is one member", () => {
+  test("after ten hot reloads, with and without the invite in its address", async () => {
+    const { cluster } = options;
+    const first = await openStore({ cluster });
+    await first.bucket<string>("notes").put("today", "milk");
+    const link = inviteLink(first.invite, location.href);
+    const stores = await Promise.all(
+      Array.from({ length: 10 }, (_, i) => openStore(parseInvite(i % 2 === 0 ? link : "") ?? { cluster })),
+    );
+    await first.close();
+    for (const store of stores) {
+      expect(store.status).toMatchObject({ node: first.status.node, members: 1, state: "online" });
+      expect((await store.bucket("notes").get("today")).value).toBe("milk");
+      await store.close();
+    }
+    await expectNothingLeft();
+  });
+
+  test.each([true, false])("after open, abort, open, close, open, as in StrictMode (local: %s)", async (isLocal) => {
+    const given = isLocal ? { cluster: options.cluster } : { ...options, seeds: ["same-browser"], shared: true };
+    const stop = new AbortController();
+    const aborted = openStore({ ...given, signal: stop.signal });
+    stop.abort();
+    const [second] = await Promise.all([openStore(given), expect(aborted).rejects.toBe(stop.signal.reason)]);
+    const { node } = second.status;
+    void second.close();
+    const third = await openStore(given);
+    await third.ready();
+    expect(third.status).toMatchObject({ node, members: 1, state: "online" });
+    expect(third.invite).toEqual(second.invite);
+    await third.close();
+    await expectNothingLeft();
+  });
+
+  test("unless it opens twice with a secret and without `shared`", async () => {
+    const stores = await Promise.all([1, 2].map(() => openStore({ ...options, found: false })));
+    expect(new Set(stores.map(({ status }) => status.node)).size).toBe(2);
+    for (const store of stores) await store.close();
+  });
 });

@@ -3,7 +3,7 @@
  * `page-store.ts` runs a node on them. If a step fails, everything opened before it is closed again.
  */
 
-import type { Invite, OpenStoreOptions, Store } from "./api.ts";
+import type { Invite, LocalStoreOptions, OpenStoreOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import {
   claimFounding,
@@ -32,22 +32,34 @@ import {
 import { WrongSecretError } from "./base/errors.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
 import { MemoryStorage } from "./driver/memory-storage.ts";
-import { asError } from "./driver/request-errors.ts";
 import { InvalidClusterOptionsError, openOptions } from "./open-options.ts";
 import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
-import { sharedStore } from "./shared-stores.ts";
+import { SharedStores } from "./shared-stores.ts";
 import type { StoreParts } from "./store-parts.ts";
+import type { TabringStore } from "./store.ts";
 
 const random = (bytes: number): Uint8Array<ArrayBuffer> => crypto.getRandomValues(new Uint8Array(bytes));
 
-/** Returns the 32 bytes of a secret in base64url, or undefined if the text is not one. */
+/**
+ * Returns the 32 bytes of a secret in base64url, or undefined if the text is not one. Never throws.
+ *
+ * ```ts
+ * const isValid = parseSecret(newCluster().secret) !== undefined;
+ * ```
+ */
 export function parseSecret(text: string): Uint8Array | undefined {
   if (typeof text !== "string" || !/^[A-Za-z0-9_-]{43}$/.test(text)) return undefined;
   const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
   return Uint8Array.from(binary, (character) => character.charCodeAt(0));
 }
 
-/** Makes the id and the secret of a new cluster, for its invite link. */
+/**
+ * Makes the id and the secret of a new cluster, for its invite link. Never throws.
+ *
+ * ```ts
+ * const store = await openStore({ ...newCluster(), seeds: ["wss://example.org/signal"], found: true });
+ * ```
+ */
 export function newCluster(): { cluster: string; secret: string } {
   const secret = btoa(String.fromCharCode(...random(32)))
     .replaceAll("+", "-")
@@ -56,8 +68,7 @@ export function newCluster(): { cluster: string; secret: string } {
   return { cluster: toHex(random(8)), secret };
 }
 
-/** The options with a secret and with the places to meet. */
-type FullOptions = OpenStoreOptions & Required<Pick<OpenStoreOptions, "secret" | "seeds">>;
+const stores = new SharedStores<TabringStore>();
 
 /**
  * Opens this tab's node of a cluster.
@@ -69,46 +80,31 @@ type FullOptions = OpenStoreOptions & Required<Pick<OpenStoreOptions, "secret" |
  * ```
  *
  * Resolves when the storage is open and the node looks for its cluster; `ready()` resolves when it answers
- * requests. Rejects with a named error if an option is not valid or this page cannot run a node, for instance
- * because it is not secure (https or localhost) or may not store data.
+ * requests. Rejects with an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or
+ * `WrongSecretError` for a wrong option; with an `InsecureContextError` or `StorageError` if this page cannot run a
+ * node, for instance because it came by plain http; and with the reason of `signal` if that aborts.
  */
-export async function openStore(given: OpenStoreOptions): Promise<Store> {
-  const options = openOptions(given);
-  const { cluster, secret, seeds, light, signal } = options;
-  const isLocal = secret === undefined && seeds === undefined;
-  // The secret of a local cluster is not known yet, and is always valid.
-  const parameters = demandSound(isLocal ? { ...options, ...newCluster(), cluster, seeds: [SAME_BROWSER] } : options);
+export function openStore(options: OpenStoreOptions | LocalStoreOptions): Promise<TabringStore>;
+// Programs that use `Parameters<typeof openStore>` get the last signature, and rely on its `secret` and `seeds`.
+export function openStore(options: OpenStoreOptions): Promise<TabringStore>;
+export async function openStore(options: OpenStoreOptions | LocalStoreOptions): Promise<TabringStore> {
+  const own = openOptions(options);
+  const { cluster, light = false, signal } = own;
+  const isLocal = own.secret === undefined && own.seeds === undefined;
+  const drawn = isLocal
+    ? { found: !light, shared: true, ...own, secret: newCluster().secret, seeds: [SAME_BROWSER] }
+    : own;
+  const parameters = demandSound(drawn);
   demandPage();
-  const open = async (): Promise<Store> => openOwn(await fullOptions(options), parameters);
-  const { shared = isLocal } = options;
-  const opening = shared ? sharedStore(JSON.stringify([cluster, secret, light === true]), open) : open();
-  return signal === undefined ? opening : untilAborted(opening, signal);
-}
-
-/** Tabs of this browser that name nothing but their cluster have its secret from the browser. */
-async function fullOptions(options: OpenStoreOptions): Promise<FullOptions> {
-  const { cluster, secret, seeds = [SAME_BROWSER], light, found = light !== true } = options;
-  if (secret !== undefined) return { ...options, secret, seeds };
-  return { ...options, secret: await localSecret(cluster, () => newCluster().secret), seeds, found };
-}
-
-async function untilAborted(opening: Promise<Store>, signal: AbortSignal): Promise<Store> {
-  const closeLater = (): void => void opening.then((store) => store.close()).catch(() => undefined);
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      closeLater();
-      reject(asError(signal.reason));
-    };
-    if (signal.aborted) return abort();
-    signal.addEventListener("abort", abort);
-    opening.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
+  const full = isLocal ? { ...drawn, secret: await localSecret(cluster, () => drawn.secret) } : drawn;
+  const name = JSON.stringify([cluster, full.secret, light]);
+  return stores.open(name, () => openOwn(full, parameters), full.shared === true, signal);
 }
 
 /** Throws a named error if an option is out of range or contradicts another. Returns the parameters for a founder. */
 function demandSound(options: OpenStoreOptions): ClusterParameters {
-  const { seeds = [] } = options;
-  if (parseSecret(options.secret ?? "") === undefined)
+  const { seeds } = options;
+  if (parseSecret(options.secret) === undefined)
     throw new WrongSecretError(
       "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. Ask for the whole invite link again.",
     );
@@ -138,7 +134,7 @@ function demandSound(options: OpenStoreOptions): ClusterParameters {
   return parameters;
 }
 
-function openOwn(options: FullOptions, parameters: ClusterParameters): Promise<Store> {
+function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Promise<TabringStore> {
   const secret = parseSecret(options.secret)!;
   const make: MakeOpening = (closeBecause, before) =>
     options.light === true
@@ -147,16 +143,20 @@ function openOwn(options: FullOptions, parameters: ClusterParameters): Promise<S
   return PageStore.open(make, options.canaryMs);
 }
 
-function inviteOf({ cluster, secret, seeds }: FullOptions): Invite {
-  return { cluster, secret, seeds, ...(seeds.includes(SAME_BROWSER) && { found: true }) };
+function inviteOf({ cluster, secret, seeds }: OpenStoreOptions): Invite {
+  return { cluster, secret, seeds };
 }
 
-function transportOf(self: NodeId, { cluster, seeds }: FullOptions, secret: Uint8Array): WebRtcTransport {
-  return new WebRtcTransport({ self, cluster, secret, seeds: [...seeds], random, clock: pageClock });
+function transportOf(
+  self: NodeId,
+  { cluster, seeds, iceServers }: OpenStoreOptions,
+  secret: Uint8Array,
+): WebRtcTransport {
+  return new WebRtcTransport({ self, cluster, secret, seeds: [...seeds], iceServers, random, clock: pageClock });
 }
 
 async function memberOpening(
-  options: FullOptions,
+  options: OpenStoreOptions,
   secret: Uint8Array,
   parameters: ClusterParameters,
   closeBecause: CloseBecause,
@@ -197,7 +197,7 @@ async function memberOpening(
 }
 
 /** A light client has a new node id at each opening, and no database, lock or zone. */
-async function lightOpening(options: FullOptions, secret: Uint8Array): Promise<Opening> {
+async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
   // The tabs of one browser find each other by Web Locks.
   if (options.seeds.includes(SAME_BROWSER)) await demandLocks();
   const node = toHex(random(16)) as NodeId;

@@ -2,7 +2,13 @@
 
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { Durability } from "../core/protocol/identifiers.ts";
+import type { IceServer } from "../wire/signaling-news.ts";
 import type { Merge } from "./buckets.ts";
+
+export type { IceServer };
+
+/** STUN and TURN servers, or a function that returns them, for passwords that expire. */
+export type IceServers = readonly IceServer[] | (() => readonly IceServer[] | Promise<readonly IceServer[]>);
 
 /** How others come in: a cluster, its secret, and where its nodes meet. */
 export interface Invite {
@@ -11,28 +17,37 @@ export interface Invite {
   readonly seeds: readonly string[];
   /** Whoever has the invite may found the cluster; see `OpenStoreOptions.found`. */
   readonly found?: boolean;
+  /** Opens a light client; see `OpenStoreOptions.light`. */
+  readonly light?: boolean;
+  /** `parseInvite` sets it; see `OpenStoreOptions.shared`. */
+  readonly shared?: boolean;
 }
 
+/**
+ * The options of `openStore` for the tabs of this browser alone. The browser draws a secret and keeps it. `found` and
+ * `shared` are true by default.
+ */
+export interface LocalStoreOptions extends Omit<OpenStoreOptions, "secret" | "seeds"> {
+  readonly secret?: undefined;
+  readonly seeds?: undefined;
+}
+
+/** The options of `openStore`. `LocalStoreOptions` are the same without `secret` and `seeds`. */
 export interface OpenStoreOptions {
   /**
    * The id of the cluster: 1 to 64 characters of a-z, A-Z, 0-9, `-` and `_`. It names the cluster's room at the server
    * and is not secret.
    */
   readonly cluster: string;
+  /** The secret of the cluster: 32 bytes in base64url, as in the invite link. It is never sent. */
+  readonly secret: string;
   /**
-   * The secret of the cluster: 32 bytes in base64url, as in the invite link. It is never sent.
-   *
-   * Leave out `secret` and `seeds` together for a cluster of the tabs of this browser. The browser then draws a secret
-   * and keeps it. `found` and `shared` are true by default, and `store.invite` has what others need.
-   */
-  readonly secret?: string;
-  /**
-   * WebSocket addresses of servers, tried in turn.
+   * WebSocket addresses of servers. The node connects to all of them, and to the other servers that these know.
    *
    * `["same-browser"]` stands for no server at all: only the tabs of this browser (one profile, one origin) find each
    * other. They still use WebRTC and prove the secret to each other. This needs Web Locks, for a light client too.
    */
-  readonly seeds?: readonly string[];
+  readonly seeds: readonly string[];
   /**
    * With `true`, this node founds the cluster if there is none yet, and joins it otherwise. So all tabs can use the
    * same options: if several open at once, one of them founds.
@@ -104,9 +119,16 @@ export interface OpenStoreOptions {
   /**
    * With `true`, everybody in this page who opens the cluster so gets the same store, with the options of the first.
    * `close` closes it when all of them have called it. So a component that a framework mounts twice, or a file that the
-   * development server runs again, adds no member. False by default, except without `secret` and `seeds`.
+   * development server runs again, adds no member. False by default, except without `secret` and `seeds`, and in what
+   * `parseInvite` returns.
    */
   readonly shared?: boolean;
-  /** Gives the opening up. What was opened by then is closed. */
+  /** Gives the opening up. What was opened by then is closed. It has no effect once `openStore` has resolved. */
   readonly signal?: AbortSignal;
+  /**
+   * STUN and TURN servers for direct links between networks. By default those that the cluster's server hands out, and
+   * otherwise none. A function is asked before each link. If it takes over two seconds or fails, the link uses the last
+   * list; the event `refused` reports a failure.
+   */
+  readonly iceServers?: IceServers;
 }

@@ -94,7 +94,7 @@ export function demandPage(): void {
     );
   throw new InsecureContextError(
     "A store opens only in a browser page, and this code does not run in one; perhaps a server renders the page",
-    "Open the store in code that runs only in the browser",
+    "Open the store in code that runs only in the browser, such as an effect, or use `tabring/server`",
   );
 }
 
@@ -320,7 +320,7 @@ const secretName = (cluster: string): string => `secret/${cluster}`;
  * can read both.
  */
 export async function localSecret(cluster: string, draw: () => string, options: IdentityHost = {}): Promise<string> {
-  usable(options);
+  await demandLocks(options);
   try {
     return await profileText(secretName(cluster), draw);
   } catch (error) {
@@ -330,7 +330,14 @@ export async function localSecret(cluster: string, draw: () => string, options: 
   }
 }
 
-/** Lists the clusters that have a database on this origin, sorted. Empty if the browser cannot list databases. */
+/**
+ * Lists the clusters that have a database on this origin, sorted. Empty if the browser cannot list databases. Rejects
+ * with an `InsecureContextError` if this page cannot be a node.
+ *
+ * ```ts
+ * const isFirstVisit = !(await knownClusters()).includes("my-app");
+ * ```
+ */
 export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
   usable(options);
   return [...(await clusterSlots()).keys()].sort();
@@ -338,7 +345,12 @@ export async function knownClusters(options: IdentityHost = {}): Promise<string[
 
 /**
  * Deletes this browser's data of a cluster. Slots that a tab is using are kept and returned in `held`. The data of
- * other browsers is not touched.
+ * other browsers is not touched. Rejects with an `InsecureContextError` if this page cannot be a node.
+ *
+ * ```ts
+ * const { held } = await forgetCluster("my-app");
+ * if (held.length > 0) console.log("Close the other tabs first.");
+ * ```
  */
 export async function forgetCluster(
   cluster: string,

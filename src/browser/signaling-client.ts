@@ -33,7 +33,7 @@ export class SignalingError extends TabringError {
 
 export interface SignalingHandlers {
   /** All members of the room now. Replaces what was known before, and can come again. */
-  joined(members: readonly NodeId[], seed: NodeId | undefined): void;
+  joined(members: readonly NodeId[], seed: NodeId | undefined, seedsOfOtherServers?: readonly NodeId[]): void;
   present(node: NodeId): void;
   absent(node: NodeId): void;
   signal(from: NodeId, session: string, payload: string): void;
@@ -55,8 +55,12 @@ export interface Signaling {
   signal(to: NodeId, session: string, payload: string): boolean;
   relay(to: NodeId, payload: Uint8Array): boolean;
   readonly bufferedBytes: number;
-  /** Drops the present connection and makes a new one at once. */
-  restart(): void;
+  /** With several servers: the buffer of the connection that leads to this node. */
+  bufferedBytesTo?(node: NodeId): number;
+  /** Also connects to the server of this node. */
+  learn?(node: NodeId, address: string): void;
+  /** Drops the present connections, or the one that leads to `serverOf`, and makes new ones at once. */
+  restart(serverOf?: NodeId): void;
   /** Drops the present connection and makes none until `restart`. */
   suspend(): void;
   /** Says goodbye. A second call does nothing. */

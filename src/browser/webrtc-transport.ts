@@ -25,14 +25,17 @@ import {
   type Session,
   wrapNodeMessage,
 } from "../wire/link-payload.ts";
+import { NEWS_SINCE_PROTOCOL, type ServerNews, decodeServerNews } from "../wire/signaling-news.ts";
 import { type Cut, Cuts } from "./cuttable-channel.ts";
+import { IceConnections, type IceFactory, type IceOptions } from "./ice-servers.ts";
 import { type AttemptHost, LinkAttempt, type SignalPath } from "./link-attempt.ts";
 import { MemberSignaling } from "./member-signaling.ts";
 import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
-import { connectWithSimplePeer, type RtcFactory } from "./rtc-connection.ts";
+import { connectWithSimplePeer } from "./rtc-connection.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
+import { ServerRooms } from "./server-rooms.ts";
 import { formatSignalPayload, parseSignalPayload, type RtcSignal } from "./signal-payload.ts";
-import { type Signaling, SignalingClient, type SignalingClientOptions } from "./signaling-client.ts";
+import type { Signaling, SignalingClientOptions } from "./signaling-client.ts";
 
 export const LINKS_MAX = 64;
 const ANSWERS_MAX = 32;
@@ -48,9 +51,10 @@ export interface WebRtcTransportOptions extends SignalingClientOptions {
   readonly secret: Uint8Array;
   /** With false, the transport makes only the links that the node asks for. True by default. */
   readonly greet?: boolean;
+  readonly iceServers?: IceOptions["own"];
 
   // Tests replace these parts of the browser.
-  readonly makeConnection?: RtcFactory;
+  readonly makeConnection?: IceFactory;
   readonly signaling?: Signaling;
   readonly scheduleTurn?: TurnScheduler;
 }
@@ -58,7 +62,7 @@ export interface WebRtcTransportOptions extends SignalingClientOptions {
 export class WebRtcTransport implements Transport {
   readonly #options: WebRtcTransportOptions;
   readonly #signaling: Signaling | undefined;
-  readonly #makeConnection: RtcFactory;
+  readonly #ice: IceConnections;
   readonly #turns: { schedule: TurnScheduler; stop(): void };
   readonly #environment: LinkEnvironment;
   readonly #attemptHost: AttemptHost;
@@ -70,8 +74,9 @@ export class WebRtcTransport implements Transport {
   readonly #attempts = new Map<NodeId, LinkAttempt>();
   #joined = false;
   readonly #present = new Set<NodeId>();
-  #seed: NodeId | undefined;
-  /** Seed nodes met so far, at most 64. A seed node can be reached only through its own server. */
+  /** The nodes of the servers that are connected. */
+  #seeds: readonly NodeId[] = [];
+  /** Nodes of servers known so far, at most 64. They have no WebRTC, and can be reached only through a server. */
   readonly #seedsMet = new Set<NodeId>();
   /** Peers that refused this node, or that it refused, since it joined the room. They are not greeted again. */
   readonly #unwelcome = new Set<NodeId>();
@@ -86,7 +91,12 @@ export class WebRtcTransport implements Transport {
     this.#options = options;
     const { self, cluster, secret, random, clock } = options;
     this.#signaling = options.signaling ?? signalingOf(options);
-    this.#makeConnection = options.makeConnection ?? connectWithSimplePeer;
+    this.#ice = new IceConnections({
+      own: options.iceServers,
+      clock,
+      make: options.makeConnection ?? connectWithSimplePeer,
+      failed: (error) => this.#handlers?.refused(error, undefined),
+    });
     this.#turns =
       options.scheduleTurn === undefined ? messageChannelTurns() : { schedule: options.scheduleTurn, stop: () => {} };
     this.#environment = {
@@ -125,7 +135,7 @@ export class WebRtcTransport implements Transport {
   open(handlers: TransportHandlers): Promise<void> {
     this.#handlers = handlers;
     this.#signaling?.start({
-      joined: (members, seed) => this.#onJoined(members, seed),
+      joined: (members, seed, others = []) => this.#onJoined(members, seed === undefined ? [] : [seed, ...others]),
       present: (node) => this.#onNodePresent(node),
       absent: (node) => this.#onNodeAbsent(node),
       signal: (from, session, payload) => {
@@ -145,7 +155,7 @@ export class WebRtcTransport implements Transport {
   connect(peer: NodeId): void {
     if (this.#handlers === undefined || peer === this.#options.self || this.#isCut(peer)) return;
     if (this.#links.has(peer) || this.#attempts.has(peer) || this.#isFull()) return;
-    if (this.#seedsMet.has(peer) && peer !== this.#seed) return;
+    if (this.#seedsMet.has(peer) && !this.#isSeed(peer)) return;
     this.#attempt(peer).start();
   }
 
@@ -196,7 +206,7 @@ export class WebRtcTransport implements Transport {
 
   /** The server's own node in this cluster, if it has one and is connected. */
   get seedNode(): NodeId | undefined {
-    return this.#seed;
+    return this.#seeds[0];
   }
 
   /** Nodes in the room at the server, without this one and the seed. */
@@ -228,17 +238,36 @@ export class WebRtcTransport implements Transport {
 
   // The room at the server.
 
-  #meetServer(): void {
-    if (!this.#serverCut) this.#signaling?.restart();
+  #meetServer(serverOf?: NodeId): void {
+    if (!this.#serverCut) this.#signaling?.restart(serverOf);
   }
 
-  #onJoined(members: readonly NodeId[], seed: NodeId | undefined): void {
+  /** Whether this is the node of a server and can be reached, at its own server or as a guest of another. */
+  #isSeed(node: NodeId): boolean {
+    return this.#seeds.includes(node) || (this.#seedsMet.has(node) && this.#present.has(node));
+  }
+
+  #noteSeed(seed: NodeId): void {
+    if (this.#seedsMet.has(seed)) return;
+    // Before it was known to be a seed, this node dialled it like a tab.
+    this.#dropAttempt(seed);
+    if (this.#seedsMet.size < SEEDS_MAX) this.#seedsMet.add(seed);
+  }
+
+  #onNews({ servers, iceServers }: ServerNews): void {
+    for (const { node, address } of servers) {
+      this.#noteSeed(node);
+      this.#signaling?.learn?.(node, address);
+    }
+    this.#ice.handedOut(iceServers);
+    this.#greet();
+  }
+
+  #onJoined(members: readonly NodeId[], seeds: readonly NodeId[]): void {
     if (this.#cuts.current === "all") return;
-    // Before it was known to be the seed, this node dialled it like a tab.
-    if (seed !== undefined && seed !== this.#seed) this.#dropAttempt(seed);
+    for (const seed of seeds) this.#noteSeed(seed);
     this.#joined = true;
-    this.#seed = seed;
-    if (seed !== undefined && this.#seedsMet.size < SEEDS_MAX) this.#seedsMet.add(seed);
+    this.#seeds = seeds;
     this.#present.clear();
     this.#unwelcome.clear();
     for (const node of members) if (node !== this.#options.self) this.#present.add(node);
@@ -266,13 +295,13 @@ export class WebRtcTransport implements Transport {
 
   #onDown(): void {
     this.#joined = false;
-    this.#seed = undefined;
+    this.#seeds = [];
     this.#present.clear();
     for (const link of this.#relayedLinks()) link.channelLost("the server is gone");
   }
 
   /**
-   * Makes links that the node has not asked for, so that a newcomer meets its cluster: to the seed, or to up to
+   * Makes links that the node has not asked for, so that a newcomer meets its cluster: to the seeds, or to up to
    * three random nodes if there is no link at all. Repeats while the transport is open.
    */
   #greet(): void {
@@ -280,8 +309,8 @@ export class WebRtcTransport implements Transport {
     if (this.#handlers === undefined || this.#options.greet === false) return;
     this.#stopGreeting = this.#options.clock.after(GREET_MS, () => this.#greet());
     const welcome = (node: NodeId): boolean => !this.#unwelcome.has(node);
-    if (this.#seed !== undefined) {
-      if (welcome(this.#seed)) this.connect(this.#seed);
+    if (this.#seeds.length > 0) {
+      for (const seed of [...this.#seeds, ...this.#seedsMet]) if (welcome(seed)) this.connect(seed);
     } else if (this.#links.size === 0 && this.#attempts.size === 0) {
       const rest = [...this.#present].filter(welcome);
       for (const chance of this.#options.random(Math.min(GREETED_MAX, rest.length)))
@@ -345,7 +374,7 @@ export class WebRtcTransport implements Transport {
 
   #attempt(peer: NodeId): LinkAttempt {
     this.counters.attempts++;
-    const isSeed = peer === this.#seed;
+    const isSeed = this.#isSeed(peer);
     const attempt = new LinkAttempt(this.#attemptHost, peer, isSeed || this.#options.self < peer, isSeed);
     this.#attempts.set(peer, attempt);
     return attempt;
@@ -354,7 +383,13 @@ export class WebRtcTransport implements Transport {
   #overRtc(peer: NodeId, session: Session, dialing: boolean, signal: (data: RtcSignal) => void): PeerLink | undefined {
     try {
       const role = dialing ? "initiator" : "responder";
-      const link = PeerLink.overRtc({ peer, session, role }, this.#environment, this.#makeConnection, signal);
+      const meetsServer = this.#seeds.some((seed) => !this.#unwelcome.has(seed));
+      const link = PeerLink.overRtc(
+        { peer, session, role },
+        this.#environment,
+        (initiator, handlers) => this.#ice.connect(initiator, handlers, meetsServer),
+        signal,
+      );
       this.counters.connectionsMade++;
       return link;
     } catch {
@@ -366,12 +401,12 @@ export class WebRtcTransport implements Transport {
   #overRelay(peer: NodeId, session: Session, dialing: boolean): PeerLink {
     const signaling = this.#signaling;
     return PeerLink.overRelay(
-      { kind: peer === this.#seed ? "websocket" : "relayed", peer, session, role: dialing ? "initiator" : "responder" },
+      { kind: this.#isSeed(peer) ? "websocket" : "relayed", peer, session, role: dialing ? "initiator" : "responder" },
       this.#environment,
       {
         put: (payload) => this.#relay(peer, payload),
         get bufferedBytes() {
-          return signaling?.bufferedBytes ?? 0;
+          return signaling?.bufferedBytesTo?.(peer) ?? signaling?.bufferedBytes ?? 0;
         },
       },
     );
@@ -408,7 +443,7 @@ export class WebRtcTransport implements Transport {
     if (this.#isCut(from)) return link?.receive(frame);
     switch (kind) {
       case "open":
-        if (from < this.#options.self && session > (this.#links.get(from)?.session ?? 0))
+        if (from < this.#options.self && !this.#isSeed(from) && session > (this.#links.get(from)?.session ?? 0))
           this.#answering(from)?.onRelayOpened(session, frame);
         return;
       case "frame":
@@ -419,7 +454,7 @@ export class WebRtcTransport implements Transport {
         link?.channelLost("closed by the other side");
         return;
       case "ask":
-        if (from === this.#seed) this.connect(from);
+        if (this.#isSeed(from)) this.connect(from);
         return;
       default:
         unreachable(kind);
@@ -441,6 +476,7 @@ export class WebRtcTransport implements Transport {
     const older = this.#links.get(link.peer);
     if (older !== undefined) this.#loseLink(older, "replaced by a newer link");
     this.#links.set(link.peer, link);
+    if (link.kind === "websocket" && link.protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
     this.#handlers?.connected(link.peer, { kind: link.kind, protocol: link.protocol });
     for (const other of [...this.#attempts.values()]) other.onNewWay();
   }
@@ -448,6 +484,8 @@ export class WebRtcTransport implements Transport {
   #onMessage(link: PeerLink, bytes: Uint8Array): void {
     if (this.#links.get(link.peer) !== link) return;
     try {
+      const news = decodeServerNews(bytes);
+      if (news !== undefined) return this.#onNews(news);
       const payload = decodeLinkPayload(bytes);
       if (payload.kind === "node") this.#handlers?.received(link.peer, payload.bytes);
       else this.#byMembers.receive(payload.route, link.peer);
@@ -469,7 +507,7 @@ export class WebRtcTransport implements Transport {
     if (this.#links.get(peer) !== link) return;
     this.#forgetLink(peer);
     // The socket claims to be open but carries nothing: replace it.
-    if (link.kind === "websocket" && reason === "silent" && this.#cuts.current === "none") this.#meetServer();
+    if (link.kind === "websocket" && reason === "silent" && this.#cuts.current === "none") this.#meetServer(peer);
     this.#handlers?.lost(peer, reason);
   }
 
@@ -520,7 +558,7 @@ export class WebRtcTransport implements Transport {
 
 function signalingOf(options: WebRtcTransportOptions): Signaling | undefined {
   if (options.seeds.length === 0) return undefined;
-  return options.seeds.includes(SAME_BROWSER) ? new SameBrowserRoom(options) : new SignalingClient(options);
+  return options.seeds.includes(SAME_BROWSER) ? new SameBrowserRoom(options) : new ServerRooms(options);
 }
 
 /**

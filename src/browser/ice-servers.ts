@@ -1,0 +1,99 @@
+/**
+ * Gives each new WebRTC connection its STUN and TURN servers: those of the page, or otherwise those that a server has
+ * handed out. A connection waits up to WAIT_MS for a list that is on its way, and then takes the last one.
+ */
+
+import { InvalidArgumentError } from "../driver/arguments.ts";
+import type { Clock } from "../driver/ports.ts";
+import { ICE_SERVERS_WANTED, type IceServer, parseIceServers } from "../wire/signaling-news.ts";
+import type { RtcConnection, RtcHandlers } from "./rtc-connection.ts";
+import type { RtcSignal } from "./signal-payload.ts";
+
+/** Shorter than a peer waits for the answer to its offer. */
+const WAIT_MS = 2_000;
+const EARLY_SIGNALS_MAX = 64;
+
+export type IceFactory = (initiator: boolean, handlers: RtcHandlers, iceServers: readonly IceServer[]) => RtcConnection;
+
+export interface IceOptions {
+  readonly own: readonly IceServer[] | (() => unknown) | undefined;
+  readonly clock: Clock;
+  readonly make: IceFactory;
+  /** The page's function has failed. */
+  readonly failed: (error: Error) => void;
+}
+
+export class IceConnections {
+  readonly #options: IceOptions;
+  #list: readonly IceServer[];
+  #isTold = false;
+  /** Starts each connection that waits for its list. */
+  readonly #waiting = new Set<() => void>();
+
+  constructor(options: IceOptions) {
+    this.#options = options;
+    this.#list = typeof options.own === "object" ? options.own : [];
+  }
+
+  /** A server has handed out its list. An empty one does not replace that of another server. */
+  handedOut(list: readonly IceServer[]): void {
+    if (this.#options.own !== undefined) return;
+    this.#isTold = true;
+    if (list.length > 0) this.#list = list;
+    for (const start of this.#waiting) start();
+  }
+
+  /** `meetsServer`: there is a link to a server's node, or one is being made. Throws what `make` throws at once. */
+  connect(initiator: boolean, handlers: RtcHandlers, meetsServer: boolean): RtcConnection {
+    const { own, clock, make } = this.#options;
+    const waits = own === undefined ? meetsServer && !this.#isTold : typeof own === "function";
+    if (!waits) return make(initiator, handlers, this.#list);
+    let made: RtcConnection | undefined;
+    const early: RtcSignal[] = [];
+    const stopWaiting = (): boolean => {
+      stopTimer();
+      return this.#waiting.delete(start);
+    };
+    const start = (): void => {
+      if (!stopWaiting()) return;
+      try {
+        made = make(initiator, handlers, this.#list);
+      } catch {
+        return handlers.closed("the browser allows no further connection");
+      }
+      for (const signal of early.splice(0)) made.signal(signal);
+    };
+    const stopTimer = clock.after(WAIT_MS, start);
+    this.#waiting.add(start);
+    if (typeof own === "function") void this.#ask(own).then(start);
+    return {
+      signal: (data) => {
+        if (made !== undefined) made.signal(data);
+        else if (early.length < EARLY_SIGNALS_MAX) early.push(data);
+      },
+      send: (frame) => made?.send(frame),
+      get bufferedBytes() {
+        return made?.bufferedBytes ?? 0;
+      },
+      close: () => (stopWaiting() ? undefined : made?.close()),
+      destroy: () => (stopWaiting() ? undefined : made?.destroy()),
+    };
+  }
+
+  async #ask(own: () => unknown): Promise<void> {
+    const fail = (what: string): void =>
+      this.#options.failed(
+        new InvalidArgumentError(
+          `The function \`iceServers\` ${what}. The link uses the last list. It must return ${ICE_SERVERS_WANTED}.`,
+        ),
+      );
+    try {
+      // The page's code must not run in the middle of a node's step.
+      const list = parseIceServers(await Promise.resolve().then(own));
+      if (list === undefined) fail("returned no valid list");
+      else this.#list = list;
+    } catch (error) {
+      fail(`failed (${String(error)})`);
+    }
+  }
+}

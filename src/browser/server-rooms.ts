@@ -1,0 +1,187 @@
+/**
+ * The cluster's rooms at all its servers, as one room. A tab stays connected to every server that it was given or has
+ * learned of, so it meets the tabs of each, and goes on at once when one stops.
+ *
+ * Everything for one node goes through one server, because the frames of a link must stay in order. When that server
+ * changes, the node is reported as absent first, which ends its relayed link.
+ */
+
+import type { NodeId } from "../core/protocol/identifiers.ts";
+import { SERVERS_MAX, isLoopback } from "../wire/signaling-news.ts";
+import {
+  type Signaling,
+  SignalingClient,
+  type SignalingClientOptions,
+  type SignalingHandlers,
+} from "./signaling-client.ts";
+
+/** How long a connection may take to join after it has replaced another one. */
+const TWIN_MS = 10_000;
+
+interface Room {
+  readonly client: SignalingClient;
+  /** Undefined unless it is joined. */
+  members: Set<NodeId> | undefined;
+  seed: NodeId | undefined;
+  /** Another address leads to the same server, so this one is not used for now. */
+  isTwin: boolean;
+}
+
+export class ServerRooms implements Signaling {
+  readonly place = "server";
+  readonly #options: SignalingClientOptions;
+  /** By address, in the order in which they became known. */
+  readonly #rooms = new Map<string, Room>();
+  readonly #routes = new Map<NodeId, Room>();
+  #handlers: SignalingHandlers | undefined;
+  #suspended = false;
+  #stopTimer: () => void = () => {};
+
+  constructor(options: SignalingClientOptions) {
+    this.#options = options;
+  }
+
+  get bufferedBytes(): number {
+    return this.#joined().reduce((sum, { client }) => sum + client.bufferedBytes, 0);
+  }
+
+  bufferedBytesTo(node: NodeId): number {
+    return this.#routes.get(node)?.client.bufferedBytes ?? 0;
+  }
+
+  start(handlers: SignalingHandlers): void {
+    this.#handlers = handlers;
+    for (const address of new Set(this.#options.seeds)) this.#enter(address);
+  }
+
+  learn(node: NodeId, address: string): void {
+    const { seeds } = this.#options;
+    if (this.#handlers === undefined || this.#suspended) return;
+    if (this.#rooms.has(address) || this.#routes.get(node)?.seed === node) return;
+    // On another device, a server's "localhost" is something else.
+    if (isLoopback(address) && !seeds.some(isLoopback)) return;
+    const learned = [...this.#rooms].filter(([known]) => !seeds.includes(known));
+    if (learned.length >= SERVERS_MAX) {
+      const silent = learned.find(([, { members }]) => members === undefined);
+      if (silent === undefined) return;
+      silent[1].client.close();
+      this.#rooms.delete(silent[0]);
+    }
+    this.#enter(address);
+  }
+
+  signal(to: NodeId, session: string, payload: string): boolean {
+    return this.#clientFor(to)?.signal(to, session, payload) === true;
+  }
+
+  relay(to: NodeId, payload: Uint8Array): boolean {
+    return this.#clientFor(to)?.relay(to, payload) === true;
+  }
+
+  restart(serverOf?: NodeId): void {
+    if (serverOf !== undefined) return this.#routes.get(serverOf)?.client.restart();
+    this.suspend();
+    this.#suspended = false;
+    for (const { client } of this.#rooms.values()) client.restart();
+  }
+
+  suspend(): void {
+    this.#suspended = true;
+    for (const room of this.#rooms.values()) room.isTwin = false;
+    for (const { client } of this.#rooms.values()) client.suspend();
+  }
+
+  close(): void {
+    this.#stopTimer();
+    for (const room of this.#rooms.values()) room.isTwin = false;
+    for (const { client } of this.#rooms.values()) client.close();
+    this.#handlers = undefined;
+  }
+
+  #enter(address: string): void {
+    const client = new SignalingClient({ ...this.#options, seeds: [address] });
+    const room: Room = { client, members: undefined, seed: undefined, isTwin: false };
+    this.#rooms.set(address, room);
+    client.start({
+      joined: (members, seed) => this.#onRoom(room, new Set(members), seed),
+      down: () => {
+        this.#onRoom(room, undefined, undefined);
+        if (!room.isTwin) this.#wakeTwins();
+      },
+      present: (node) => {
+        room.members?.add(node);
+        this.#route(node);
+        this.#handlers?.present(node);
+      },
+      absent: (node) => this.#onAbsent(room, node),
+      undeliverable: (to, session) => {
+        this.#onAbsent(room, to);
+        if (!this.#routes.has(to)) this.#handlers?.undeliverable(to, session);
+      },
+      signal: (from, session, payload) => this.#handlers?.signal(from, session, payload),
+      relay: (from, payload) => this.#handlers?.relay(from, payload),
+      drained: () => this.#handlers?.drained(),
+      refused: (error) => {
+        if (error.code === "duplicate-node" && this.#rooms.size > 1) this.#onTwin(room);
+        else if (this.#options.seeds.includes(address)) this.#handlers?.refused(error);
+      },
+    });
+  }
+
+  #onRoom(room: Room, members: Room["members"], seed: Room["seed"]): void {
+    room.members = members;
+    room.seed = seed;
+    const joined = this.#joined();
+    if (joined.length === 0) {
+      this.#routes.clear();
+      return this.#handlers?.down();
+    }
+    const seeds = joined.flatMap((each) => each.seed ?? []);
+    const present = new Set(joined.flatMap((each) => [...(each.members ?? [])]));
+    for (const node of new Set([...this.#routes.keys(), ...seeds, ...present])) this.#route(node);
+    this.#handlers?.joined([...present], seeds[0], seeds.slice(1));
+  }
+
+  #onAbsent(room: Room, node: NodeId): void {
+    room.members?.delete(node);
+    this.#route(node);
+    if (this.#routes.has(node)) this.#handlers?.present(node);
+  }
+
+  /** A server's node is reached at that server. Other nodes keep their server while they are there. */
+  #route(node: NodeId): void {
+    const before = this.#routes.get(node);
+    const rooms = [...(before === undefined ? [] : [before]), ...this.#rooms.values()];
+    const room = rooms.find(({ seed }) => seed === node) ?? rooms.find(({ members }) => members?.has(node));
+    if (room === undefined) this.#routes.delete(node);
+    else this.#routes.set(node, room);
+    if (before !== undefined && before !== room) this.#handlers?.absent(node);
+  }
+
+  /** Two connections to one server would replace each other for ever. */
+  #onTwin(room: Room): void {
+    room.isTwin = true;
+    room.client.suspend();
+    this.#stopTimer();
+    this.#stopTimer = this.#options.clock.after(TWIN_MS, () => {
+      if (this.#joined().length === 0) this.#wakeTwins();
+    });
+  }
+
+  #wakeTwins(): void {
+    for (const room of this.#rooms.values()) {
+      if (!room.isTwin) continue;
+      room.isTwin = false;
+      room.client.restart();
+    }
+  }
+
+  /** For an unknown node any server answers that it is not there. */
+  #clientFor(node: NodeId): SignalingClient | undefined {
+    return (this.#routes.get(node) ?? this.#joined()[0])?.client;
+  }
+
+  #joined(): Room[] {
+    return [...this.#rooms.values()].filter(({ members }) => members !== undefined);
+  }
+}

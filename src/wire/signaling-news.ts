@@ -1,0 +1,89 @@
+/**
+ * What a server tells the nodes that are linked to it: the servers of the cluster, and the STUN and TURN servers to
+ * use. It contains passwords, so it travels on the link, after the proof of the secret, and not in the room.
+ *
+ *     server news    2 | JSON        (`link-payload.ts` has the kinds 0 and 1)
+ */
+
+import * as v from "valibot";
+import { isNodeId, type NodeId } from "../core/protocol/identifiers.ts";
+import { malformed } from "./primitives.ts";
+
+/** Older builds close a link that carries news. */
+export const NEWS_SINCE_PROTOCOL = 3;
+/** The most servers that a node learns of. */
+export const SERVERS_MAX = 8;
+const SERVER_NEWS = 2;
+
+const text = v.pipe(v.string(), v.maxLength(2_048));
+const iceUrl = v.pipe(text, v.regex(/^(stun|turn)s?:[^\s/]+$/));
+const iceServer = v.pipe(
+  v.object({
+    urls: v.union([iceUrl, v.pipe(v.array(iceUrl), v.minLength(1), v.maxLength(16))]),
+    username: v.optional(text),
+    credential: v.optional(text),
+  }),
+  // Browsers make no connection at all if a TURN server lacks these.
+  v.check(
+    ({ urls, username = "", credential = "" }) =>
+      (username !== "" && credential !== "") || [urls].flat().every((url) => url.startsWith("stun")),
+  ),
+);
+const iceServers = v.pipe(v.array(iceServer), v.maxLength(16));
+const node = v.custom<NodeId>((input) => typeof input === "string" && isNodeId(input));
+const address = v.pipe(text, v.regex(/^wss?:\/\/[^\s#]+$/), v.url());
+const news = v.object({ iceServers, servers: v.pipe(v.array(v.object({ node, address })), v.maxLength(SERVERS_MAX)) });
+
+/** A STUN or TURN server, as `RTCPeerConnection` takes it. */
+export interface IceServer {
+  /** Such as `stun:example.org` or `turn:example.org:3478?transport=tcp`. */
+  readonly urls: string | string[];
+  /** Required for TURN. */
+  readonly username?: string;
+  /** Required for TURN. */
+  readonly credential?: string;
+}
+
+export interface ServerNews {
+  readonly iceServers: readonly IceServer[];
+  /** The sender, and the servers to which it has a link. */
+  readonly servers: readonly { readonly node: NodeId; readonly address: string }[];
+}
+
+export const ICE_SERVERS_WANTED =
+  'a list of at most 16 servers such as { urls: "stun:example.org" }, with `username` and `credential` for TURN';
+
+/** A copy of a valid list; undefined for anything else. */
+export function parseIceServers(given: unknown): IceServer[] | undefined {
+  const parsed = v.safeParse(iceServers, given);
+  return parsed.success ? (parsed.output as IceServer[]) : undefined;
+}
+
+/** The option `iceServers` of a store or a server. */
+export const ICE_OPTION = {
+  wanted: `${ICE_SERVERS_WANTED}, or a function that returns one`,
+  own: (given: unknown, of: object): unknown => (typeof given === "function" ? given.bind(of) : parseIceServers(given)),
+};
+
+export function isServerAddress(given: unknown): given is string {
+  return v.is(address, given);
+}
+
+/** Whether an address leads every device to itself. */
+export function isLoopback(url: string): boolean {
+  return /^\w+:\/\/(([\w.-]+\.)?localhost|127(\.\d+){3}|\[::1\])([:/?#]|$)/.test(url);
+}
+
+export function encodeServerNews(told: ServerNews): Uint8Array {
+  return new TextEncoder().encode(String.fromCharCode(SERVER_NEWS) + JSON.stringify(told));
+}
+
+/** Undefined for a link message of another kind. @throws MalformedMessageError */
+export function decodeServerNews(message: Uint8Array): ServerNews | undefined {
+  if (message[0] !== SERVER_NEWS) return undefined;
+  try {
+    return v.parse(news, JSON.parse(new TextDecoder().decode(message.subarray(1)))) as ServerNews;
+  } catch {
+    throw malformed("they are no news of a server");
+  }
+}
