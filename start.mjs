@@ -1,7 +1,7 @@
 /**
  * `npm start`: installs missing packages, builds the demo if its sources are newer than the last build, and becomes
  * the server, which prints the address and the invite link. Arguments after `npm start --` are passed to the server
- * (`--port 9000`, `--host 0.0.0.0`, see signaling/main.ts).
+ * (`--port 9000`, `--host 0.0.0.0`, see `--help`).
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -40,7 +40,7 @@ if (sources.some((source) => newestMs(source) > builtMs)) {
 }
 
 // With it, the shop is still there when all tabs were closed.
-if (!process.argv.includes("--keep")) process.argv.push("--keep");
+process.argv.splice(2, 0, "--keep");
 // The server runs in this same process, so that Ctrl-C reaches it once and directly.
 const server = join(root, "signaling", "main.ts");
 process.argv[1] = server;

@@ -92,7 +92,8 @@ export class FileStorage implements Storage {
     if (this.#state !== "new") throw this.#refusal;
     this.#state = "opening";
     try {
-      await mkdir(this.#folder, { recursive: true });
+      // The folder holds the cluster's secret.
+      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
       this.#unlock = await lockFolder(this.#folder);
       // A crash may have left an unfinished compaction behind. The log itself is complete.
       await rm(this.#nextPath, { force: true });

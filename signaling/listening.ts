@@ -5,12 +5,27 @@ import { type AddressInfo, isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { TabringError } from "../src/base/errors.ts";
 
-/** The server cannot listen where it was told to. Nothing was started. */
+/**
+ * The server cannot listen where it was told to. Nothing was started.
+ *
+ * ```ts
+ * await startServer({ port: 80 }).catch((error: unknown) => console.log(error instanceof ListenError && error.code));
+ * ```
+ */
 export class ListenError extends TabringError {
   override readonly name: string = "ListenError";
 }
 
-/** The port is in use. Nothing was started. */
+/**
+ * The port is in use. Nothing was started.
+ *
+ * ```ts
+ * const server = await startServer().catch((error: unknown) => {
+ *   if (error instanceof PortTakenError) return startServer({ port: 0 });
+ *   throw error;
+ * });
+ * ```
+ */
 export class PortTakenError extends ListenError {
   override readonly name: string = "PortTakenError";
   constructor(port: number) {
@@ -85,4 +100,9 @@ export function reachOf({ address, port }: AddressInfo, interfaces = networkInte
     here: at("localhost"),
     network: others.filter(({ internal, family }) => !internal && family === "IPv4").map((other) => at(other.address)),
   };
+}
+
+/** The WebSocket address of the server at `http(s)://host/`. */
+export function signalAddressOf(address: string): string {
+  return `${address.replace(/^http/, "ws")}signal`;
 }

@@ -4,9 +4,12 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
+import { inviteLink, parseInvite } from "../src/invite.ts";
 import { encodeRelay } from "../src/wire/signaling.ts";
 import { ChildServer } from "./child-server.ts";
+import { signalAddressOf } from "./listening.ts";
 import { startServer } from "./server.ts";
+import { startServer as startStoreServer } from "./store-server.ts";
 
 let folder: string;
 let data: string;
@@ -68,7 +71,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
     expect(await refusal(await start())).toContain("is used by another server");
     expect((await fetch(`${address}health`)).status).toBe(200);
     await first.ended("SIGKILL");
-    expect(await readdir(data)).toEqual(["tabring.lock", "tabring.log"]);
+    expect(await readdir(data)).toEqual([".gitignore", "tabring.lock", "tabring.log"]);
     await addressOf(await start());
   });
 
@@ -83,13 +86,15 @@ describe("a start that fails prints one line and exits with code 1", () => {
 });
 
 test("by default it says that only this computer can open it, and how to let others in", async () => {
-  const child = await start();
+  const child = await start(["--static", "app"]);
   await child.printed(lastLine);
   const [where, invite, reach] = child.output.split("\n");
   expect(where).toMatch(/^Tabring is at http:\/\/localhost:\d+\/$/);
   expect(invite).toMatch(/^Invite: http:\/\/localhost:\d+\/#\/shop\?cluster=\w+&secret=[\w-]{43}$/);
   expect(reach).toContain("Only this computer can open it.");
   expect(reach).toContain("--host 0.0.0.0");
+  const { headers } = await fetch(await addressOf(child));
+  expect(headers.get("content-security-policy")).toContain("script-src 'self'; connect-src 'self' ws: wss:");
 });
 
 test("it keeps running when nobody reads its output any longer", async () => {
@@ -118,4 +123,27 @@ test("it stops when asked even if the data folder has become read-only", async (
   await writeFile(join(folder, "read-only"), "");
   expect(await child.ended("SIGTERM")).toBe(0);
   expect(child.errors).toBe("");
+});
+
+test.each([
+  ["--help", /^Usage: tabring.*--keep .*--invite LINK/s],
+  ["--version", /^\d+\.\d+\.\d+\n$/],
+])("%s prints its text and starts nothing", async (flag, text) => {
+  const child = await start([flag]);
+  expect(await child.ended()).toBe(0);
+  expect(child.output).toMatch(text);
+  expect(await readdir(folder)).toEqual(["preload.mjs"]);
+});
+
+test("with --invite and --keep it becomes a full member of that cluster, and its link names both servers", async () => {
+  const first = await startStoreServer({ port: 0, dataFolder: join(folder, "first") });
+  try {
+    const { invite, store, address } = first;
+    const child = await start(["--keep", "--static", folder, "--invite", inviteLink(invite, address).href]);
+    const seeds = [signalAddressOf(await addressOf(child)), ...invite.seeds];
+    expect(parseInvite(await child.printed(/Invite: (\S+)\n/))).toMatchObject({ ...invite, seeds });
+    await expect.poll(() => store.status.members, { timeout: 60_000 }).toBe(1);
+  } finally {
+    await first.close();
+  }
 });

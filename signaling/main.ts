@@ -1,66 +1,74 @@
 #!/usr/bin/env node
 /**
- * Starts the server: one process that serves pages, introduces tabs to each other and runs a node of its own cluster.
- * Flags: `--port N` (or PORT), `--host ADDRESS`, `--data FOLDER`, `--static FOLDER` and `--keep`, with which that node
- * holds data. It prints its address, who can reach it, and the invite link. That link contains the secret, which is
- * shown nowhere else.
+ * The command `tabring`: starts the server with the flags of `settings.ts`. It prints its address, who can reach it,
+ * and the invite link. That link contains the secret, which is shown nowhere else.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { TabringError } from "../src/base/errors.ts";
 import { inviteLink } from "../src/invite.ts";
-import { settingsFrom } from "./settings.ts";
+import { inviteLines } from "./invite-lines.ts";
+import { signalAddressOf } from "./listening.ts";
+import { isFolder } from "./server-options.ts";
+import { HELP, settingsFrom } from "./settings.ts";
+import { isDemo } from "./static-files.ts";
 import { type TabringServer, startServer } from "./store-server.ts";
 
 const DEMO = join(dirname(fileURLToPath(import.meta.url)), "..", "app", "dist");
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-function sayWhere({ address, reach, invite }: TabringServer, pages: "demo" | "own" | "none", keeps: boolean): void {
+function sayWhere(server: TabringServer, pages: string | undefined, keeps: boolean): void {
+  const { address, network, invite } = server;
   say(`Tabring is at ${address.href}`);
-  const linkAt = (page: string): string =>
-    pages === "demo"
-      ? `${page}#/shop?cluster=${invite.cluster}&secret=${invite.secret}`
-      : inviteLink({ ...invite, seeds: [`${page.replace(/^http/, "ws")}signal`] }, page).href;
-  if (pages === "none") {
-    say(`Invite: ${inviteLink(invite, "http://your.page/").hash}`);
-    say("It serves no pages. Put the invite behind the address of your own page, or name a folder with --static.");
-  } else say(`Invite: ${linkAt(address.href)}`);
-  const [first] = reach.network;
-  if (first === undefined)
-    say("Only this computer can open it. To let phones and others in, start it with --host 0.0.0.0");
+  if (pages !== undefined) for (const line of inviteLines(server, isDemo(pages) ? "/#/shop" : "/")) say(line);
   else {
-    say(`Everyone on this network can open it, at ${reach.network.map((at) => `http://${at}/`).join(" or ")}`);
-    // Browsers let a page store data only if it comes by https:// or from localhost.
-    if (pages !== "none") say(`Invite for phones, which keep nothing for others: ${linkAt(`http://${first}/`)}&light`);
+    const fragmentAt = ({ href }: URL): string =>
+      inviteLink({ ...invite, seeds: invite.seeds.with(0, signalAddressOf(href)) }, "about:blank").hash;
+    say(`Invite: ${fragmentAt(address)}`);
+    for (const at of network) if (at.href !== address.href) say(`Invite for phones: ${fragmentAt(at)}`);
+    say("It serves no pages. Put the invite behind the address of your own page, or name a folder with --static.");
   }
-  if (keeps) say("It keeps the data, also when all tabs are closed.");
+  if (network.length > 0) say(`Everyone on this network can open it, at ${network.join(" or ")}`);
+  else say("Only this computer can open it. To let phones and others in, start it with --host 0.0.0.0");
+  say(keeps ? "It keeps the data, also when all tabs are closed." : "The tabs keep the data. With --keep it does too.");
   say("Open the invite link in several tabs. Ctrl-C stops the server; the tabs go on without it.");
 }
 
-/** The shop has a path of its own in the part behind the "#". */
-function isDemo(pages: string): boolean {
-  const start = join(pages, "index.html");
-  return existsSync(start) && readFileSync(start, "utf8").includes('name="application-name" content="Tabring demo"');
-}
-
 async function main(): Promise<void> {
-  const { port, host, data, keep, staticFolder } = settingsFrom(process.argv.slice(2));
-  const pages = staticFolder ?? (existsSync(DEMO) ? DEMO : undefined);
+  const args = process.argv.slice(2);
+  if (args.includes("--help") || args.includes("-h")) return say(HELP);
+  if (args.includes("--version") || args.includes("-v"))
+    return say((createRequire(import.meta.url)("tabring/package.json") as { version: string }).version);
+  const { port, host, data, keep, staticFolder, invite, address } = settingsFrom(args);
+  const pages = staticFolder ?? (isFolder(DEMO) ? DEMO : undefined);
   const server = await startServer({
     port,
     host,
     dataFolder: data,
     capacity: keep ? 1 : 0,
+    invite,
     onNotice: say,
+    ...(address === undefined ? {} : { address }),
     ...(pages === undefined ? {} : { staticFolder: pages }),
   });
   const stop = (): void => void server.close().then(() => process.exit(0), fail);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
-  sayWhere(server, pages === undefined ? "none" : isDemo(pages) ? "demo" : "own", keep);
+  sayWhere(server, pages, keep);
+  const { store } = server;
+  if (invite === undefined && store.status.parameters !== undefined) return;
+  await store.ready().then(
+    () => say("It is a member of the cluster."),
+    () => {
+      if (store.status.state !== "closed")
+        say(
+          "It has not met its cluster yet, and keeps trying. Start the other server, or open a tab that has the data.",
+        );
+    },
+  );
 }
 
 function fail(error: unknown): void {

@@ -312,7 +312,7 @@ describe("the server itself", () => {
     expect(again.port).toBe(server.port);
   });
 
-  test("files of the folder are served with their types and the content security policy", async () => {
+  test("files of the folder are served with their types", async () => {
     const { server } = await withFiles();
     expect(await get(server, "/")).toMatchObject({
       status: 200,
@@ -325,7 +325,6 @@ describe("the server itself", () => {
     });
     expect(await get(server, "/lab/")).toMatchObject({ status: 200, body: "lab" });
     const { headers } = await get(server, "/");
-    expect(headers["content-security-policy"]).toContain("script-src 'self'; connect-src 'self' ws: wss:");
     expect(headers["x-content-type-options"]).toBe("nosniff");
     expect(await get(server, "/health")).toMatchObject({ status: 200, body: "ok\n" });
   });

@@ -1,5 +1,5 @@
 /**
- * The server: one process and one port for the built demo (static files), signaling (WebSocket at `/signal`) and
+ * The server: one process and one port for pages (static files), signaling (WebSocket at `/signal`) and
  * the seed.
  *
  * States of a socket, in order: open (it has 5 s to join), joined, closed. The server only introduces nodes and
@@ -10,8 +10,10 @@
  * after three invalid messages. All limits are in `defaultLimits`.
  */
 
-import { createServer } from "node:http";
+import { type IncomingMessage, type Server, createServer } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { Server as TlsServer } from "node:tls";
 import { type RawData, type WebSocket, WebSocketServer } from "ws";
 import { assert, unreachable } from "../src/base/assert.ts";
 import { TokenBucket } from "../src/base/token-bucket.ts";
@@ -25,9 +27,11 @@ import {
   type ServerMessage,
   type SignalingErrorCode,
 } from "../src/wire/signaling.ts";
-import { DEFAULT_HOST, listen, type Reach, reachOf } from "./listening.ts";
+import { isLoopback } from "../src/wire/signaling-news.ts";
+import { InvalidArgumentError } from "../src/driver/arguments.ts";
+import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./listening.ts";
 import { defaultRoomLimits, type RoomLimits, Rooms, type RoomSend, type SocketId } from "./room.ts";
-import { answerText, requestedPath, serveStatic } from "./static-files.ts";
+import { answerText, isDemo, requestedPath, serveStatic } from "./static-files.ts";
 
 export interface ServerLimits extends RoomLimits {
   /** The most connections of all kinds. Further ones are closed at once. */
@@ -73,28 +77,41 @@ export const defaultLimits: ServerLimits = {
   pauseMsMax: 10_000,
 };
 
-const FRAME_BYTES_MAX = 131_072;
+export const FRAME_BYTES_MAX = 131_072;
 
 export interface ServerOptions {
   /** 0 takes any free port. */
   readonly port: number;
   /** The address to listen on. The default is 127.0.0.1, which only this computer can reach. */
   readonly host?: string;
-  /** The built demo. Without it only `/health` and `/signal` answer. */
+  /** A server that listens already. Only its path `/signal` is taken. */
+  readonly http?: Server;
+  /** `http(s)://host/`, if others reach the server elsewhere than where it listens. */
+  readonly address?: string | URL;
+  /** Never served. */
+  readonly dataFolder?: string;
+  /** The pages. Without it only `/health` and `/signal` answer. */
   readonly staticFolder?: string;
   /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
   readonly relay?: boolean;
   readonly limits?: Partial<ServerLimits>;
 }
 
+export interface SeedListeners {
+  readonly absent: (node: NodeId) => void;
+  readonly relay: (from: NodeId, payload: Uint8Array) => void;
+  readonly drained: (node: NodeId) => void;
+  /** A node in the room of another server waits to be dialled. */
+  readonly dial?: (node: NodeId) => void;
+}
+
 /** How the server's own node sees the room of its cluster. */
 export interface SeedRoom {
   /** At most one listener of each kind. */
-  listen(listeners: {
-    readonly absent: (node: NodeId) => void;
-    readonly relay: (from: NodeId, payload: Uint8Array) => void;
-    readonly drained: (node: NodeId) => void;
-  }): void;
+  listen(listeners: SeedListeners): void;
+  /** Whether this node is a guest in the room of that server's node. */
+  isVisited?(seed: NodeId): boolean;
+  readonly otherServers?: "none" | "connecting" | "connected";
   /** False if that node is not in the room. */
   send(to: NodeId, payload: Uint8Array): boolean;
   bufferedBytes(to: NodeId): number;
@@ -105,7 +122,8 @@ export interface RunningServer {
   readonly port: number;
   /** For a browser on this machine: `http://localhost:port/`. */
   readonly address: string;
-  readonly reach: Reach;
+  /** The same for other devices; empty if only this computer can reach the server. */
+  readonly network: readonly string[];
   /** For a tab's list of seeds: `ws://localhost:port/signal`. */
   readonly signalAddress: string;
   /** Registers the server's own node of a cluster, one for each. Tabs that join the room learn its id. */
@@ -125,17 +143,21 @@ interface Connection {
   pauseTimer: NodeJS.Timeout | undefined;
 }
 
-/** @throws ListenError */
-export async function startServer(options: ServerOptions): Promise<RunningServer> {
-  const limits = { ...defaultLimits, ...options.limits };
+/** Starts an HTTP server for the pages. @throws ListenError */
+async function startHttp(
+  options: ServerOptions,
+  limits: ServerLimits,
+): Promise<{ http: Server; close(): Promise<void> }> {
   const { requestWithinMs } = limits;
+  const { staticFolder: folder, dataFolder } = options;
+  const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder) };
   const http = createServer(
     { headersTimeout: requestWithinMs, requestTimeout: requestWithinMs, connectionsCheckingInterval: requestWithinMs },
     (request, response) => {
       const path = requestedPath(request.url ?? "/");
       if (path === "/health") return answerText(response, 200, "ok");
-      if (options.staticFolder === undefined) return answerText(response, 404, "Only /health and /signal answer here.");
-      serveStatic(options.staticFolder, request, response).catch(() => {
+      if (site === undefined) return answerText(response, 404, "Only /health and /signal answer here.");
+      serveStatic(site, request, response).catch(() => {
         if (response.headersSent) response.destroy();
         else answerText(response, 500, "The file could not be read.");
       });
@@ -154,6 +176,42 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
     connection.on("error", () => {});
     connection.on("timeout", () => connection.destroy());
   });
+  await listen(http, options.port, options.host ?? DEFAULT_HOST);
+  // A connection could not be accepted, for example because file descriptors ran out. The next one may succeed.
+  http.on("error", () => {});
+  const close = (): Promise<void> =>
+    new Promise((resolve) => {
+      http.close(() => resolve());
+      for (const connection of connections) connection.destroy();
+    });
+  return { http, close };
+}
+
+function addressesOf(http: Server, given: ServerOptions["address"]): Pick<RunningServer, "address" | "network"> {
+  const address = given?.toString();
+  if (address !== undefined) return { address, network: isLoopback(address) ? [] : [address] };
+  const { here, network } = reachOf(http.address() as AddressInfo);
+  const at = (host: string): string => `${http instanceof TlsServer ? "https" : "http"}://${host}/`;
+  return { address: at(here), network: network.map(at) };
+}
+
+/** HTTP servers whose path `/signal` is taken. */
+const taken = new WeakSet<Server>();
+
+/** @throws ListenError */
+export async function startServer(options: ServerOptions): Promise<RunningServer> {
+  const limits = { ...defaultLimits, ...options.limits };
+  const host =
+    options.http === undefined
+      ? await startHttp(options, limits)
+      : { http: options.http, close: () => Promise.resolve() };
+  const { http } = host;
+  if (taken.has(http))
+    throw new InvalidArgumentError(
+      "Tabring runs on the server in `http` already. Nothing was started. Close it first.",
+    );
+  const addresses = addressesOf(http, options.address);
+  taken.add(http);
   const signaling = new Signaling(limits, options.relay ?? true);
   const socketOptions = {
     noServer: true,
@@ -166,43 +224,36 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
     closeTimeout: limits.closeWithinMs,
   };
   const sockets = new WebSocketServer(socketOptions);
-  http.on("upgrade", (request, stream, head) => {
-    if (requestedPath(request.url ?? "/") !== "/signal" || signaling.isFull) {
+  const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
+    const isOurs = requestedPath(request.url ?? "/") === "/signal";
+    // The owner of the server has WebSockets of its own.
+    if (!isOurs && http.listenerCount("upgrade") > 1) return;
+    if (!isOurs || signaling.isFull) {
+      stream.on("error", () => {});
       const status = signaling.isFull ? "503 Service Unavailable" : "404 Not Found";
       // The other side may never close its half.
       stream.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => stream.destroy());
       return;
     }
     sockets.handleUpgrade(request, stream, head, (socket) => signaling.accept(socket));
-  });
-
-  try {
-    await listen(http, options.port, options.host ?? DEFAULT_HOST);
-  } catch (error) {
+  };
+  http.on("upgrade", onUpgrade);
+  const close = async (): Promise<void> => {
+    http.off("upgrade", onUpgrade);
+    taken.delete(http);
     signaling.close();
-    throw error;
-  }
-  // A connection could not be accepted, for example because file descriptors ran out. The next one may succeed.
-  http.on("error", () => {});
-  const address = http.address() as AddressInfo;
-  const reach = reachOf(address);
+    await host.close();
+  };
   let closed: Promise<void> | undefined;
   return {
-    port: address.port,
-    address: `http://${reach.here}/`,
-    reach,
-    signalAddress: `ws://${reach.here}/signal`,
+    ...addresses,
+    port: (http.address() as AddressInfo).port,
+    signalAddress: signalAddressOf(addresses.address),
     attachSeed: (cluster, seed) => signaling.attachSeed(cluster, seed),
-    close: () =>
-      (closed ??= new Promise((resolve) => {
-        signaling.close();
-        http.close(() => resolve());
-        for (const connection of connections) connection.destroy();
-      })),
+    close: () => (closed ??= close()),
   };
 }
 
-type SeedListeners = Parameters<SeedRoom["listen"]>[0];
 const SILENT_SEED: SeedListeners = { absent: () => {}, relay: () => {}, drained: () => {} };
 
 class Signaling {

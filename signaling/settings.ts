@@ -3,10 +3,12 @@
  * to something other than an address.
  */
 
-import { statSync } from "node:fs";
 import { parseArgs } from "node:util";
+import type { Invite } from "../src/api.ts";
 import { TabringError } from "../src/base/errors.ts";
+import { parseInvite } from "../src/invite.ts";
 import { DEFAULT_HOST } from "./listening.ts";
+import { DEFAULT_DATA_FOLDER, isFolder, originOf } from "./server-options.ts";
 
 /** A flag or its value cannot be used. Nothing was started. */
 export class UsageError extends TabringError {
@@ -23,12 +25,32 @@ export interface Settings {
   readonly staticFolder: string | undefined;
   /** Whether the server's node holds data. */
   readonly keep: boolean;
+  readonly invite: Invite | undefined;
+  readonly address: string | undefined;
 }
 
-const FLAGS = { port: "N", host: "ADDRESS", data: "FOLDER", static: "FOLDER" } as const;
-const USE = `Use ${Object.entries(FLAGS)
-  .map(([name, value]) => `--${name} ${value}`)
-  .join(", ")} and --keep`;
+/** The value that each flag takes, and its meaning. */
+const FLAGS = {
+  port: ["N", "8787, or the variable PORT; 0 takes any that is free"],
+  host: ["ADDRESS", "127.0.0.1, for this computer alone; 0.0.0.0 lets in everyone on its network"],
+  data: ["FOLDER", `where the cluster's secret and the data are kept; ${DEFAULT_DATA_FOLDER}`],
+  static: ["FOLDER", "the pages to serve"],
+  keep: ["", "keep the data on this disk, also while no tab is open"],
+  invite: ["LINK", "serve the cluster of this link, for example as its second server; put it in quotes"],
+  address: ["URL", "where others reach this server, such as https://example.org behind a proxy"],
+  help: ["", "print this text"],
+  version: ["", "print the version"],
+} as const;
+const ROWS = Object.entries(FLAGS).map(([name, [value, meaning]]) => ({ flag: `--${name} ${value}`.trim(), meaning }));
+const USE = `Use ${ROWS.map(({ flag }) => flag).join(", ")}`;
+
+export const HELP = [
+  "Usage: tabring [flags]",
+  "",
+  "Introduces the tabs and phones of a cluster to each other, and prints the invite link.",
+  "",
+  ...ROWS.map(({ flag, meaning }) => `  ${flag.padEnd(18)}${meaning}`),
+].join("\n");
 
 /** @throws UsageError */
 export function settingsFrom(args: readonly string[], environment: NodeJS.ProcessEnv = process.env): Settings {
@@ -39,40 +61,62 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
       `The port is ${JSON.stringify(port)}, but must be a number from 0 to 65535`,
       "Choose one; 0 takes any that is free",
     );
-  if (given.static !== undefined && statSync(given.static, { throwIfNoEntry: false })?.isDirectory() !== true)
+  if (given.static !== undefined && !isFolder(given.static))
     throw new UsageError(
       `--static names ${JSON.stringify(given.static)}, which is no folder`,
-      "Name the folder of the built demo, or leave the flag out",
+      "Name the folder of your built pages, or leave the flag out",
+    );
+  const invite = given.invite === undefined ? undefined : inviteOf(given.invite);
+  if (given.address !== undefined && originOf(given.address) === undefined)
+    throw new UsageError(
+      `--address is ${JSON.stringify(given.address)}`,
+      "Write it like https://example.org, without a path",
     );
   return {
     port: Number(port),
     host: given.host ?? DEFAULT_HOST,
-    data: given.data ?? ".tabring",
+    data: given.data ?? DEFAULT_DATA_FOLDER,
     staticFolder: given.static,
     keep: given.keep === "",
+    invite,
+    address: given.address,
   };
 }
 
-function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS | "keep", string>> {
-  const named = Object.keys(FLAGS).map((name) => [name, { type: "string" as const }]);
-  const options = { ...Object.fromEntries(named), keep: { type: "boolean" as const } };
+function inviteOf(link: string): Invite {
+  try {
+    const invite = parseInvite(link);
+    if (invite !== undefined) return invite;
+  } catch (error) {
+    if (!(error instanceof TabringError)) throw error;
+  }
+  throw new UsageError("--invite has no whole invite link", 'Put the link in quotes, because a shell cuts it at "&"');
+}
+
+function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, string>> {
+  const options = Object.fromEntries(
+    Object.entries(FLAGS).map(([name, [value]]) => [name, { type: value === "" ? "boolean" : "string" } as const]),
+  );
   // Not strict, because the error messages of strict parsing are written for programmers.
   const { tokens } = parseArgs({ args: [...args], options, strict: false, tokens: true });
-  const values: Partial<Record<keyof typeof FLAGS | "keep", string>> = {};
+  const values: Partial<Record<keyof typeof FLAGS, string>> = {};
   for (const token of tokens) {
     if (token.kind === "option-terminator") continue;
     if (token.kind === "positional")
       // Without a "--" before them, npm keeps the flags for itself and passes only their values on.
       throw new UsageError(`${JSON.stringify(token.value)} has no flag before it`, `${USE}; with npm, after "--"`);
-    if (token.name === "keep") {
-      if (token.value !== undefined) throw new UsageError("--keep takes no value", "Write --keep alone");
-      values.keep = "";
-      continue;
-    }
-    if (!isFlag(token.name)) throw new UsageError(`There is no flag ${token.rawName}`, USE);
-    if (token.value === undefined || token.value === "")
-      throw new UsageError(`${token.rawName} has no value`, `Write ${token.rawName} ${FLAGS[token.name]}`);
-    values[token.name] = token.value;
+    const { name, rawName, value = "", inlineValue } = token;
+    if (!isFlag(name)) throw new UsageError(`There is no flag ${rawName}`, USE);
+    const [wanted] = FLAGS[name];
+    if (wanted === "" && inlineValue === true)
+      throw new UsageError(`${rawName} takes no value`, `Write ${rawName} alone`);
+    const isMissing = value === "" || (inlineValue === false && value.startsWith("--"));
+    if (wanted !== "" && isMissing)
+      throw new UsageError(
+        `${rawName} has no value`,
+        `Write ${rawName} ${name === "host" ? "0.0.0.0 to let in everyone on this network" : wanted}`,
+      );
+    values[name] = value;
   }
   return values;
 }

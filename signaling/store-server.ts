@@ -1,7 +1,6 @@
 /**
- * A server with a store: it serves pages, introduces tabs to each other, and runs a node of its cluster on its own disk.
- * With a capacity that node holds data like a tab, and everything is still there when all tabs were closed. Without one
- * it only introduces newcomers.
+ * `tabring/server`: a server with a store. It serves pages, introduces tabs to each other, links to the cluster's other
+ * servers, and runs a node on its own disk. With a capacity that node keeps data while all tabs are closed.
  */
 
 import { randomBytes } from "node:crypto";
@@ -9,40 +8,41 @@ import type { Invite, Store } from "../src/api.ts";
 import { defaultParameters } from "../src/core/protocol/config.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
+import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
+import { ClusterRooms } from "./cluster-rooms.ts";
 import { FileStorage } from "./file-storage.ts";
-import type { Reach } from "./listening.ts";
-import { seedIdentity } from "./seed-identity.ts";
+import { iceServersOf, refreshIceServers } from "./ice-refresh.ts";
+import { signalAddressOf } from "./listening.ts";
+import { hideFromGit, rememberServers, renewIdentity, seedIdentity } from "./seed-identity.ts";
 import { SeedTransport } from "./seed-transport.ts";
+import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startServer as startSignaling } from "./server.ts";
 
-export interface ServerOptions {
-  /** 8787 by default; 0 takes any that is free. */
-  readonly port?: number;
-  /** "127.0.0.1" by default, which only this computer can reach; "0.0.0.0" lets in everybody on its network. */
-  readonly host?: string;
-  /** A folder with the pages to serve. Without it the server only introduces tabs. */
-  readonly staticFolder?: string;
-  /** Where the cluster's identity and the data are kept; ".tabring" by default. One server at a time can use it. */
-  readonly dataFolder?: string;
-  /** Holds data like a tab of this capacity; 0, the default, holds none. */
-  readonly capacity?: number;
-  /** Is told what the server had to repair and whom it has refused. */
-  readonly onNotice?: (text: string) => void;
-}
+export { ListenError, PortTakenError } from "./listening.ts";
+export type { ServerOptions } from "./server-options.ts";
 
+/** A running server. */
 export interface TabringServer {
-  /** For a browser on this computer. */
+  /** The option `address`, or otherwise the address for a browser on this computer. */
   readonly address: URL;
-  /** The addresses at which the pages can be opened, here and on the network. */
-  readonly reach: Reach;
-  /** For `openStore` and `inviteLink`. */
+  /** The addresses for other devices; empty if only this computer can reach the server. */
+  readonly network: readonly URL[];
+  /** For `openStore` and `inviteLink`. It names this server first, then the others that it knows by now. */
   readonly invite: Invite;
   /** The server's own node: a script reads, writes and follows the data with it, like a tab. */
   readonly store: Store;
-  /** Ends every connection. The data stays in its folder. */
+  /**
+   * Ends every connection and frees the data folder, in which the data stays. A second call does nothing.
+   *
+   * ```ts
+   * const server = await startServer();
+   * await server.close();
+   * ```
+   */
   close(): Promise<void>;
 }
 
+const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes));
 const clock: Clock = {
   now: () => performance.now(),
   wall: () => Date.now(),
@@ -53,63 +53,86 @@ const clock: Clock = {
 };
 
 /**
- * Starts a server.
+ * Starts a server. With an `invite` it resolves before the server has met that cluster; `store.ready()` waits for that.
+ *
+ * Rejects with an `InvalidArgumentError` for a wrong option, a `ListenError` if the port or host cannot be used, and a
+ * `StorageError` if the data folder is in use, is damaged or belongs to another cluster. Nothing stays open then.
  *
  * ```ts
- * const { invite, store } = await startServer({ staticFolder: "dist", capacity: 1 });
+ * const server = await startServer({ staticFolder: "dist", capacity: 1 });
+ * await server.store.bucket<string>("notes").put("today", "buy milk");
  * ```
- *
- * Rejects with a named error if the port is taken, or if the data folder is in use or damaged.
  */
-export async function startServer(options: ServerOptions = {}): Promise<TabringServer> {
-  const { port = 8787, host, staticFolder, dataFolder = ".tabring", capacity = 0 } = options;
-  const notice = options.onNotice ?? (() => undefined);
-  const server = await startSignaling({
-    port,
-    ...(host === undefined ? {} : { host }),
-    ...(staticFolder === undefined ? {} : { staticFolder }),
-  });
-  const storage = new FileStorage({ folder: dataFolder, onNotice: notice });
+export async function startServer(options?: ServerOptions): Promise<TabringServer> {
+  const own = serverOptions(options);
+  const { dataFolder, capacity = 0, iceServers = [], onNotice: notice = () => {} } = own;
+  const firstIceServers = await iceServersOf(iceServers);
+  const server = await startSignaling({ port: 8787, ...own });
+  const disk = () => new FileStorage({ folder: dataFolder, onNotice: notice });
+  const storage = disk();
+  let closeNode = () => storage.close();
+  let closed: Promise<void> | undefined;
+  const close = () => (closed ??= closeNode().finally(() => server.close()));
   try {
     await storage.open();
-    const { node, cluster, secret } = await seedIdentity(storage);
-    const random = (bytes: number) => new Uint8Array(randomBytes(bytes));
-    const room = server.attachSeed(cluster, node);
-    const invite = { cluster, secret, seeds: [server.signalAddress] };
+    const { node, cluster, secret, servers } = await seedIdentity(storage, own.invite);
+    await hideFromGit(dataFolder);
+    const rooms = new ClusterRooms(server.attachSeed(cluster, node), cluster, node);
+    const address = signalAddressOf(server.network[0] ?? server.address);
+    const isOwn = (other: string) => other === address || other === server.signalAddress;
+    const remember = () => rememberServers(storage, rooms.addresses).catch((error: unknown) => notice(String(error)));
+    const transport = new SeedTransport({
+      self: node,
+      cluster,
+      secret: Buffer.from(secret, "base64url"),
+      room: rooms,
+      clock,
+      random,
+      address,
+      onServer: (seed, at) => {
+        // A server that only its own computer can reach comes to this one by itself.
+        if (isOwn(at) || (isLoopback(at) && !isLoopback(address))) return;
+        if (rooms.visit(at, seed)) void remember();
+      },
+    });
+    transport.handOut(firstIceServers);
+    const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
     const store = new TabringStore({
       node,
       cluster,
-      invite,
+      get invite() {
+        return { cluster, secret, seeds: [server.signalAddress, ...rooms.addresses] };
+      },
       storage,
-      transport: new SeedTransport({
-        self: node,
-        cluster,
-        secret: Buffer.from(secret, "base64url"),
-        room,
-        clock,
-        random,
-      }),
+      transport,
       clock,
       random,
-      zone: "seed",
+      zone: capacity > 0 ? `keeper:${node}` : "seed",
       capacity,
+      discard: async () => {
+        const advice = await renewIdentity(disk()).then(() => "Start it again to join as a new one.", String);
+        notice(`This server is no longer a member, and has handed its data over. ${advice}`);
+      },
+      onClosed: stopRefresh,
     });
+    closeNode = () => store.close();
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
-    // A node that knows its cluster ignores that it might found one.
-    await store.open(defaultParameters);
+    // A node that knows its cluster ignores that it may found one.
+    await store.open(servers === undefined ? defaultParameters : undefined);
+    const others = [...(servers ?? []), ...(own.invite?.seeds ?? [])].filter((at) => isServerAddress(at) && !isOwn(at));
+    for (const other of others) rooms.visit(other);
+    if (others.length > 0) await remember();
     return {
       address: new URL(server.address),
-      reach: server.reach,
-      invite,
-      store,
-      close: async () => {
-        await store.close();
-        await server.close();
+      network: server.network.map((at) => new URL(at)),
+      get invite() {
+        return store.invite;
       },
+      store,
+      close,
     };
   } catch (error) {
-    await storage.close();
-    await server.close();
+    await Promise.allSettled([close()]);
     throw error;
   }
 }

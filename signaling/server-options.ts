@@ -1,0 +1,98 @@
+/** The options of `startServer`, and their checks. */
+
+import { realpathSync, statSync } from "node:fs";
+import type { Server } from "node:http";
+import { Server as NetServer } from "node:net";
+import { resolve } from "node:path";
+import type { IceServers, Invite } from "../src/api.ts";
+import { FUNCTION, InvalidArgumentError, type Kind, type Kinds, kind, takeOptions } from "../src/driver/arguments.ts";
+import { INVITE } from "../src/invite.ts";
+import { ICE_OPTION } from "../src/wire/signaling-news.ts";
+
+/** The options of `startServer`. */
+export interface ServerOptions {
+  /** 8787 by default; 0 takes any that is free. */
+  readonly port?: number;
+  /** "127.0.0.1" by default, which only this computer can reach; "0.0.0.0" lets in everybody on its network. */
+  readonly host?: string;
+  /**
+   * An HTTP or HTTPS server that listens already. Only WebSockets to its path /signal are taken, and `close` leaves it
+   * running. `port` and `host` have no effect then, and `staticFolder` is refused.
+   */
+  readonly http?: Server;
+  /** Where others reach this server, such as "https://example.org" behind a proxy. By default where it listens. */
+  readonly address?: string | URL;
+  /** A folder with the pages to serve. Without it the server serves none. */
+  readonly staticFolder?: string;
+  /** Where the cluster's secret and the data are kept; ".tabring" by default. One server at a time can use it. */
+  readonly dataFolder?: string;
+  /** From 1 on, the server is a full member and keeps data on its disk. With 0, the default, it leaves that to tabs. */
+  readonly capacity?: number;
+  /**
+   * Serves this cluster instead of a new one, and links to the servers in `seeds`. The data folder remembers both. With
+   * `found: true` and no seeds, the server founds the cluster.
+   */
+  readonly invite?: Invite | undefined;
+  /** Handed to every tab that has proved the secret. A function is asked at the start and then once a minute. */
+  readonly iceServers?: IceServers;
+  /** Is told what an operator should know, such as what the server had to repair and whom it has refused. */
+  readonly onNotice?: (text: string) => void;
+}
+
+export const NOTHING_STARTED = "Nothing was started.";
+export const DEFAULT_DATA_FOLDER = ".tabring";
+
+const upTo = (most: number): Kind =>
+  kind(
+    `a whole number from 0 to ${most}`,
+    (given) => typeof given === "number" && Number.isInteger(given) && given >= 0 && given <= most,
+  );
+const NAME = kind("text that is not empty", (given) => typeof given === "string" && given !== "");
+
+export const SERVER_OPTIONS: Kinds<ServerOptions> = {
+  port: upTo(65_535),
+  host: NAME,
+  http: kind(
+    'a server of node:http or node:https that listens; wait for its event "listening"',
+    (given) => given instanceof NetServer && given.listening,
+  ),
+  address: { wanted: 'an address without a path, such as "https://example.org"', own: originOf },
+  staticFolder: kind("the path of a folder that exists", isFolder),
+  dataFolder: NAME,
+  capacity: upTo(1_000),
+  invite: INVITE,
+  iceServers: ICE_OPTION,
+  onNotice: FUNCTION,
+};
+
+/** Returns a checked copy. @throws InvalidArgumentError */
+export function serverOptions(given: unknown): ServerOptions & { readonly dataFolder: string } {
+  const options = takeOptions("startServer", given, SERVER_OPTIONS, NOTHING_STARTED, "refused");
+  const { http, address, staticFolder } = options;
+  const dataFolder = resolve(options.dataFolder ?? DEFAULT_DATA_FOLDER);
+  const refusal = (fault: string, advice: string) =>
+    new InvalidArgumentError(`${fault}. ${NOTHING_STARTED} ${advice}.`);
+  if (http !== undefined && staticFolder !== undefined)
+    throw refusal("With `http`, your own server answers all requests for files", "Leave out `staticFolder`");
+  if (typeof http?.address() === "string" && address === undefined)
+    throw refusal("The server in `http` listens on no port", "Say with `address` where tabs reach it");
+  if (staticFolder !== undefined && isFolder(dataFolder) && realpathSync(dataFolder) === realpathSync(staticFolder))
+    throw refusal("The folder to serve is the data folder, which holds the secret", "Name two different folders");
+  return { ...options, dataFolder };
+}
+
+export function isFolder(path: unknown): boolean {
+  try {
+    return typeof path === "string" && statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+/** `http(s)://host/`; undefined for any other address. */
+export function originOf(given: unknown): string | undefined {
+  const text = String(given);
+  if (!/^https?:/.test(text) || !URL.canParse(text)) return undefined;
+  const { href, origin } = new URL(text);
+  return href === `${origin}/` ? href : undefined;
+}

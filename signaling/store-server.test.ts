@@ -1,0 +1,128 @@
+import { once } from "node:events";
+import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { WebSocket } from "ws";
+import { refreshIceServers } from "./ice-refresh.ts";
+import { type ServerOptions, type TabringServer, startServer } from "./store-server.ts";
+
+let folder: string;
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), "tabring-server-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+});
+
+async function start(options: ServerOptions = {}): Promise<TabringServer> {
+  const server = await startServer({ port: 0, dataFolder: join(folder, "data"), ...options });
+  onTestFinished(() => server.close());
+  return server;
+}
+
+async function write(...paths: string[]): Promise<void> {
+  for (const path of paths) {
+    await mkdir(dirname(join(folder, path)), { recursive: true });
+    await writeFile(join(folder, path), path);
+  }
+}
+
+test.each<[object, string]>([
+  [{ port: "80" }, "`port`"],
+  [{ capacity: 0.5 }, "`capacity`"],
+  [{ static: "." }, "Did you mean `staticFolder`?"],
+  [{ staticFolder: "no-such-folder" }, "a folder that exists"],
+  [{ http: createServer() }, "that listens"],
+  [{ invite: "a link" }, "must be an invite"],
+  [{ address: "https://one.test/app" }, "without a path"],
+  [{ iceServers: ["stun:one.test"] }, "`iceServers`"],
+  [{ iceServers: () => Promise.reject(new Error("no account")) }, "no account"],
+])("wrong option %# is refused by name before anything is written", async (options, text) => {
+  await expect(start(options)).rejects.toMatchObject({
+    name: "InvalidArgumentError",
+    message: expect.stringContaining(text) as string,
+  });
+  expect(await readdir(folder)).toEqual([]);
+});
+
+test("what a script has stored is there after restarts with and without capacity, under the same invite", async () => {
+  const secrets = new Set<string>();
+  for (const [starts, capacity] of [0, 1, 0].entries()) {
+    const server = await start({ capacity });
+    secrets.add(server.invite.secret);
+    const { value } = await server.store.bucket<number>("counts").update("starts", (count = 0) => count + 1);
+    expect(value).toBe(starts + 1);
+    await server.close();
+  }
+  expect(secrets.size).toBe(1);
+});
+
+test("an invited server founds only if the invite says so, and its folder serves no other cluster", async () => {
+  const invite = { cluster: "mine", secret: "A".repeat(43), seeds: [] };
+  for (const given of [invite, undefined, { ...invite, found: true }]) {
+    const server = await start({ invite: given });
+    expect(server.invite).toMatchObject({ cluster: "mine", secret: invite.secret });
+    expect(server.store.status.parameters !== undefined).toBe(given !== undefined && "found" in given);
+    await server.close();
+    await expect(start({ invite: { ...invite, cluster: "other" } })).rejects.toThrow("belongs to the cluster mine");
+  }
+});
+
+test("on a given HTTP server it takes only /signal, and gives that back", async () => {
+  const http = createServer((_, response) => response.end("mine")).listen(0, "127.0.0.1");
+  onTestFinished(() => http.close().closeAllConnections());
+  await once(http, "listening");
+  const server = await start({ http });
+  http.on("upgrade", ({ url }, stream) => {
+    if (url !== "/signal") stream.end("HTTP/1.1 418 Mine\r\n\r\n");
+  });
+  await expect(start({ http })).rejects.toThrow("already");
+  await expect(start({ http, staticFolder: folder })).rejects.toThrow("Leave out `staticFolder`");
+  await expect(once(new WebSocket(new URL("chat", server.address)), "open")).rejects.toThrow("418");
+  const socket = new WebSocket(server.invite.seeds[0]!);
+  await once(socket, "open");
+  await Promise.all([once(socket, "close"), server.close()]);
+  expect(await (await fetch(new URL("health", server.address))).text()).toBe("mine");
+  expect(http.listenerCount("upgrade")).toBe(1);
+});
+
+test("behind a proxy the invite names the public address", async () => {
+  expect((await start({ address: "https://one.test" })).invite.seeds).toEqual(["wss://one.test/signal"]);
+});
+
+test("data folders and hidden files inside the static folder are not served", async () => {
+  const files = ["data/copy.txt", "second/tabring.log", ".env", ".git/config"];
+  await write(...files);
+  const { address } = await start({ staticFolder: folder });
+  await symlink(join(folder, "data"), join(folder, "link"));
+  for (const path of [...files, "data/tabring.log", "link/copy.txt"])
+    expect([path, (await fetch(new URL(path, address))).status]).toEqual([path, 404]);
+  await expect(start({ staticFolder: join(folder, "link") })).rejects.toThrow("is the data folder");
+});
+
+test("pages are found without their ending, may have inline scripts, and are never stale", async () => {
+  await write("teacher.html", "pupil/index.html", "assets/app.mjs", ".well-known/a.txt");
+  const { address } = await start({ staticFolder: folder });
+  const get = (path: string) => fetch(new URL(path, address));
+  expect(await (await get("teacher")).text()).toBe("teacher.html");
+  expect((await get("teacher")).headers.has("content-security-policy")).toBe(false);
+  expect((await get("pupil?a=1")).url).toBe(`${address.href}pupil/?a=1`);
+  expect((await get(".well-known/a.txt")).status).toBe(200);
+  expect(Object.fromEntries((await get("assets/app.mjs")).headers)).toMatchObject({
+    "content-type": "text/javascript; charset=utf-8",
+    "cache-control": "no-cache",
+  });
+});
+
+test("a function for iceServers is asked each minute, also after it has failed", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const list = [{ urls: "stun:one.test" }];
+  const story: unknown[] = [];
+  const note = (what: unknown): void => void story.push(what);
+  const stop = refreshIceServers(vi.fn(() => Promise.resolve(list)).mockRejectedValueOnce("down"), note, note);
+  await vi.advanceTimersByTimeAsync(120_000);
+  stop();
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect(story).toEqual([expect.stringContaining("failed (down). Tabs keep the last list."), list]);
+});

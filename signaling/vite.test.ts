@@ -1,0 +1,77 @@
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type InlineConfig, createLogger, createServer, preview } from "vite";
+import { expect, onTestFinished, test } from "vitest";
+import { WebSocket } from "ws";
+import { parseInvite } from "../src/invite.ts";
+import tabring, { type PluginOptions } from "./vite.ts";
+
+const PATIENT = { timeout: 60_000 };
+
+async function project(options?: PluginOptions) {
+  const root = await mkdtemp(join(tmpdir(), "tabring-vite-"));
+  onTestFinished(async () => {
+    await expect.poll(() => existsSync(join(root, ".tabring/tabring.lock")), PATIENT).toBe(false);
+    await rm(root, { recursive: true, maxRetries: 3 });
+  });
+  const links: string[] = [];
+  const info = (line: string): void => void links.push(...(/Invite: (\S+)/.exec(line)?.slice(1) ?? []));
+  const where = { host: "127.0.0.1", port: 0 };
+  const customLogger = { ...createLogger("error"), info };
+  const config: InlineConfig = {
+    root,
+    configFile: false,
+    customLogger,
+    plugins: [tabring(options)],
+    server: where,
+    preview: where,
+  };
+  const nextLink = async (): Promise<string> => {
+    await expect.poll(() => links.length, PATIENT).toBe(1);
+    return links.shift()!;
+  };
+  return { root, config, nextLink };
+}
+
+/** The server's node in the room that a link leads to. */
+async function seedAt(link: string): Promise<string> {
+  const { cluster, seeds } = parseInvite(link)!;
+  const socket = new WebSocket(seeds[0]!);
+  await once(socket, "open");
+  socket.send(JSON.stringify({ type: "join", protocol: 1, cluster, node: "a".repeat(32) }));
+  return (JSON.parse(String(await once(socket, "message").then(([text]) => text as Buffer))) as { seed: string }).seed;
+}
+
+test("the printed link leads to one node in vite, after its restart and in vite preview", async () => {
+  const { root, config, nextLink } = await project({ capacity: 1 });
+  const vite = await (await createServer(config)).listen();
+  onTestFinished(() => vite.close());
+  const seed = await seedAt(await nextLink());
+  expect(seed).toMatch(/^[0-9a-f]{32}$/);
+  await vite.restart();
+  expect(await seedAt(await nextLink())).toBe(seed);
+  await vite.close();
+  await mkdir(join(root, "dist"));
+  const built = await preview(config);
+  onTestFinished(() => built.close());
+  expect(await seedAt(await nextLink())).toBe(seed);
+});
+
+test("Vite keeps its own WebSocket, and does not serve the data folder", async () => {
+  const { root, config, nextLink } = await project();
+  const vite = await (await createServer(config)).listen();
+  onTestFinished(() => vite.close());
+  const link = await nextLink();
+  expect(String(await once(new WebSocket(new URL("/", link), "vite-hmr"), "message"))).toContain("connected");
+  for (const path of ["/.tabring/tabring.log", "/.tabring/tabring%2Elog?raw", `/@fs/${root}/.tabring/tabring.log`])
+    expect((await fetch(new URL(path, link))).status).toBe(404);
+});
+
+test("wrong options and a data folder that would be published are refused", async () => {
+  expect(() => tabring({ port: 1 } as never)).toThrow("has no option `port`");
+  const { config } = await project({ dataFolder: "public/data" });
+  await expect(createServer({ ...config, server: { watch: null } })).rejects.toThrow("is published with the pages");
+});

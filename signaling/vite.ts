@@ -1,0 +1,71 @@
+/** `tabring/vite`: runs the server inside Vite's own, for `vite` and `vite preview`. A build is not changed. */
+
+import type { Server } from "node:http";
+import { resolve, sep } from "node:path";
+import { unescape } from "node:querystring";
+import type { Plugin, PreviewServer, ViteDevServer } from "vite";
+import { InvalidArgumentError, takeOptions } from "../src/driver/arguments.ts";
+import { inviteLines } from "./invite-lines.ts";
+import { DEFAULT_DATA_FOLDER, NOTHING_STARTED, SERVER_OPTIONS, type ServerOptions } from "./server-options.ts";
+import { DATA_FILE, answerText } from "./static-files.ts";
+import { startServer } from "./store-server.ts";
+
+/** The options of the plugin. `dataFolder` is relative to Vite's root. */
+export type PluginOptions = Pick<ServerOptions, "dataFolder" | "capacity" | "iceServers">;
+
+/** Servers that are closing, by data folder. When Vite restarts, the next one needs the same folder. */
+const closing = new Map<string, Promise<void>>();
+
+/**
+ * With this plugin `vite` also introduces tabs and phones to each other, and prints the invite link. With `capacity: 1`
+ * it keeps the data too.
+ *
+ * Throws an `InvalidArgumentError` for a wrong option. If the server cannot start, Vite prints why and goes on.
+ *
+ * ```ts
+ * import tabring from "tabring/vite";
+ *
+ * export default { plugins: [tabring({ capacity: 1 })] };
+ * ```
+ */
+export default function tabring(options?: PluginOptions): Plugin {
+  const { dataFolder, capacity, iceServers } = SERVER_OPTIONS;
+  const kinds = { dataFolder, capacity, iceServers };
+  const own = takeOptions<PluginOptions>("the plugin tabring", options, kinds, NOTHING_STARTED, "refused");
+  return {
+    name: "tabring",
+    apply: "serve",
+    config: ({ server }) => (server?.watch === null ? {} : { server: { watch: { ignored: [DATA_FILE] } } }),
+    configureServer: (vite) => attach(vite, own),
+    configurePreviewServer: (vite) => attach(vite, own),
+  };
+}
+
+function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServer, options: PluginOptions): void {
+  const { root, base, logger, publicDir, build } = config;
+  const dataFolder = resolve(root, options.dataFolder ?? DEFAULT_DATA_FOLDER);
+  for (const folder of [publicDir, build.outDir])
+    if (folder !== "" && (dataFolder + sep).startsWith(resolve(root, folder) + sep))
+      throw new InvalidArgumentError(
+        `The data folder holds the secret, but lies in ${folder}, which is published with the pages. ` +
+          `${NOTHING_STARTED} Choose another \`dataFolder\`.`,
+      );
+  // Vite serves every file of a project.
+  middlewares.use((request, response, next) => {
+    if (DATA_FILE.test(unescape(unescape(request.url ?? "")))) answerText(response, 404, "There is no such file.");
+    else next();
+  });
+  // Vite has no server of its own as middleware or in Vitest.
+  const http = httpServer as Server | null;
+  http?.once("listening", () => {
+    const report = (error: unknown): undefined => void logger.error(`Tabring: ${String(error)}`);
+    const onNotice = (text: string): void => logger.warn(`Tabring: ${text}`);
+    const starting = Promise.resolve(closing.get(dataFolder))
+      .then(() => startServer({ ...options, dataFolder, http, onNotice }))
+      .then((server) => {
+        for (const line of inviteLines(server, base)) logger.info(`  ➜  ${line}`);
+        return server;
+      }, report);
+    http.once("close", () => closing.set(dataFolder, starting.then((server) => server?.close()).catch(report)));
+  });
+}
