@@ -1,14 +1,16 @@
 /** The calls for export, restore and rewind. They check the arguments; `archive.ts` and `rewind.ts` do the work. */
 
 import type { RewindOptions, Store } from "./api.ts";
-import { exportArchive, restoreArchive, verifyArchive } from "./archive.ts";
 import { EXPORT, RESTORE, REWIND, STOPPABLE } from "./call-options.ts";
 import { NUMBER, TEXT, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum } from "./driver/request.ts";
-import { previewRewind, rewind } from "./rewind.ts";
 import type { StoreHost } from "./store-parts.ts";
 
 type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "previewRewind" | "rewind">;
+
+const archives = onDemand("archives", () => import("./archive.ts"));
+const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
 
 export function backupCalls(host: StoreHost): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
@@ -29,22 +31,27 @@ export function backupCalls(host: StoreHost): BackupCalls {
       const options = takeOptions("export", given, EXPORT, "Nothing was exported.");
       checkQuorum("w", options.w, host.n());
       host.demandOpen();
-      return exportArchive(host, options);
+      return (async function* () {
+        yield* (await archives()).exportArchive(host, options);
+      })();
     },
     async verifyArchive(source, given) {
-      return verifyArchive(source, takeOptions("verifyArchive", given, STOPPABLE).signal);
+      const { signal } = takeOptions("verifyArchive", given, STOPPABLE);
+      return (await archives()).verifyArchive(source, signal);
     },
     async restore(source, given) {
       const options = takeOptions("restore", given, RESTORE, "Nothing was restored.");
       checkQuorum("w", options.w, host.n());
       host.demandOpen();
-      return restoreArchive(host, source, options);
+      return (await archives()).restoreArchive(host, source, options);
     },
     async previewRewind(bucket, at, given) {
-      return previewRewind(host, ...rewindArguments("previewRewind", bucket, at, given));
+      const taken = rewindArguments("previewRewind", bucket, at, given);
+      return (await rewinding()).previewRewind(host, ...taken);
     },
     async rewind(bucket, at, given) {
-      return rewind(host, ...rewindArguments("rewind", bucket, at, given));
+      const taken = rewindArguments("rewind", bucket, at, given);
+      return (await rewinding()).rewind(host, ...taken);
     },
   };
 }

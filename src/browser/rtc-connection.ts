@@ -5,11 +5,14 @@
  * simple-peer negotiates the connection. Frames, back-pressure and the end come from the channel itself, because
  * simple-peer's stream buffers without limit and fails at a large `write`. The channel is negotiated by number, so
  * both sides have it from the start.
+ *
+ * simple-peer is loaded for the first connection. If that fails, so does the connection, and the link is relayed.
  */
 
 import { sha256 } from "@noble/hashes/sha2.js";
-import SimplePeer from "simple-peer/simplepeer.min.js";
+import type SimplePeer from "simple-peer/simplepeer.min.js";
 import { fromHex } from "../base/bytes.ts";
+import { onDemand } from "../driver/on-demand.ts";
 import { type LinkOptions, LOW_WATER_BYTES } from "../wire/link.ts";
 import { parseRtcSignal, type RtcSignal } from "./signal-payload.ts";
 
@@ -44,19 +47,46 @@ export type RtcFactory = (initiator: boolean, handlers: RtcHandlers) => RtcConne
 /** How long a closed connection may take to send the rest. */
 const LINGER_MS = 1_000;
 const CHANNEL_NAME = "tabring";
+const EARLY_SIGNALS_MAX = 64;
 
-export const connectWithSimplePeer: RtcFactory = (initiator, handlers) => new SimplePeerConnection(initiator, handlers);
+type IceServers = readonly (Omit<RTCIceServer, "urls"> & { readonly urls: string | readonly string[] })[];
+
+const simplePeer = onDemand("WebRTC", () => import("simple-peer/simplepeer.min.js"));
+
+/** An `RtcFactory`. Without ICE servers there are only host candidates, which is enough within one network. */
+export function connectWithSimplePeer(
+  initiator: boolean,
+  handlers: RtcHandlers,
+  iceServers: IceServers = [],
+): RtcConnection {
+  if (typeof RTCPeerConnection !== "function") throw new TypeError("This browser has no WebRTC.");
+  return new SimplePeerConnection(initiator, handlers, iceServers);
+}
 
 class SimplePeerConnection implements RtcConnection {
-  readonly #peer: SimplePeer;
+  /** Undefined while its code loads; signals wait in `#early`. */
+  #peer: SimplePeer | undefined;
+  readonly #early: RtcSignal[] = [];
   readonly #handlers: RtcHandlers;
   #connection: RTCPeerConnection | undefined;
   #channel: RTCDataChannel | undefined;
   #ended = false;
   #reason = "the connection was closed";
 
-  constructor(initiator: boolean, handlers: RtcHandlers) {
+  constructor(initiator: boolean, handlers: RtcHandlers, iceServers: IceServers) {
     this.#handlers = handlers;
+    simplePeer()
+      .then(({ default: Peer }) => {
+        if (!this.#ended) this.#begin(Peer, initiator, iceServers);
+        for (const signal of this.#early.splice(0)) this.signal(signal);
+      })
+      .catch(() => {
+        this.#reason = "WebRTC could not be started";
+        this.#onClosed();
+      });
+  }
+
+  #begin(Peer: typeof SimplePeer, initiator: boolean, iceServers: IceServers): void {
     const capture = (connection: RTCPeerConnection, channel: RTCDataChannel): void => {
       this.#connection = connection;
       this.#channel = channel;
@@ -68,12 +98,11 @@ class SimplePeerConnection implements RtcConnection {
         return channel;
       }
     }
-    this.#peer = new SimplePeer({
+    this.#peer = new Peer({
       initiator,
       trickle: true,
       objectMode: true,
-      // Without ICE servers there are only host candidates, which is enough within one network.
-      config: { iceServers: [] },
+      config: { iceServers: iceServers.map((server) => ({ ...server, urls: [server.urls].flat() })) },
       channelName: CHANNEL_NAME,
       channelConfig: { negotiated: true, id: 0 },
       wrtc: { RTCPeerConnection: CapturedConnection, RTCSessionDescription, RTCIceCandidate },
@@ -102,7 +131,8 @@ class SimplePeerConnection implements RtcConnection {
   signal(data: RtcSignal): void {
     if (this.#ended) return;
     try {
-      this.#peer.signal(data);
+      if (this.#peer !== undefined) this.#peer.signal(data);
+      else if (this.#early.length < EARLY_SIGNALS_MAX) this.#early.push(data);
     } catch {
       this.#fail("a signal from the other side was refused");
     }
@@ -111,7 +141,7 @@ class SimplePeerConnection implements RtcConnection {
   send(frame: Uint8Array): void {
     if (this.#ended) return;
     try {
-      this.#peer.send(frame);
+      this.#peer?.send(frame);
     } catch {
       this.#fail("the data channel accepts no more data");
     }
@@ -122,12 +152,12 @@ class SimplePeerConnection implements RtcConnection {
     this.#ended = true;
     // The channel closes after it has sent everything, and simple-peer ends with it.
     this.#channel?.close();
-    setTimeout(() => this.#peer.destroy(), LINGER_MS);
+    setTimeout(() => this.#peer?.destroy(), LINGER_MS);
   }
 
   destroy(): void {
     this.#ended = true;
-    this.#peer.destroy();
+    this.#peer?.destroy();
   }
 
   #onSignal(data: unknown): void {
@@ -158,7 +188,7 @@ class SimplePeerConnection implements RtcConnection {
   #fail(reason: string): void {
     this.#reason = reason;
     // simple-peer emits `close` later, not within this call.
-    this.#peer.destroy();
+    this.#peer?.destroy();
   }
 }
 

@@ -1,5 +1,6 @@
 /** For tests: a clock that jumps to the next alarm as soon as nothing else is left to do. */
 
+import { codeLoading } from "./on-demand.ts";
 import type { Clock } from "./ports.ts";
 
 const WALL_START = 1_700_000_000_000;
@@ -24,6 +25,7 @@ export class LeapingClock implements Clock {
     const until = this.time + ms;
     for (;;) {
       for (let i = 0; i < 3; i++) await new Promise<void>((resolve) => setImmediate(resolve));
+      if ((await codeLoading()) !== undefined) continue;
       this.#alarms.sort((a, b) => a.at - b.at);
       const next = this.#alarms[0];
       if (next === undefined || next.at > until) break;
