@@ -1,0 +1,182 @@
+/** `tabring/testing`: a whole cluster in one process, for the tests of applications. */
+
+import type { Store } from "./api.ts";
+import { NotReadyError } from "./base/errors.ts";
+import { TestClock } from "./bindings/test-clock.ts";
+import { TestNodes } from "./bindings/test-nodes.ts";
+import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
+import { FLAG, InvalidArgumentError, type Kind, NUMBER, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { InvalidClusterOptionsError } from "./open-options.ts";
+
+const SIZE_MAX = 64;
+/** Fewer than in a page, so that a cluster is ready sooner. */
+const PARTITIONS = 16;
+/** Time for a store that has opened to greet the others. */
+const GREETING_MS = 1_000;
+/** Time for news of a member to reach all others. */
+const GOSSIP_MS = 5_000;
+/** A member that is cut off cannot finish joining. */
+const JOINING_MS = 120_000;
+
+const NOTHING = "Nothing was changed.";
+const SPAN = kind("a finite number of milliseconds, 0 or more", (ms) => Number.isFinite(ms) && (ms as number) >= 0);
+const GROUP = kind("a list of indexes, such as [0, 1]", Array.isArray);
+const PARAMETERS = { n: NUMBER, r: NUMBER, w: NUMBER, partitions: NUMBER, placement: NUMBER, tokensPerNode: NUMBER };
+
+/** Stores in one process, each like a device of its own. */
+export interface TestCluster extends AsyncDisposable {
+  /** The same stores as `openStore` returns. Close one to take its device away. */
+  readonly stores: readonly Store[];
+  /**
+   * Lets time pass for the stores, as fast as they can compute it. `Date` and your own timers are not moved. Rejects
+   * with an `InvalidArgumentError` unless `ms` is finite and 0 or more.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * await cluster.pass(30_000);
+   * ```
+   */
+  pass(ms: number): Promise<void>;
+  /**
+   * Splits the network into groups, by index in `stores`, in place of any earlier cut. Stores that you do not name form
+   * one more group. Throws an `InvalidArgumentError` if an index is unknown or named twice.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * cluster.cut([0], [1, 2]);
+   * ```
+   */
+  cut(...groups: readonly (readonly number[])[]): void;
+  /**
+   * Ends the cut. The stores then need time to exchange what they have missed.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * cluster.cut([0]);
+   * cluster.heal();
+   * await cluster.pass(30_000);
+   * ```
+   */
+  heal(): void;
+  /**
+   * Closes a store if it is open, and opens it again on the same disk, like a reload. The new store takes its place in
+   * `stores`. Rejects with an `InvalidArgumentError` if the index is unknown, and a `NotReadyError` after `close`.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * const reloaded = await cluster.restart(0);
+   * ```
+   */
+  restart(index: number): Promise<Store>;
+  /**
+   * Adds a member or a light client to the end of `stores`. Rejects with a `NotReadyError` after `close`.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * const phone = await cluster.add({ light: true });
+   * ```
+   */
+  add(options?: { readonly light?: boolean }): Promise<Store>;
+  /**
+   * Closes all stores and stops their clock. A second call does nothing.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * await cluster.close();
+   * ```
+   */
+  close(): Promise<void>;
+}
+
+/**
+ * Opens a cluster of 1 to 64 members in this process, without a browser or a network. Await the calls of its stores as
+ * usual: time leaps while they wait. Rejects with an `InvalidArgumentError` or an `InvalidClusterOptionsError` if the
+ * size or the parameters are not valid.
+ *
+ * ```ts
+ * import { testCluster } from "tabring/testing";
+ *
+ * const cluster = await testCluster(3);
+ * await cluster.stores[0]!.bucket<string>("notes").put("today", "buy milk");
+ * await cluster.close();
+ * ```
+ */
+export async function testCluster(size = 3, parameters?: Partial<ClusterParameters>): Promise<TestCluster> {
+  takeArgument("The size of testCluster", size, whole(1, SIZE_MAX), "Nothing was opened.");
+  const found = parametersOf(parameters);
+  const clock = new TestClock();
+  const nodes = new TestNodes(clock);
+  const { stores } = nodes;
+  let closing: Promise<void> | undefined;
+
+  const indexOf = (given: unknown) =>
+    takeArgument<number>("The index of a store", given, whole(0, stores.length - 1), NOTHING);
+  const open: TestNodes["open"] = async (index, asked) => {
+    if (closing !== undefined) throw new NotReadyError(`The test cluster is closed. ${NOTHING} Open a new one.`);
+    const store = await nodes.open(index, asked);
+    await clock.pass(GREETING_MS);
+    return store;
+  };
+  const untilJoined = async (): Promise<void> => {
+    const end = clock.now() + JOINING_MS;
+    const isJoining = ({ status }: Store) => status.state === "waiting" || status.partitionsJoining > 0;
+    while (stores.some(isJoining) && clock.now() < end) await clock.pass(GREETING_MS);
+    await clock.pass(GOSSIP_MS);
+  };
+  const close = () => (closing ??= Promise.all(stores.map((store) => store.close())).then(() => clock.stop()));
+
+  for (let index = 0; index < size; index++) await open(index, index === 0 ? { found } : {});
+  await untilJoined();
+  return {
+    stores,
+    pass: async (ms) => clock.pass(takeArgument("The time to pass", ms, SPAN, NOTHING)),
+    cut(...given) {
+      const groups = given.map((group) => takeArgument<unknown[]>("A group", group, GROUP, NOTHING).map(indexOf));
+      const twice = groups.flat().find((index, at, all) => all.indexOf(index) < at);
+      if (twice !== undefined)
+        throw new InvalidArgumentError(`The cut names store ${twice} twice. ${NOTHING} Put it into one group.`);
+      nodes.cut(groups);
+    },
+    heal: () => nodes.cut([]),
+    async restart(index) {
+      const before = stores[indexOf(index)]!;
+      await before.close();
+      // Two restarts at once open one store.
+      return stores[index] === before ? open(index) : clock.pass(GREETING_MS).then(() => stores[index]!);
+    },
+    async add(options) {
+      const asked = takeOptions<{ light?: boolean }>("add", options, { light: FLAG }, NOTHING, "refused");
+      const store = await open(stores.length, asked);
+      if (asked.light !== true) await untilJoined();
+      return store;
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function parametersOf(given: unknown): ClusterParameters {
+  const nothing = "Nothing was opened.";
+  const asked = takeOptions<Partial<ClusterParameters>>("testCluster", given, PARAMETERS, nothing, "refused");
+  const parameters = parametersFrom({ partitions: PARTITIONS, ...asked });
+  const fault = parametersFault(parameters);
+  if (fault !== undefined) throw new InvalidClusterOptionsError(`The parameters cannot be used: ${fault}. ${nothing}`);
+  return parameters;
+}
+
+function whole(least: number, most: number): Kind {
+  const fits = (given: unknown) => Number.isInteger(given) && (given as number) >= least && (given as number) <= most;
+  return kind(`a whole number from ${least} to ${most}`, fits);
+}
