@@ -1,0 +1,79 @@
+/**
+ * A set in which a removal takes out only the inclusions that it has seen. Each item carries the changes that included
+ * it, and the set knows all changes that it has seen. An inclusion that a set has seen and lacks was removed, so
+ * removed items leave nothing behind.
+ *
+ * Limit: one entry for each actor that ever included something.
+ */
+
+import { type Json, pairsOf, positiveOf } from "./canonical-json.ts";
+import type { OwnActors, Step } from "./own-actors.ts";
+
+const FORMAT = "set/1";
+
+export type SetItem = string | number;
+
+export interface ObservedSet {
+  /** The latest change of each actor. */
+  readonly seen: ReadonlyMap<string, number>;
+  readonly items: ReadonlyMap<SetItem, readonly Step[]>;
+}
+
+export function isItem(given: unknown): given is SetItem {
+  return typeof given === "string" || Number.isFinite(given);
+}
+
+/** In the same order everywhere: numbers by size, then texts by code units. */
+export function itemsOf({ items }: ObservedSet): SetItem[] {
+  return [...items.keys()].sort((a, b) => ((typeof a === typeof b ? a < b : typeof a === "number") ? -1 : 1));
+}
+
+export function included(set: ObservedSet, given: readonly SetItem[], actors: OwnActors): ObservedSet {
+  const step = actors.next([...set.seen]);
+  const items = new Map(set.items);
+  for (const item of given) items.set(item, [step]);
+  return { seen: new Map(set.seen).set(...step), items };
+}
+
+export function excluded(set: ObservedSet, given: readonly SetItem[]): ObservedSet {
+  const items = new Map(set.items);
+  for (const item of given) items.delete(item);
+  return { seen: set.seen, items };
+}
+
+export function mergeSets(a: ObservedSet, b: ObservedSet): ObservedSet {
+  const items = new Map<SetItem, readonly Step[]>();
+  for (const item of new Set([...a.items.keys(), ...b.items.keys()])) {
+    const [ofA, ofB] = [a.items.get(item) ?? [], b.items.get(item) ?? []];
+    const isInBoth = ([actor, step]: Step) => ofB.some((other) => other[0] === actor && other[1] === step);
+    const kept = [...ofA.filter((one) => isInBoth(one) || !hasSeen(b, one)), ...ofB.filter((one) => !hasSeen(a, one))];
+    if (kept.length > 0) items.set(item, kept);
+  }
+  const seen = new Map(a.seen);
+  for (const step of b.seen) if (!hasSeen(a, step)) seen.set(...step);
+  return { seen, items };
+}
+
+function hasSeen({ seen }: ObservedSet, [actor, step]: Step): boolean {
+  return step <= (seen.get(actor) ?? 0);
+}
+
+export function setToJson(set: ObservedSet): Json {
+  const sorted = (steps: Iterable<Step>) => [...steps].sort(([a], [b]) => (a < b ? -1 : 1));
+  return [FORMAT, sorted(set.seen), itemsOf(set).map((item) => [item, sorted(set.items.get(item)!)])];
+}
+
+/** Undefined if it is something else. */
+export function setFromJson(json: unknown): ObservedSet | undefined {
+  if (!Array.isArray(json) || json[0] !== FORMAT || !Array.isArray(json[2])) return undefined;
+  const seen = pairsOf(json[1], positiveOf);
+  if (seen === undefined) return undefined;
+  const set = { seen: new Map(seen), items: new Map<SetItem, readonly Step[]>() };
+  for (const entry of json[2] as unknown[]) {
+    const [item, list] = Array.isArray(entry) ? (entry as unknown[]) : [];
+    const steps = pairsOf(list, positiveOf) ?? [];
+    if (!isItem(item) || steps.length === 0 || !steps.every((step) => hasSeen(set, step))) return undefined;
+    set.items.set(item, steps);
+  }
+  return set;
+}
