@@ -1,0 +1,96 @@
+/** What the adapters for unstorage and Keyv share: a bucket of a store that may still open, and all of its keys. */
+
+import type { Bucket, Entry, Live, Store } from "../api.ts";
+import { kind, takeArgument } from "../driver/arguments.ts";
+import { callAside } from "../driver/request-errors.ts";
+
+const PAGE = 10_000;
+const DELETES_AT_ONCE = 64;
+
+export const NO_ADAPTER = "No adapter was made.";
+
+const STORE = kind("a store or the promise of `openStore`", (given) => {
+  const { bucket, then } = (given ?? {}) as { bucket?: unknown; then?: unknown };
+  return typeof bucket === "function" || typeof then === "function";
+});
+
+export function adaptedBucket<Value>(store: Store | Promise<Store>, name: string): Promise<Bucket<Value>> {
+  takeArgument("The adapter's store", store, STORE, NO_ADAPTER);
+  // Both libraries expect to get a key back as they gave it.
+  const bucket = Promise.resolve(store).then((open) => open.bucket<Value>(name, { keys: "exact" }));
+  // Each call of the adapter reports a store that could not open.
+  bucket.catch(() => undefined);
+  return bucket;
+}
+
+export async function allEntries<Value>(bucket: Bucket<Value>, prefix: string, limit = PAGE): Promise<Entry<Value>[]> {
+  const entries: Entry<Value>[] = [];
+  for (;;) {
+    const page = await bucket.list({ prefix, limit, ...afterLast(entries) });
+    entries.push(...page);
+    if (page.length < limit) return entries;
+  }
+}
+
+export async function deleteAll<Value>(bucket: Bucket<Value>, prefix: string): Promise<void> {
+  const entries = await allEntries(bucket, prefix);
+  while (entries.length > 0) await Promise.all(entries.splice(0, DELETES_AT_ONCE).map(({ key }) => bucket.delete(key)));
+}
+
+/** Reports each key that gets another value, or loses it, after `loaded` has resolved. */
+export function watchAll(
+  bucket: Bucket<string>,
+  changed: (event: "update" | "remove", key: string) => void,
+  limit = PAGE,
+): { readonly loaded: Promise<void>; readonly stop: () => void } {
+  const pages = new Map<Live<unknown>, () => void>();
+  let known: Map<string, string> | undefined;
+  let isStopped = false;
+  let onLoaded = (): void => undefined;
+  const loaded = new Promise<void>((resolve) => (onLoaded = resolve));
+
+  const leave = (unused: Iterable<Live<unknown>>): void => {
+    for (const page of unused) {
+      pages.get(page)?.();
+      pages.delete(page);
+    }
+  };
+  /** Follows as many pages as the bucket has now. Undefined while one of them loads. */
+  const read = (): Entry<string>[] | undefined => {
+    const entries: Entry<string>[] = [];
+    const unused = new Set(pages.keys());
+    for (let isFull = true; isFull;) {
+      const page = bucket.live({ limit, ...afterLast(entries) });
+      if (!unused.delete(page)) pages.set(page, page.subscribe(compareSoon));
+      if (page.state === "loading") return undefined;
+      entries.push(...page.current);
+      isFull = page.current.length === limit;
+    }
+    leave(unused);
+    return entries;
+  };
+  const compare = (): void => {
+    const entries = isStopped ? undefined : read();
+    if (entries === undefined) return;
+    const now = new Map(entries.map(({ key, value }) => [key, value]));
+    const before = known ?? now;
+    known = now;
+    onLoaded();
+    for (const [key, value] of now) if (before.get(key) !== value) callAside(() => changed("update", key));
+    for (const key of before.keys()) if (!now.has(key)) callAside(() => changed("remove", key));
+  };
+  const compareSoon = (): void => queueMicrotask(compare);
+
+  compare();
+  const stop = (): void => {
+    isStopped = true;
+    leave(pages.keys());
+    onLoaded();
+  };
+  return { loaded, stop };
+}
+
+function afterLast(entries: readonly Entry<unknown>[]): { after?: string } {
+  const last = entries.at(-1);
+  return last === undefined ? {} : { after: last.key };
+}

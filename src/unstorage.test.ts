@@ -1,0 +1,74 @@
+import { createStorage } from "unstorage";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { allEntries, watchAll } from "./bindings/adapted-bucket.ts";
+import { InvalidArgumentError } from "./driver/arguments.ts";
+import { type TestCluster, testCluster } from "./testing.ts";
+import tabring from "./unstorage.ts";
+
+let cluster: TestCluster;
+beforeAll(async () => void (cluster = await testCluster()));
+afterAll(() => cluster.close());
+
+function devices(bucket: string) {
+  const at = (index: number) => createStorage({ driver: tabring({ store: cluster.stores[index]!, bucket }) });
+  return [at(0), at(1)] as const;
+}
+
+test("values and bytes reach another device as they were", async () => {
+  const [hers, his] = devices("values");
+  for (const value of ["", 0, null, { list: [1, "é"] }]) {
+    await hers.setItem("item", value);
+    expect([await his.hasItem("item"), await his.getItem("item")]).toEqual([true, value]);
+  }
+  await hers.setItemRaw("photo", Uint8Array.of(0, 255));
+  expect([...(await his.getItemRaw<Uint8Array>("photo"))!]).toEqual([0, 255]);
+  expect(Number((await his.getMeta("photo")).mtime)).toBeGreaterThan(Number((await his.getMeta("item")).mtime));
+});
+
+test("keys are listed by their base, and clear leaves other buckets alone", async () => {
+  const [[hers, his], [other]] = [devices("keys"), devices("keys-2")];
+  for (const key of ["menu:cafe\u0301", "menu:tea", "menus"]) await hers.setItem(key, 1);
+  await other.setItem("kept", 1);
+  expect(await his.getKeys("menu")).toEqual(["menu:cafe\u0301", "menu:tea"]);
+  await his.clear();
+  expect([await hers.getKeys(), await other.getKeys()]).toEqual([[], ["kept"]]);
+});
+
+test("watch reports each change of any device once, expiry too, until the storage is disposed", async () => {
+  const [hers, his] = devices("watched");
+  const events: string[] = [];
+  await hers.setItem("old", 1);
+  await his.watch((event, key) => events.push(`${event} ${key}`));
+  for (const call of [
+    () => his.setItem("own", 1),
+    () => hers.removeItem("old"),
+    () => hers.setItem("brief", 1, { ttl: 1 }),
+    () => his.dispose(),
+    () => hers.setItem("late", 1),
+  ]) {
+    await call();
+    await cluster.pass(2_000);
+  }
+  expect(events).toEqual(["update own", "remove old", "update brief", "remove brief"]);
+  expect(await his.getKeys()).toEqual(["late", "own"]);
+});
+
+test("a bucket of several pages is listed and watched in full", async () => {
+  const bucket = cluster.stores[0]!.bucket<string>("pages");
+  for (const key of "bcde") await bucket.put(key, key);
+  expect((await allEntries(bucket, "", 2)).map(({ key }) => key)).toEqual([..."bcde"]);
+  const events: string[] = [];
+  const { loaded, stop } = watchAll(bucket, (event, key) => events.push(`${event} ${key}`), 2);
+  await loaded;
+  await bucket.put("a", "a");
+  await bucket.put("e", "new");
+  await bucket.delete("b");
+  stop();
+  expect(events).toEqual(["update a", "update e", "remove b"]);
+});
+
+test("wrong options are refused", async () => {
+  for (const options of [undefined, {}, { store: "my-app" }, { store: cluster.stores[0], bucket: 1 }])
+    expect(() => tabring(options as never)).toThrow(InvalidArgumentError);
+  await expect(devices("wrong")[0].setItem("key", 1, { ttl: "soon" })).rejects.toThrow(InvalidArgumentError);
+});
