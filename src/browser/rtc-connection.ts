@@ -6,7 +6,7 @@
  * simple-peer's stream buffers without limit and fails at a large `write`. The channel is negotiated by number, so
  * both sides have it from the start.
  *
- * simple-peer is loaded for the first connection. If that fails, so does the connection, and the link is relayed.
+ * simple-peer is loaded for the first connection, or by `preloadWebRtc`. If that fails, so does the connection.
  */
 
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -47,11 +47,18 @@ export type RtcFactory = (initiator: boolean, handlers: RtcHandlers) => RtcConne
 /** How long a closed connection may take to send the rest. */
 const LINGER_MS = 1_000;
 const CHANNEL_NAME = "tabring";
+const PRELOAD_MS = 5_000;
 const EARLY_SIGNALS_MAX = 64;
 
 type IceServers = readonly (Omit<RTCIceServer, "urls"> & { readonly urls: string | readonly string[] })[];
 
 const simplePeer = onDemand("WebRTC", () => import("simple-peer/simplepeer.min.js"));
+
+/** A tab may be alone for days. By its first link, a new deployment may have removed the file from the web server. */
+export function preloadWebRtc(): void {
+  // The first connection tries again, and reports a failure.
+  if (typeof RTCPeerConnection === "function") setTimeout(() => void simplePeer().catch(() => undefined), PRELOAD_MS);
+}
 
 /** An `RtcFactory`. Without ICE servers there are only host candidates, which is enough within one network. */
 export function connectWithSimplePeer(
