@@ -12,6 +12,7 @@ import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/
 import type { Answer } from "../../core/protocol/answer.ts";
 import type { Effect, NodeMeta, Note } from "../../core/protocol/effect.ts";
 import { ProtocolVersionError } from "../../base/errors.ts";
+import type { Followed } from "../../core/follow/followed.ts";
 import type { Gathered } from "../../core/backup/partition-read.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
 import { LightClient } from "../../core/light-client.ts";
@@ -150,11 +151,11 @@ class World {
 const keys = Array.from({ length: 40 }, (_, i) => `carts/${i}`);
 
 /** Three current nodes and the recorded one. */
-function mixedRing(): { world: World; today: NodeId[]; old: NodeId } {
+function mixedRing(build = older): { world: World; today: NodeId[]; old: NodeId } {
   const world = new World();
   const today = [world.add(quick), world.add(quick), world.add(quick)];
   for (const [i, key] of keys.entries()) expect(world.put(today[i % 3]!, key, `${i}`)).toBe("put");
-  const old = world.add(older);
+  const old = world.add(build);
   return { world, today, old };
 }
 
@@ -293,6 +294,30 @@ describe("the recorded build of version 2 in a ring of current nodes", () => {
     for (const node of today) expect(world.simulator.inspect(node)?.protocol).toBe(PROTOCOL_VERSION);
   });
 
+  test("gets its hints, serves a light client, and is sent nothing of channels or followers", () => {
+    const { world, today, old } = mixedRing(released);
+    const { simulator } = world;
+    const light = world.add(quick, { light: true });
+    let followed: Followed | undefined;
+    const request = simulator.follow(today[0]!, "carts/", (what) => {
+      followed = what;
+      simulator.followMore(today[0]!, request);
+    });
+    simulator.crash(old);
+    for (const key of keys.slice(0, 8)) expect(world.put(today[0]!, key, "hinted")).toBe("put");
+    simulator.restart(old);
+    world.run(20_000);
+    expect(world.noted("hint-delivered")).toBeGreaterThan(0);
+    simulator.post(light, { channel: "chat", text: "1", to: undefined });
+    for (const key of keys.slice(0, 8)) expect(world.get(light, key)).toEqual(["hinted"]);
+    expect(simulator.inspect(light)?.peers).toContainEqual(expect.objectContaining({ node: old, linked: true }));
+    expect(followed).toMatchObject({ complete: true, older: false });
+    simulator.crash(today[1]!);
+    world.run(10_000);
+    expect(followed).toMatchObject({ complete: false, older: true });
+    expect(world.noted("not-read")).toBe(0);
+  });
+
   test("is upgraded and downgraded on the same disk, node by node, without losing data", () => {
     const world = new World();
     const nodes = [world.add(released), world.add(released), world.add(released)];
@@ -409,13 +434,14 @@ describe("the greeting", () => {
   });
   const theirs = { self: "b".repeat(32) as NodeId, role: "responder", nonce: filled(2) } as const;
 
-  test("of the two builds succeeds and names the version that the older one reads", () => {
+  test.each([1, 2])("of the build of version %i succeeds and names what it reads", (max) => {
+    const build = recordedFor({ protocolMax: max })!;
     const mine = new Handshake(options({}));
-    const old = new recorded.Handshake(options({ ...theirs, protocol: recorded.LINK_PROTOCOL }));
+    const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));
     const proofOfMine = mine.receive(old.hello);
     const proofOfOld = old.receive(mine.hello);
     if (proofOfMine.kind !== "proving" || proofOfOld.kind !== "proving") throw new Error("no proofs");
-    expect(mine.receive(proofOfOld.proof)).toMatchObject({ kind: "done", protocol: { min: 1, max: 1 } });
+    expect(mine.receive(proofOfOld.proof)).toMatchObject({ kind: "done", protocol: { min: 1, max } });
     expect(old.receive(proofOfMine.proof)).toMatchObject({ kind: "done" });
   });
 
