@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test, vi } from "vitest";
 import { WebSocket } from "ws";
+import { hasAllData } from "../signaling/keeping-notices.ts";
 import { type ServerOptions, startServer } from "../signaling/store-server.ts";
 import type { Invite, Store } from "../src/api.ts";
 import { pageClock } from "../src/browser/page-clock.ts";
@@ -23,7 +24,7 @@ const linked = (from: Store, to: Store) =>
       .some(({ node, link, reachability }) => node === to.status.node && link !== undefined && reachability === "up"),
   );
 const notes = (store: Store) => store.bucket<string>("notes");
-const holdsAll = (store: Store) => until(() => store.status.partitionsHeld === store.status.parameters?.partitions);
+const holdsAll = (store: Store) => until(() => hasAllData(store));
 
 async function world(onTestFinished: TestContext["onTestFinished"]) {
   const folder = await mkdtemp(join(tmpdir(), "tabring-servers-"));
@@ -86,10 +87,6 @@ test("tabs that know one server each meet, and go on when one stops and comes ba
   const second = await server("second", { invite: first.invite });
   const bob = await tab({ ...second.invite, seeds: second.invite.seeds.slice(0, 1) });
   await Promise.all([linked(ada, bob), linked(ada, second.store), linked(bob, first.store), holdsAll(second.store)]);
-  await vi.waitFor(
-    () => Promise.all(["a", "b"].map((key) => first.store.get(`notes/${key}`, { r: 2, pr: 2 }))),
-    90_000,
-  );
 
   await first.close();
   await until(() => ada.status.reachable === 1);
@@ -101,7 +98,7 @@ test("tabs that know one server each meet, and go on when one stops and comes ba
   // It has another port now, and finds the second server by what its folder remembers.
   const again = await server("first");
   await Promise.all([linked(again.store, second.store), linked(ada, again.store)]);
-  expect((await notes(again.store).get("b")).value).toBe("meanwhile");
+  await expect.poll(async () => (await notes(again.store).get("b")).value, { timeout: 90_000 }).toBe("meanwhile");
 });
 
 test("three servers all link, and a tab that reaches one links to all", async ({ expect, onTestFinished }) => {
@@ -151,7 +148,9 @@ test("the server's iceServers reach members, and never travel in the open", asyn
       }
     },
   };
-  await linked(await tab(invite, options), await tab(invite, options));
+  const ada = await tab(invite, { ...options, self: "00".repeat(15).concat("01") as NodeId });
+  await linked(ada, store);
+  await linked(ada, await tab(invite));
   expect(used[0]).toEqual(iceServers);
   expect(traffic).toContain(store.status.node);
   expect(traffic).not.toContain("a password");
@@ -173,9 +172,9 @@ test("a server that kept nothing copies all when it gets a capacity, and the rev
   await until(() => running.store.status.partitionsHeld === 0);
   await notes(ada).put("a", "kept");
   await running.close();
-  running = await server("first");
-  await holdsAll(running.store);
-  await vi.waitFor(() => running.store.get("notes/a", { r: 2, pr: 2 }), 90_000);
+  const notices: string[] = [];
+  running = await server("first", { onNotice: (text) => notices.push(text) });
+  await until(() => notices.includes("This server has all data now."));
   await ada.close();
   await running.close();
   running = await server("first", { capacity: 0 });

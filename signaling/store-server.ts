@@ -12,6 +12,7 @@ import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { ClusterRooms } from "./cluster-rooms.ts";
 import { FileStorage } from "./file-storage.ts";
 import { iceServersOf, refreshIceServers } from "./ice-refresh.ts";
+import { noticeKeeping } from "./keeping-notices.ts";
 import { signalAddressOf } from "./listening.ts";
 import { hideFromGit, rememberServers, renewIdentity, seedIdentity } from "./seed-identity.ts";
 import { SeedTransport } from "./seed-transport.ts";
@@ -107,6 +108,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       transport,
       clock,
       random,
+      // The ring knows by this zone that the node is to have every key.
       zone: capacity > 0 ? `keeper:${node}` : "seed",
       capacity,
       discard: async () => {
@@ -117,6 +119,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     });
     closeNode = () => store.close();
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
+    if (capacity > 0) noticeKeeping(store, notice);
     // A node that knows its cluster ignores that it may found one.
     await store.open(servers === undefined ? defaultParameters : undefined);
     const others = [...(servers ?? []), ...(own.invite?.seeds ?? [])].filter((at) => isServerAddress(at) && !isOwn(at));
