@@ -72,6 +72,11 @@ test("after four tabs have closed and the server has restarted, a new browser an
   for (let i = 0; i < 4; i++) await open(linkTo(server), device);
   await expect.poll(() => server.store.status.reachable, PATIENT).toBe(5);
   await write(tabs[3]!, KEYS);
+  // Two tabs can acknowledge a write before a slow server has it.
+  for (const key of KEYS)
+    await expect
+      .poll(async () => (await server.store.inspector.recordsOf(`notes/${key}`)).record, PATIENT)
+      .toBeDefined();
   await device.close();
   expect(server.store.status).toMatchObject({ members: 5, partitionsHeld: server.store.status.parameters?.partitions });
   await server.close();

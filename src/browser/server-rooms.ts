@@ -18,6 +18,11 @@ import {
 /** How long a connection may take to join after it has replaced another one. */
 const TWIN_MS = 10_000;
 
+export interface ServerRoomsOptions extends SignalingClientOptions {
+  /** WebSocket addresses. */
+  readonly seeds: readonly string[];
+}
+
 interface Room {
   readonly client: SignalingClient;
   /** Undefined unless it is joined. */
@@ -29,7 +34,7 @@ interface Room {
 
 export class ServerRooms implements Signaling {
   readonly place = "server";
-  readonly #options: SignalingClientOptions;
+  readonly #options: ServerRoomsOptions;
   /** By address, in the order in which they became known. */
   readonly #rooms = new Map<string, Room>();
   readonly #routes = new Map<NodeId, Room>();
@@ -37,7 +42,7 @@ export class ServerRooms implements Signaling {
   #suspended = false;
   #stopTimer: () => void = () => {};
 
-  constructor(options: SignalingClientOptions) {
+  constructor(options: ServerRoomsOptions) {
     this.#options = options;
   }
 
@@ -99,7 +104,7 @@ export class ServerRooms implements Signaling {
   }
 
   #enter(address: string): void {
-    const client = new SignalingClient({ ...this.#options, seeds: [address] });
+    const client = new SignalingClient(address, this.#options);
     const room: Room = { client, members: undefined, seed: undefined, isTwin: false };
     this.#rooms.set(address, room);
     client.start({

@@ -34,7 +34,7 @@ class FakeSocket implements SocketLike {
 }
 
 /** A client with the sockets that it made, its reports, and a clock that the test moves. */
-function world(seeds: readonly string[] = ["ws://one"]) {
+function world(server = "ws://one") {
   const sockets: (FakeSocket & { readonly address: string })[] = [];
   const told: unknown[] = [];
   let nowMs = 0;
@@ -48,10 +48,9 @@ function world(seeds: readonly string[] = ["ws://one"]) {
       return () => (timers = timers.filter((each) => each !== timer));
     },
   };
-  const client = new SignalingClient({
+  const client = new SignalingClient(server, {
     self: ada,
     cluster: "shop",
-    seeds,
     random: (count) => new Uint8Array(count),
     clock,
     socket: class extends FakeSocket {
@@ -170,13 +169,13 @@ test("a lost server is tried again after 250 ms, doubled up to 10 s, until it ha
   expect(sockets).toHaveLength(11);
 });
 
-test("a server that accepts the socket but never answers is given up after 5 s, and the next address is tried", () => {
-  const { sockets, pass } = world(["ws://one", "ws://two"]);
+test("a server that does not let the client join in time is tried again", () => {
+  const { sockets, pass } = world();
   sockets[0]!.happens("open");
   pass(5_000);
   expect(sockets[0]!.closed).toBe(true);
   pass(250);
-  expect(sockets.map(({ address }) => address)).toEqual(["ws://one", "ws://two"]);
+  expect(sockets.map(({ address }) => address)).toEqual(["ws://one", "ws://one"]);
   // Messages of the first socket are ignored now.
   sockets[0]!.says({ type: "joined", node: ada, members: [], seed: null });
   sockets[0]!.happens("close");
@@ -202,7 +201,7 @@ test("an invalid message ends the connection and is reported, and so is an inval
   latest().says({ type: "joined", members: "all" });
   expect(told.slice(1)).toEqual([["refused", "malformed-message"], ["down"]]);
   expect(latest().closed).toBe(true);
-  expect(world(["bad"]).told).toEqual([["refused", "bad-address"]]);
+  expect(world("bad").told).toEqual([["refused", "bad-address"]]);
 });
 
 test("restart connects again at once; close says goodbye and does not connect again", () => {

@@ -5,7 +5,7 @@
  * States: connecting (up to 5 s), joined, waiting for the next try (250 ms, doubled up to 10 s, plus up to a
  * quarter at random), suspended (no socket until `restart`, to simulate a server that is down), closed.
  *
- * Several addresses are tried in turn. Nothing is queued while not joined: the caller is told, and tries another way.
+ * Nothing is queued while not joined: the caller is told, and tries another way.
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -81,8 +81,6 @@ export type SocketConstructor = new (address: string) => SocketLike;
 export interface SignalingClientOptions {
   readonly self: NodeId;
   readonly cluster: string;
-  /** WebSocket addresses, tried in turn. */
-  readonly seeds: readonly string[];
   /** Returns unpredictable bytes, as `crypto.getRandomValues` does. */
   readonly random: (count: number) => Uint8Array;
   readonly clock: Clock;
@@ -103,15 +101,16 @@ const BUFFERED_BYTES_MAX = 16 * 1_048_576;
 export class SignalingClient implements Signaling {
   readonly place = "server";
   readonly #options: SignalingClientOptions;
+  readonly #address: string;
   #handlers: SignalingHandlers | undefined;
   #socket: SocketLike | undefined;
   #joined = false;
-  #tries = 0;
   #retryMs = RETRY_MS_MIN;
   #stopTimer: () => void = () => {};
   #looking = false;
 
-  constructor(options: SignalingClientOptions) {
+  constructor(address: string, options: SignalingClientOptions) {
+    this.#address = address;
     this.#options = options;
   }
 
@@ -153,9 +152,8 @@ export class SignalingClient implements Signaling {
   }
 
   #connect(): void {
-    const { seeds, socket: Socket = WebSocket } = this.#options;
-    const address = seeds[this.#tries++ % seeds.length];
-    if (address === undefined) return;
+    const { socket: Socket = WebSocket } = this.#options;
+    const address = this.#address;
     let socket: SocketLike;
     try {
       socket = new Socket(address);

@@ -33,9 +33,9 @@ import { MemberSignaling } from "./member-signaling.ts";
 import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
 import { connectWithSimplePeer } from "./rtc-connection.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
-import { ServerRooms } from "./server-rooms.ts";
+import { ServerRooms, type ServerRoomsOptions } from "./server-rooms.ts";
 import { formatSignalPayload, parseSignalPayload, type RtcSignal } from "./signal-payload.ts";
-import type { Signaling, SignalingClientOptions } from "./signaling-client.ts";
+import type { Signaling } from "./signaling-client.ts";
 
 export const LINKS_MAX = 64;
 const ANSWERS_MAX = 32;
@@ -46,7 +46,7 @@ const SEEDS_MAX = 64;
 const FRESH_LINK_MS = 2_000;
 
 /** `seeds` may also be `SAME_BROWSER` alone. */
-export interface WebRtcTransportOptions extends SignalingClientOptions {
+export interface WebRtcTransportOptions extends ServerRoomsOptions {
   /** 32 bytes, from the invite link. */
   readonly secret: Uint8Array;
   /** With false, the transport makes only the links that the node asks for. True by default. */
