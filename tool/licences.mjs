@@ -1,0 +1,37 @@
+/** The licences of the packages whose code is in the bundles for plain pages. */
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+
+/** The prebuilt file of simple-peer contains these, although it does not depend on them. */
+const UNDECLARED = { "simple-peer": ["events", "process"] };
+
+function folderOf(name, dependent) {
+  const places = createRequire(join(dependent, "package.json")).resolve.paths(`${name}/`);
+  const folder = places.map((place) => join(place, name)).find((path) => existsSync(path));
+  if (folder === undefined) throw new Error(`${name} is not installed. Run "npm install".`);
+  return folder;
+}
+
+/** One text for the packages of these files and for their dependencies. Throws if one names no licence. */
+export function licencesOf(files) {
+  const folders = new Set(files.flatMap((file) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(file) ?? []));
+  const texts = new Set();
+  for (const folder of folders) {
+    const { name, license, author, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+    if (license === undefined) throw new Error(`${name} names no licence, so it must not be bundled.`);
+    for (const other of [...Object.keys(dependencies), ...(UNDECLARED[name] ?? [])])
+      folders.add(folderOf(other, folder));
+    const file = readdirSync(folder).find((each) => /^licen[sc]e/i.test(each));
+    const text =
+      file === undefined
+        ? `By ${author?.name ?? author}. Its package has no licence file.`
+        : readFileSync(join(folder, file), "utf8");
+    texts.add(`==== ${name} (${license})\n\n${text.trim()}\n`);
+  }
+  return [
+    "tabring.min.js and the files in browser/ contain code of these packages.\n",
+    ...[...texts].sort((a, b) => (a < b ? -1 : 1)),
+  ].join("\n");
+}
