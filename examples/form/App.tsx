@@ -1,0 +1,47 @@
+import { useEffect, useState } from "react";
+import { parseInvite } from "tabring";
+import { TabringProvider, useLive, useStore, useValue } from "tabring/react";
+import { showFooter } from "../page.ts";
+
+/** Each field has its own key, so that two people can fill in different fields at once. */
+function Field({ id, label, rows }: { id: string; label: string; rows: number }) {
+  const [text = "", setText] = useValue<string>("inspections", id);
+  const [saving, setSaving] = useState(0);
+  const [outcome, setOutcome] = useState("");
+  const save = (typed: string) => {
+    setSaving((writes) => writes + 1);
+    setText(typed)
+      .then(
+        () => setOutcome("Saved."),
+        (error: Error) => setOutcome(error.message),
+      )
+      .finally(() => setSaving((writes) => writes - 1));
+  };
+  return (
+    <div>
+      <label htmlFor={id}>{label}</label> <small>{saving > 0 ? "Saving …" : outcome}</small>
+      <textarea id={id} rows={rows} value={text} onChange={(event) => save(event.target.value)} />
+    </div>
+  );
+}
+
+function Inspection({ id }: { id: string }) {
+  const store = useStore();
+  const waiting = useLive(store.unspread);
+  useEffect(() => showFooter(store), [store]);
+  return (
+    <form className="column">
+      <Field id={`${id}/address`} label="Address" rows={2} />
+      <Field id={`${id}/findings`} label="Findings" rows={6} />
+      <div role="status">{waiting > 0 && "Other devices get your changes when they can be reached."}</div>
+    </form>
+  );
+}
+
+export function App() {
+  return (
+    <TabringProvider options={parseInvite(location.href) ?? { cluster: "form" }}>
+      <Inspection id="today" />
+    </TabringProvider>
+  );
+}

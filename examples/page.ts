@@ -1,0 +1,35 @@
+/** What the five pages share: their style, new keys, errors, and the footer with the invite. */
+
+import { generate } from "lean-qr";
+import { inviteLink, type Store } from "tabring";
+import "./style.css";
+
+/** A unique key that sorts by time. Pages on plain http have no `crypto.randomUUID`. */
+export const newKey = (): string => [Date.now(), ...crypto.getRandomValues(new Uint32Array(2))].join("-");
+
+/** Shows the state of the store, and a link and a QR code that invite others. Returns a function that stops. */
+export function showFooter(store: Store): () => void {
+  const footer = document.querySelector("footer")!;
+  footer.innerHTML = `<details><summary>Invite others</summary><canvas role="img" aria-label="QR code"></canvas>
+    <p><a target="_blank">Open another tab</a></p></details><small></small>`;
+  const link = inviteLink(store.invite, location.origin + location.pathname).href;
+  const code = footer.querySelector("canvas")!;
+  footer.querySelector("a")!.href = link;
+  if (store.status.seed === "same-browser" || ["localhost", "127.0.0.1", "[::1]"].includes(location.hostname))
+    code.replaceWith("For phones, start with --host and open the invite with this computer's network address.");
+  else generate(link).toCanvas(code);
+
+  const showState = () => (footer.querySelector("small")!.textContent = store.status.reason);
+  showState();
+  Object.assign(window, { store }); // Try `store.faults.cutOff()` and `store.faults.heal()` in the console.
+  return store.on("status", showState);
+}
+
+// Tabring's errors say what happened and what to do, so the page shows them as they are, until the next click.
+const alert = document.querySelector("[role=alert]")!;
+const show = (error: unknown) => (alert.textContent = error instanceof Error ? error.message : String(error));
+addEventListener("error", (event) => show(event.error ?? event.message));
+addEventListener("unhandledrejection", (event) => show(event.reason));
+addEventListener("click", () => show(""));
+// Browsers do not reload a page when somebody pastes an invite that differs only behind the "#".
+addEventListener("hashchange", () => location.reload());

@@ -1,0 +1,26 @@
+<script lang="ts">
+  import { onDestroy, untrack } from "svelte";
+  import type { Store } from "tabring";
+  import { presence } from "tabring/presence";
+
+  const { store }: { store: Store } = $props();
+  const here = untrack(() => presence(store, { name: "", typing: false }));
+  const others = here.others;
+  onDestroy(() => here.leave());
+</script>
+
+<label>
+  Your name
+  <input
+    maxlength="40"
+    oninput={(event) => here.set({ name: event.currentTarget.value, typing: true })}
+    onblur={() => here.set({ typing: false })}
+  />
+</label>
+<ul>
+  {#each $others as { node, state } (node)}
+    <li>{state.name || "A guest"} <small>{state.typing ? "is typing …" : "is here"}</small></li>
+  {:else}
+    <li><small>Nobody else is here.</small></li>
+  {/each}
+</ul>

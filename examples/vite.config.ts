@@ -1,0 +1,9 @@
+import { svelte } from "@sveltejs/vite-plugin-svelte";
+import react from "@vitejs/plugin-react";
+import tabring from "tabring/vite";
+import { defineConfig } from "vite";
+
+export default defineConfig({
+  // With a capacity, the development server keeps the data when all tabs are closed.
+  plugins: [tabring({ capacity: 1 }), react(), svelte({ configFile: false })],
+});
