@@ -1,11 +1,12 @@
 /**
- * Tests in real tabs, without retries, because a flaky test is a bug. There are three kinds, and each runs one test
+ * Tests in real tabs, without retries, because a flaky test is a bug. There are four kinds, and each runs one test
  * at a time:
  *
  * - `load`: tabs that read, write and copy as fast as they can. They need the whole machine, so test.mjs runs them
  *   first.
  * - `tabs`: clusters of five tabs or more, which mostly wait for each other.
  * - `pages`: one page, served from files, which keeps one core busy.
+ * - `package`: the projects and examples that `package/run.ts` has built from the installed package.
  */
 
 import { defineConfig } from "@playwright/test";
@@ -15,6 +16,7 @@ const LOAD = ["chaos.e2e.ts", "membership.e2e.ts", "power-off.e2e.ts"];
 const PAGES = ["lab.e2e.ts", "lab-*.e2e.ts", "lessons.e2e.ts"];
 /** These use real tabs in spite of their name. */
 const TABS_OF_THE_LAB = "lab-tabs*.e2e.ts";
+const PACKAGE = "**/e2e/package/*.e2e.ts";
 
 export default defineConfig({
   testDir: ".",
@@ -34,9 +36,10 @@ export default defineConfig({
     {
       name: "tabs",
       testMatch: "*.e2e.ts",
-      testIgnore: [...LOAD, /\/(?!lab-tabs)(lab(-[a-z-]+)?|lessons)\.e2e\.ts$/],
+      testIgnore: [...LOAD, PACKAGE, /\/(?!lab-tabs)(lab(-[a-z-]+)?|lessons)\.e2e\.ts$/],
       workers: 1,
     },
     { name: "pages", testMatch: PAGES, testIgnore: TABS_OF_THE_LAB, workers: 1 },
+    { name: "package", testMatch: PACKAGE, workers: 1, timeout: 300_000, expect: { timeout: 60_000 } },
   ],
 });

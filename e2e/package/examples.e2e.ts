@@ -1,0 +1,76 @@
+/** Four of the examples, each on a laptop and on a phone that comes by plain http. */
+
+import { expect, type Page } from "@playwright/test";
+import { expectOnline, test } from "./fixtures.ts";
+
+const press = (page: Page, name: string) => page.getByRole("button", { name }).click();
+
+test("whiteboard: a stroke appears at the same place on a screen of another size", async ({ serve, open }) => {
+  const { invite } = await serve("whiteboard");
+  const [laptop, phone] = [await open(invite), await open(invite, "phone")];
+  const drawAt = async (page: Page, share: number) => {
+    const { x, y, width, height } = (await page.getByLabel("The drawing").boundingBox())!;
+    await page.mouse.move(x + width / 4, y + height * share);
+    await page.mouse.down();
+    await page.mouse.move(x + width * 0.75, y + height * share);
+    await page.mouse.up();
+  };
+  const ink = (page: Page) =>
+    page.evaluate(() => {
+      const pen = document.querySelector("canvas")!.getContext("2d")!;
+      return [250, 500, 750].filter((y) => pen.getImageData(500, y, 1, 1).data[3]! > 0);
+    });
+  await Promise.all([drawAt(laptop, 0.25), drawAt(phone, 0.75)]);
+  for (const page of [laptop, phone]) await expect.poll(() => ink(page)).toEqual([250, 750]);
+  await press(phone, "Clear");
+  await expect.poll(() => ink(laptop)).toEqual([]);
+});
+
+test("presence: a visitor appears, types, and is gone when the page is closed", async ({ serve, open }) => {
+  const { invite } = await serve("presence");
+  const laptop = await open(invite);
+  await laptop.getByLabel("Your name").fill("Ada");
+  await laptop.getByLabel("Your name").blur();
+  const phone = await open(invite, "phone");
+  await expect(phone.getByRole("listitem")).toHaveText(["Ada is here"]);
+  await phone.getByLabel("Your name").fill("<b>Bob</b>");
+  await expect(laptop.getByRole("listitem")).toHaveText(["<b>Bob</b> is typing …"]);
+  await phone.close();
+  await expect(laptop.getByRole("listitem")).toHaveText(["Nobody else is here."]);
+});
+
+test("form: what is typed without a network survives a reload and reaches the phone", async ({ serve, open }) => {
+  const { invite } = await serve("form");
+  const [laptop, phone] = [await open(invite), await open(invite, "phone")];
+  await expectOnline([laptop], 2);
+  await phone.getByLabel("Address").pressSequentially("7 Elm Street");
+  await expect(laptop.getByLabel("Address")).toHaveValue("7 Elm Street");
+
+  await laptop.evaluate(() => window.store.faults.cutOff());
+  await laptop.getByLabel("Findings").fill("The roof leaks.");
+  await expect(laptop.getByText("Saved.")).toBeVisible();
+  await expect(laptop.getByRole("status")).toContainText("when they can be reached");
+  await expect(phone.getByLabel("Findings")).toHaveValue("");
+  await laptop.reload();
+  for (const page of [laptop, phone]) await expect(page.getByLabel("Findings")).toHaveValue("The roof leaks.");
+});
+
+test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ serve, open }) => {
+  const { invite } = await serve("quiz");
+  const teacher = await open(invite);
+  await teacher.getByText("I am the teacher").click();
+  await expect(teacher.getByText("Next question")).toBeVisible();
+  const link = (await teacher.getByText("Open another tab").getAttribute("href"))!;
+  const [ada, bob] = [await open(link, "phone"), await open(link, "tablet")];
+  await Promise.all([press(ada, "Jupiter"), press(bob, "Mars")]);
+  await expect(teacher.getByRole("listitem")).toHaveText(["Mars: 1", "Jupiter: 1", "Saturn: 0"]);
+  await press(bob, "Jupiter");
+  await expect(teacher.getByRole("listitem")).toHaveText(["Mars: 0", "Jupiter: 2", "Saturn: 0"]);
+
+  await Promise.all([ada, bob, teacher].map((page) => page.getByText("Applause").dblclick()));
+  for (const page of [ada, bob, teacher]) await expect(page.locator("output")).toHaveText("6");
+  await press(teacher, "Next question");
+  await press(ada, "Three");
+  await expect(teacher.getByRole("listitem")).toHaveText(["One: 0", "Two: 0", "Three: 1"]);
+  await expectOnline([teacher], 2);
+});

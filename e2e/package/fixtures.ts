@@ -1,0 +1,103 @@
+/** The installed programs, and devices with tabs. A test fails if one of its pages leaves an error uncaught. */
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync } from "node:fs";
+import { type BrowserContext, expect, type Page, test as base } from "@playwright/test";
+import type { Store } from "../../src/api.ts";
+import { chromiumLaunch } from "../browser.ts";
+import { outside, USER_ENV } from "./folders.ts";
+
+declare global {
+  interface Window {
+    /** Set by the examples once their store is open. */
+    store: Store;
+  }
+}
+
+/** The browser takes this name for this machine, but does not trust it as it trusts localhost. */
+const PLAIN_HOST = "laptop.test";
+
+export interface Program {
+  /** The first invite link that it has printed. */
+  readonly invite: string;
+  stop(): Promise<void>;
+}
+
+interface Fixtures {
+  /** Runs an installed program until the test ends. */
+  npx: (folder: string, ...args: string[]) => Promise<Program>;
+  /** Serves a built example by `npx tabring --keep`. A second call finds the data of the first. */
+  serve: (example: string) => Promise<Program>;
+  /** Opens a tab and waits for its store. Tabs of one device share their storage. "phone" comes by plain http. */
+  open: (link: string, device?: string) => Promise<Page>;
+}
+
+const launch = chromiumLaunch();
+
+export const test = base.extend<Fixtures>({
+  launchOptions: [
+    { ...launch, args: [...launch.args!, "--no-proxy-server", `--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`] },
+    { scope: "worker" },
+  ],
+
+  npx: async ({}, use) => {
+    const stops: (() => Promise<void>)[] = [];
+    await use(async (cwd, ...args) => {
+      // npx starts the program through a shell, so only a signal to the whole group reaches it.
+      const child = spawn("npx", ["--no", "--", ...args], { cwd, env: USER_ENV, detached: true });
+      let running = true;
+      const interrupt = (): void => void (running && process.kill(-child.pid!, "SIGINT"));
+      process.once("exit", interrupt);
+      const closed = once(child, "close").then(() => {
+        running = false;
+        process.off("exit", interrupt);
+      });
+      const stop = (): Promise<void> => (interrupt(), closed);
+      stops.push(stop);
+      let output = "";
+      return new Promise((resolve, reject) => {
+        for (const stream of [child.stdout, child.stderr])
+          stream.setEncoding("utf8").on("data", (text: string) => {
+            const invite = /(http\S+secret=\S+)\s/.exec((output += text))?.[1];
+            if (invite !== undefined) resolve({ invite, stop });
+          });
+        closed.then(() => reject(new Error(`npx ${args.join(" ")} ended. It said:\n${output}`)), reject);
+      });
+    });
+    for (const stop of stops) await stop();
+  },
+
+  serve: async ({ npx }, use) => {
+    const flags = ["--port", "0", "--keep", "--data", mkdtempSync(outside("data-"))];
+    await use((example) => npx(outside("tarball"), "tabring", "--static", `site/examples/${example}`, ...flags));
+  },
+
+  // It names `npx`, so that the tabs close before their server stops.
+  open: async ({ browser, npx: _ }, use) => {
+    const devices = new Map<string, BrowserContext>();
+    const uncaught: string[] = [];
+    await use(async (link, device = "laptop") => {
+      const isPhone = device === "phone";
+      const context =
+        devices.get(device) ?? (await browser.newContext({ viewport: { width: isPhone ? 390 : 640, height: 800 } }));
+      devices.set(device, context);
+      const page = await context.newPage();
+      page.on("pageerror", (error) => uncaught.push(`${device}: ${error.stack ?? error.message}`));
+      await page.goto(isPhone ? link.replace(/localhost|127\.0\.0\.1/, PLAIN_HOST) : link);
+      await expect.poll(() => page.evaluate(() => "store" in window), { intervals: [50] }).toBe(true);
+      expect(await page.evaluate(() => isSecureContext)).toBe(!isPhone);
+      return page;
+    });
+    for (const context of devices.values()) await context.close();
+    expect(uncaught).toEqual([]);
+  },
+});
+
+/** Waits until each tab is online in a cluster with so many members that keep data. */
+export async function expectOnline(tabs: readonly Page[], members: number): Promise<void> {
+  for (const tab of tabs)
+    await expect
+      .poll(() => tab.evaluate(() => window.store.status), { intervals: [100] })
+      .toMatchObject({ state: "online", members });
+}

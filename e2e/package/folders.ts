@@ -1,0 +1,40 @@
+/** Where `run.ts` leaves what it has installed and built, and where the tests in tabs find it. */
+
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+const POINTER = join(ROOT, "test-results", "package-folder");
+
+/** A path in the present run's folder, which is outside the repository. */
+export function outside(...path: string[]): string {
+  if (!existsSync(POINTER)) throw new Error('The package is not installed: run "npx tsx e2e/package/run.ts" first.');
+  return join(readFileSync(POINTER, "utf8"), ...path);
+}
+
+export function removeFolder(): void {
+  if (existsSync(POINTER) && /tabring-package-\w+$/.test(outside()))
+    rmSync(outside(), { recursive: true, force: true });
+  rmSync(POINTER, { force: true });
+}
+
+export function makeFolder(): void {
+  mkdirSync(dirname(POINTER), { recursive: true });
+  writeFileSync(POINTER, mkdtempSync(join(realpathSync(tmpdir()), "tabring-package-")));
+}
+
+/** The environment of a user's terminal: without what `npm test`, a git hook or Playwright adds about this project. */
+export const USER_ENV = {
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(
+      ([name]) => !/^(GIT_|FORCE_COLOR$|NODE_(ENV|PATH)$|npm_config_(local_prefix|call)$)/.test(name),
+    ),
+  ),
+  NO_COLOR: "1",
+  npm_config_audit: "false",
+  npm_config_fund: "false",
+  npm_config_update_notifier: "false",
+  npm_config_prefer_offline: "true",
+};

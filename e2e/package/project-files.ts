@@ -1,0 +1,170 @@
+/** The files of the projects that use the package, by their path. Each page runs `examples/first.ts`. */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { transformSync } from "esbuild";
+import { ROOT } from "./folders.ts";
+
+const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
+const { exports } = JSON.parse(read("package.json")) as { exports: object };
+const ENTRY_POINTS = Object.keys(exports)
+  .filter((path) => !/\*|json$/.test(path))
+  .map((path) => path.replace(".", "tabring"));
+
+const FIRST_TS = `${read("examples/first.ts")}Object.assign(window, { store });\n`;
+const FIRST_JS = transformSync(FIRST_TS, { loader: "ts" }).code;
+
+const page = (body: string): string => `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">${body}`;
+const loading = (script: string): string => page(`<script type="module" src="./${script}"></script>`);
+const strict = (options: object, include: string[]): string =>
+  JSON.stringify({
+    compilerOptions: {
+      strict: true,
+      skipLibCheck: false,
+      noEmit: true,
+      target: "es2022",
+      lib: ["es2023", "dom"],
+      types: [],
+      ...options,
+    },
+    include,
+  });
+
+/** No bundler, and nothing installed but the package. */
+export const PLAIN_PROJECT = {
+  "site/script-tag/index.html": page(
+    `<script type="module">${FIRST_JS.replace('"tabring"', '"./tabring.min.js"')}</script>`,
+  ),
+  "site/import-map/index.html": page(`
+    <script type="importmap">{ "imports": {
+      "tabring": "./index.js", "tabring/crdt": "./crdt.js", "tabring/presence": "./presence.js"
+    } }</script>
+    <script type="module">
+      import { add, counter } from "tabring/crdt";
+      import { presence } from "tabring/presence";
+      ${FIRST_JS}
+      presence(store, {});
+      await store.bucket("visits", counter()).update("all", add(1));
+    </script>`),
+  "first.ts": FIRST_TS,
+  "without-peers.ts": `
+    export * from "tabring/crdt";
+    export * from "tabring/presence";
+    export * from "tabring/testing";
+    export { json, type Store } from "tabring/src/index.ts";
+    export { openStore, TabringStore } from "tabring/src/store.ts";
+    export { QuorumError } from "tabring/src/core/errors";
+    export * as cart from "tabring/src/reconcile/cart.ts";`,
+  "tsconfig.json": strict({ module: "preserve" }, ["*.ts"]),
+  "in-node.js": `
+    import assert from "node:assert/strict";
+    import { openStore } from "tabring";
+    import { add, counter } from "tabring/crdt";
+    import { testCluster } from "tabring/testing";
+    import "tabring/presence";
+    import "tabring/server";
+    const cluster = await testCluster(3);
+    const [ada, bob] = cluster.stores.map((store) => store.bucket("votes", counter()));
+    await Promise.all([ada.update("tea", add(1)), bob.update("tea", add(1))]);
+    assert.equal((await ada.get("tea")).value.total, 2);
+    await cluster.close();
+    for (const file of ["index.ts", "store.ts", "index"])
+      assert.equal((await import("tabring/src/" + file)).openStore, openStore);`,
+};
+
+const EVERY_ENTRY_POINT = ENTRY_POINTS.map((name, at) => `export * as entry${at} from "${name}";`).join("\n");
+
+/** These share the tools of `projects/package.json` with the examples. */
+export const BUNDLED_PROJECTS = {
+  "first.ts": FIRST_TS,
+  "first.js": FIRST_JS,
+  "every.mts": EVERY_ENTRY_POINT,
+  "every.cts": EVERY_ENTRY_POINT,
+  // The declarations of unstorage import packages that it does not install, so only they are left out.
+  "check-every.js": `
+    import assert from "node:assert/strict";
+    import ts from "typescript";
+    const options = { strict: true, module: ts.ModuleKind.NodeNext, types: ["node"] };
+    const program = ts.createProgram(["every.mts", "every.cts"], options);
+    const errors = program.getSourceFiles()
+      .filter((file) => !program.isSourceFileDefaultLibrary(file) && !file.fileName.includes("node_modules/unstorage/"))
+      .flatMap((file) => [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)]);
+    assert.equal(ts.formatDiagnostics(errors, ts.createCompilerHost(options)), "");`,
+  "in-node.js": `
+    import assert from "node:assert/strict";
+    import { readdirSync } from "node:fs";
+    import { createRequire } from "node:module";
+    for (const name of ${JSON.stringify(ENTRY_POINTS)}) {
+      const imported = Object.entries(await import(name));
+      assert(imported.length > 0, name);
+      for (const [key, value] of imported) assert.equal(createRequire(import.meta.url)(name)[key], value);
+    }
+    for (const file of readdirSync("node_modules/tabring/dist/deep", { recursive: true }))
+      if (file.endsWith(".js")) await import("tabring/src/" + file.replaceAll("\\\\", "/"));`,
+
+  "examples/tsconfig.json": strict(
+    {
+      module: "preserve",
+      moduleResolution: "bundler",
+      skipLibCheck: true,
+      jsx: "react-jsx",
+      allowImportingTsExtensions: true,
+      verbatimModuleSyntax: true,
+      types: ["vite/client"],
+    },
+    ["*/*"],
+  ),
+
+  "vite/index.html": loading("main.ts"),
+  "vite/main.ts": FIRST_TS,
+  "deep-import/index.html": loading("main.ts"),
+  "deep-import/main.ts": FIRST_TS.replace('"tabring"', '"tabring/src/index.ts"'),
+  "site/webpack/index.html": loading("main.js"),
+  "site/esbuild/index.html": loading("first.js"),
+  "build.js": `
+    import assert from "node:assert/strict";
+    import { existsSync, readdirSync } from "node:fs";
+    import { resolve } from "node:path";
+    import { promisify } from "node:util";
+    import * as esbuild from "esbuild";
+    import * as vite from "vite";
+    import webpack from "webpack";
+
+    const customLogger = vite.createLogger("warn");
+    const examples = readdirSync("examples").map((name) => "examples/" + name);
+    for (const root of ["vite", "deep-import", ...examples.filter((each) => existsSync(each + "/index.html"))]) {
+      const configFile = examples.includes(root) && "examples/vite.config.ts";
+      const build = { outDir: resolve("site", root), emptyOutDir: true, chunkSizeWarningLimit: Infinity };
+      await vite.build({ root, base: "./", configFile, customLogger, logLevel: "warn", build });
+    }
+    assert(!customLogger.hasWarned, "Vite has warned");
+
+    const { warnings } = await esbuild.build({
+      entryPoints: ["first.ts"], outdir: "site/esbuild", bundle: true, format: "esm", splitting: true, minify: true,
+    });
+    assert.deepEqual(warnings, []);
+
+    const stats = await promisify(webpack)({
+      entry: "./first.js", output: { path: resolve("site/webpack") },
+      mode: "production", optimization: { minimize: false }, performance: false,
+    });
+    assert(!stats.hasErrors() && !stats.hasWarnings(), stats.toString());`,
+
+  "sveltekit/package.json": '{ "type": "module" }',
+  "sveltekit/svelte.config.js": `
+    import adapter from "@sveltejs/adapter-static";
+    export default { kit: { adapter: adapter({ pages: "../site/sveltekit" }), paths: { base: "/sveltekit" } } };`,
+  "sveltekit/vite.config.js": `
+    import { sveltekit } from "@sveltejs/kit/vite";
+    export default { plugins: [sveltekit()] };`,
+  "sveltekit/src/app.html": page("%sveltekit.head%<div>%sveltekit.body%</div>"),
+  // So the page, with its import of the package, also runs on the server.
+  "sveltekit/src/routes/+page.js": "export const prerender = true;",
+  "sveltekit/src/routes/+page.svelte": `
+    <script>
+      import { onMount } from "svelte";
+      import { openStore } from "tabring";
+      onMount(async () => { ${FIRST_JS.replace(/^import .*/, "")} });
+    </script>
+    <p>openStore is a {typeof openStore}</p>`,
+};

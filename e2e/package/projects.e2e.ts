@@ -1,0 +1,32 @@
+/** The first example in two tabs, as each kind of project has built it from the installed package. */
+
+import { expect } from "@playwright/test";
+import { test } from "./fixtures.ts";
+import { outside } from "./folders.ts";
+
+const PROJECTS = {
+  tarball: ["vite", "deep-import", "sveltekit", "webpack", "esbuild"],
+  git: ["script-tag", "import-map"],
+};
+
+for (const [source, projects] of Object.entries(PROJECTS))
+  test(`installed from ${source}, two tabs share a value: ${projects.join(", ")}`, async ({ npx, open }) => {
+    const { invite } = await npx(outside(source), "tabring", "--static", "site", "--port", "0");
+    for (const project of projects)
+      await test.step(project, async () => {
+        const address = new URL(`/${project}/`, invite).href;
+        const first = await open(address, project);
+        await expect(first).toHaveTitle("buy milk");
+        const second = await open(address, project);
+        await expect(second).toHaveTitle("buy milk");
+        await second.evaluate(() => window.store.bucket<string>("notes").put("today", "buy tea"));
+        await expect(first).toHaveTitle("buy tea");
+
+        // Archives are loaded on demand, which each bundler does in its own way.
+        const refusal = await first.evaluate(() =>
+          window.store.verifyArchive(new Blob(["This text is not an archive."])).catch((error: Error) => error.name),
+        );
+        expect(refusal).toBe("NotAnArchiveError");
+        await first.context().close();
+      });
+  });

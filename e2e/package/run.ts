@@ -1,0 +1,139 @@
+/**
+ * Installs the package as users do, from a tarball and from a git URL, into fresh folders outside the repository.
+ * Checks it there, and builds every kind of project and the examples. The Playwright project "package" then runs them.
+ * The folders stay until the next run; `--clean` only removes them.
+ *
+ * Two lock files fix every version: the repository's for the package's dependencies, `projects/` for the tools.
+ */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { publint } from "publint";
+import { makeFolder, outside, removeFolder, ROOT, USER_ENV } from "./folders.ts";
+import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
+
+const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", "test-results"]);
+const ONLY_ON_REQUEST = ["lean-qr", "svelte", "yjs", "y-protocols", "react", "vite", "keyv", "unstorage", "typescript"];
+
+function run(cwd: string, command: string, ...args: string[]): string {
+  const shell = command === "npm" && process.platform === "win32";
+  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, env: USER_ENV, encoding: "utf8", shell });
+  if (status !== 0)
+    throw new Error(`${command} ${args.join(" ")} failed in ${cwd}:\n${error?.message ?? stdout + stderr}`);
+  return stdout;
+}
+
+const node = (cwd: string, ...args: string[]): string => run(cwd, process.execPath, ...args);
+const tool = (script: string): string => outside("tarball", "node_modules", script);
+const readJson = (path: string): object => JSON.parse(readFileSync(path, "utf8")) as object;
+
+function copySources(from: string, to: string): void {
+  cpSync(from, to, { recursive: true, filter: (path) => !GENERATED.has(basename(path)) });
+}
+
+function writeFiles(folder: string, files: Record<string, string>): void {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+}
+
+/** Overrides fix the version of a dependency without installing it, so one that is not declared stays missing. */
+function install(folder: string, manifest: object, source: string): void {
+  const { packages } = readJson(join(ROOT, "package-lock.json")) as {
+    packages: Record<string, { version: string; dev?: true; devOptional?: true }>;
+  };
+  const versions = Object.entries(packages)
+    .filter(([path, { dev, devOptional }]) => path.lastIndexOf("node_modules/") === 0 && !dev && !devOptional)
+    .map(([path, { version }]) => [path.replace("node_modules/", ""), version] as const);
+  writeFiles(folder, { "package.json": JSON.stringify({ ...manifest, overrides: Object.fromEntries(versions) }) });
+  run(folder, "npm", "install", source);
+}
+
+/** A step that fails sets the exit code. The others still run. */
+async function step(title: string, go: () => unknown): Promise<void> {
+  const startedMs = performance.now();
+  try {
+    await go();
+    console.log(`ok     ${title} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`);
+  } catch (error) {
+    console.log(`FAILED ${title}\n${String(error)}`);
+    process.exitCode = 1;
+  }
+}
+
+removeFolder();
+if (process.argv.includes("--clean")) process.exit();
+makeFolder();
+const [fromTarball, fromGit] = [outside("tarball"), outside("git")];
+const tarball = (): string => outside(readdirSync(outside()).find((name) => name.endsWith(".tgz"))!);
+
+await step("npm pack", () => run(ROOT, "npm", "pack", "--pack-destination", outside()));
+
+await step("installs from the tarball", () => {
+  copySources(join(ROOT, "e2e/package/projects"), fromTarball);
+  copySources(join(ROOT, "examples"), join(fromTarball, "examples"));
+  writeFiles(fromTarball, BUNDLED_PROJECTS);
+  install(fromTarball, readJson(join(fromTarball, "package.json")), tarball());
+});
+
+await step("installs from a git URL", () => {
+  // A new repository has the uncommitted changes too, and needs no history, branch or identity of this one.
+  const repository = outside("repository");
+  copySources(ROOT, repository);
+  const settings = ["user.name=Test", "user.email=test@example.org", "commit.gpgsign=false", "core.hooksPath=none"];
+  for (const words of ["init -q", "add -A", "commit -qm package"])
+    run(repository, "git", ...settings.flatMap((setting) => ["-c", setting]), ...words.split(" "));
+  writeFiles(fromGit, PLAIN_PROJECT);
+  install(fromGit, { type: "module" }, `git+${pathToFileURL(repository).href}`);
+  const dist = join(fromGit, "node_modules/tabring/dist");
+  cpSync(join(dist, "tabring.min.js"), join(fromGit, "site/script-tag/tabring.min.js"));
+  cpSync(join(dist, "browser"), join(fromGit, "site/import-map"), { recursive: true });
+});
+if (process.exitCode === 1) process.exit();
+
+await step("both have the same files, with licences, and nothing of the demo or the tests", () => {
+  const filesIn = (folder: string): string[] =>
+    readdirSync(join(folder, "node_modules/tabring/dist"), { recursive: true, encoding: "utf8" }).sort();
+  assert.deepEqual(filesIn(fromGit), filesIn(fromTarball));
+  assert.deepEqual(
+    filesIn(fromGit).filter((path) => /\.test\.|^(app|e2e|src.(sim|lab|paper))\b/.test(path)),
+    [],
+  );
+  assert.deepEqual(
+    ONLY_ON_REQUEST.filter((name) => existsSync(join(fromGit, "node_modules", name))),
+    [],
+  );
+  const licences = readFileSync(join(fromGit, "node_modules/tabring/dist/THIRD-PARTY-LICENSES.txt"), "utf8");
+  for (const name of ["@noble/hashes", "idb", "simple-peer", "ieee754", "events"])
+    assert(licences.includes(`==== ${name} (`), name);
+});
+
+await step("publint reports nothing", async () => {
+  const { messages } = await publint({ pack: { tarball: new Uint8Array(readFileSync(tarball())).buffer } });
+  assert.deepEqual(messages, []);
+});
+await step("arethetypeswrong reports nothing", () =>
+  node(ROOT, "node_modules/@arethetypeswrong/cli/dist/index.js", tarball()),
+);
+await step("runs in Node without the optional peers", () => node(fromGit, "in-node.js"));
+await step("import and require load every entry point", () => node(fromTarball, "in-node.js"));
+await step("strict types, with nothing else installed", () => node(fromGit, tool("typescript/bin/tsc")));
+await step("strict types of every entry point", () => node(fromTarball, "check-every.js"));
+await step("types of the examples", () =>
+  node(
+    join(fromTarball, "examples"),
+    tool("svelte-check/bin/svelte-check"),
+    "--tsconfig",
+    "tsconfig.json",
+    "--fail-on-warnings",
+  ),
+);
+await step("Vite, React, esbuild, webpack and the examples build", () => node(fromTarball, "build.js"));
+await step("SvelteKit builds and renders on the server", () => {
+  node(join(fromTarball, "sveltekit"), tool("vite/bin/vite.js"), "build");
+  assert.match(readFileSync(join(fromTarball, "site/sveltekit/index.html"), "utf8"), /openStore is a function/);
+});

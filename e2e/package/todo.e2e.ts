@@ -1,0 +1,132 @@
+/** The todo list in three tabs and on a phone, beside `npx tabring --keep`. Times are printed, not judged. */
+
+import { expect, type Page } from "@playwright/test";
+import { expectOnline, test } from "./fixtures.ts";
+
+const TIMED_ITEMS = 15;
+const MANY_ITEMS = 1_000;
+
+/** Submits the form, and returns when it did. */
+const add = (page: Page, text: string): Promise<number> =>
+  page.evaluate((typed) => {
+    const at = Date.now();
+    document.querySelector("input")!.value = typed;
+    document.querySelector("form")!.requestSubmit();
+    return at;
+  }, text);
+
+async function expectItems(pages: readonly Page[], texts: readonly string[]): Promise<void> {
+  for (const page of pages) await expect(page.locator("li span")).toHaveText(texts);
+}
+
+/** Records when each item appears in the page, which keys are pushed to its node, and how often the page reads. */
+const observe = (page: Page) =>
+  page.evaluateHandle(() => {
+    const seen = { at: new Map<string, number>(), pushed: new Set<string>(), reads: 0 };
+    new MutationObserver(() => {
+      for (const { textContent } of document.querySelectorAll("li span"))
+        if (!seen.at.has(textContent)) seen.at.set(textContent, Date.now());
+    }).observe(document.querySelector("ul")!, { childList: true });
+    const stop = window.store.inspector.observe({
+      stored() {},
+      stepped(event) {
+        if (event.kind === "message-received" && event.message.kind === "follow-news")
+          seen.pushed.add(event.message.key);
+        if (["client-get", "client-gather", "client-follow"].includes(event.kind)) seen.reads++;
+      },
+    });
+    return { seen, stop };
+  });
+
+test("todo: items are pushed, and survive a partition, a reload and the end of all tabs", async ({ serve, open }) => {
+  const server = await serve("todo");
+  const [ada, bob, cy] = [await open(server.invite), await open(server.invite), await open(server.invite)];
+  const phone = await open(server.invite, "phone");
+  const all = [ada, bob, cy, phone];
+  await expectOnline(all, 4);
+  expect(await phone.evaluate(() => window.store.status.role)).toBe("light");
+  const texts = ["<b>milk</b>"];
+
+  await test.step("the phone adds, ticks and deletes", async () => {
+    for (const text of [...texts, "a mistake"]) {
+      await phone.getByLabel("New item").fill(text);
+      await phone.getByRole("button", { name: "Add" }).click();
+    }
+    await expectItems(all, [...texts, "a mistake"]);
+    await phone.getByLabel("milk").click();
+    await phone.getByLabel("Delete").last().click();
+    await expectItems(all, texts);
+    for (const page of all) await expect(page.getByLabel("milk")).toBeChecked();
+  });
+
+  await test.step("a new item appears elsewhere without polling", async () => {
+    const observers = await Promise.all([bob, cy, phone].map(observe));
+    const added = new Map<string, number>();
+    for (let item = 0; item < TIMED_ITEMS; item++) {
+      const text = `item ${item}`;
+      added.set(text, await add(ada, text));
+      texts.push(text);
+      await expectItems(all, texts);
+    }
+    const delays: number[] = [];
+    for (const observer of observers) {
+      const { at, pushed, reads } = await observer.evaluate(({ seen, stop }) => {
+        stop();
+        return { at: Object.fromEntries(seen.at), pushed: seen.pushed.size, reads: seen.reads };
+      });
+      expect(reads, "reads by a page that only watches").toBe(0);
+      // On a busy machine a link may break. Its items then come from the log of recent writes.
+      expect(pushed, "items that were pushed").toBeGreaterThan(TIMED_ITEMS / 2);
+      for (const [text, addedAt] of added) delays.push(at[text]! - addedAt);
+    }
+    delays.sort((a, b) => a - b);
+    console.log(`A new item appears elsewhere after ${delays[delays.length >> 1]} ms (median; goal: 100 ms).`);
+  });
+
+  await test.step("both sides of a partition add items", async () => {
+    await cy.evaluate(() => window.store.faults.cutOff());
+    await add(cy, "in the tunnel");
+    await expect.poll(() => cy.evaluate(() => window.store.unspread.current)).toBe(1);
+    await add(ada, "outside");
+    await expectItems([ada, bob, phone], [...texts, "outside"]);
+    await expectItems([cy], [...texts, "in the tunnel"]);
+    await cy.evaluate(() => window.store.faults.heal());
+    texts.push("in the tunnel", "outside");
+    await expectItems(all, texts);
+    await expect.poll(() => cy.evaluate(() => window.store.unspread.current)).toBe(0);
+  });
+
+  await test.step("a reload keeps the items and adds no member", async () => {
+    await bob.reload();
+    await expectItems([bob], texts);
+    await expectOnline(all, 4);
+  });
+
+  await test.step("tabs list a thousand items that they did not follow", async () => {
+    await ada.evaluate(async (items) => {
+      const done = window.store.bucket("done", { overwrites: "nothing" });
+      let next = 0;
+      const write = async () => {
+        while (next < items) await done.put(String(next++), { text: "Water the plants", done: true });
+      };
+      await Promise.all(Array.from({ length: 16 }, write));
+    }, MANY_ITEMS);
+    for (const [name, page] of Object.entries({ "A tab": bob, "A light client": phone })) {
+      const { length, ms } = await page.evaluate(async () => {
+        const startedMs = performance.now();
+        const entries = await window.store.bucket("done").list();
+        return { length: entries.length, ms: Math.round(performance.now() - startedMs) };
+      });
+      expect(length).toBe(MANY_ITEMS);
+      console.log(`${name} lists ${length} items in ${ms} ms (goal: 1000 ms).`);
+    }
+  });
+
+  await test.step("all tabs close, the server restarts, and a new device finds everything", async () => {
+    for (const page of [phone, ada]) await page.context().close();
+    await server.stop();
+    const morning = await open((await serve("todo")).invite, "tablet");
+    await expectItems([morning], texts);
+    await expect(morning.getByLabel("milk")).toBeChecked();
+  });
+});
