@@ -19,6 +19,7 @@ import type {
   Entry,
   ListOptions,
   Live,
+  LocalStoreOptions,
   OpenStoreOptions,
   Store,
   StoreStatus,
@@ -46,7 +47,7 @@ export type TabringProviderProps = {
   readonly fallback?: ReactNode;
   readonly children?: ReactNode;
 } & (
-  | { readonly options: OpenStoreOptions; readonly store?: undefined }
+  | { readonly options: OpenStoreOptions | LocalStoreOptions; readonly store?: undefined }
   | { readonly store: Store; readonly options?: undefined }
 );
 
@@ -196,7 +197,7 @@ function useProvided(): Provided {
   );
 }
 
-function useOpened(options: OpenStoreOptions | undefined): Provided | undefined {
+function useOpened(options: OpenStoreOptions | LocalStoreOptions | undefined): Provided | undefined {
   // Options are usually a new object at each drawing.
   const name = JSON.stringify([options !== undefined, options?.cluster, options?.secret, options?.light === true]);
   // A new object for each change of the name, so that a return to an earlier name never shows its closed store.
