@@ -10,7 +10,7 @@ export { ChannelLimitError } from "./store-channels.ts";
 export { InvalidFaultError } from "./store-faults.ts";
 export { DepartedError, MembershipChangeError } from "./operator.ts";
 export { mergeOf } from "./buckets/versions.ts";
-export { inviteLink, parseInvite } from "./invite.ts";
+export { DamagedInviteError, inviteLink, parseInvite } from "./invite.ts";
 export { json } from "./json.ts";
 export { InvalidArgumentError } from "./driver/arguments.ts";
 export type { BucketProperties } from "./core/membership/buckets.ts";

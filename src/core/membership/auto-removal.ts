@@ -8,12 +8,12 @@
  *   removed      a majority does not hear it, and an operator could remove it too (`membership-change.ts`)
  *
  * Limits: one removal at a time; one question at a time to each reachable member. Members without capacity stay,
- * because nothing waits for them; so do seeds, because newcomers join through them.
+ * because nothing waits for them; so do seeds and keepers, because newcomers join through them.
  */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
-import { isGone, membersDigest, stays } from "./membership.ts";
+import { isGone, isKeeper, membersDigest, stays } from "./membership.ts";
 import type { ProbeReply } from "../protocol/message.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -127,6 +127,7 @@ export class AutoRemoval {
     const silences = new Map<NodeId, Millis>();
     for (const member of view.members) {
       const { node } = member;
+      if (isKeeper(member)) continue;
       if (isGone(member) || member.capacity === 0 || this.#node.isSeed(node) || this.#env.reachable(node)) continue;
       silences.set(node, (this.#silences.get(node) ?? 0) + awakeMs);
     }

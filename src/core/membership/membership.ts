@@ -121,6 +121,11 @@ export function stays(member: Member): boolean {
   return member.departure === undefined;
 }
 
+/** True for a server that keeps data. Its zone says so, because older builds pass no new field of an entry on. */
+export function isKeeper({ capacity, zone }: Member): boolean {
+  return capacity > 0 && zone.startsWith("keeper:");
+}
+
 /** True for a member that has left or was removed. */
 export function isGone({ departure }: Member): boolean {
   return departure !== undefined && departure.standing !== "leaving";

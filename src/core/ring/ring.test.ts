@@ -13,7 +13,7 @@ import {
   unclaimed,
   withHolder,
 } from "../membership/membership.ts";
-import { Ring } from "./ring.ts";
+import { Ring, claimsDigest, placementDigest } from "./ring.ts";
 
 const Q = 8;
 const node = (n: number) => n.toString(16).padStart(32, "0") as NodeId;
@@ -114,4 +114,23 @@ test("a claim counts even if it arrives before its owner's entry", () => {
     joining: [],
     fallbacks: [],
   });
+});
+
+test("a keeper owns every partition, also without tokens, once all members know keepers", () => {
+  const member = (n: number, zone: string, protocolMax: number): Member => {
+    const rest = { incarnation: 1, capacity: 1, holders: noHolders(Q), tokens: [], protocolMin: 1, hidden: false };
+    return { ...rest, node: node(n), version: protocolMax, zone, protocolMax };
+  };
+  const mixed = new Ring({
+    parameters: parametersFrom({ partitions: Q }),
+    members: [member(1, "a", 2), member(2, "b", 3), member(3, "c", 3), member(4, "keeper:4", 3)],
+    claims: Array.from({ length: Q }, (_, p) => ({ owner: node(1 + (p % 3)), version: 1 })),
+    buckets: [],
+  });
+  const owned = (ring: Ring) => ring.view.claims.filter((_, p) => ring.owns(node(4), p)).length;
+  expect(owned(mixed)).toBe(0);
+  expect(placementDigest(mixed.view)).toBe(claimsDigest(mixed.view.claims));
+  const upgraded = new Ring(mergeView(mixed.view, [member(1, "a", 3)], undefined), mixed);
+  expect(owned(upgraded)).toBe(Q);
+  expect(placementDigest(upgraded.view)).not.toBe(placementDigest(mixed.view));
 });

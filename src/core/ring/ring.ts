@@ -3,7 +3,8 @@
  * and 6.2). It is a pure function of the view, so nodes with the same view have the same lists.
  *
  * The walk goes clockwise over the tokens; `placement.ts` says where it begins. The first N distinct nodes are
- * the owners, and nodes in a new zone come first.
+ * the owners, and nodes in a new zone come first. Keepers, the servers that keep data, begin every walk, so
+ * that they have every key when all tabs are closed.
  *
  * Whose replies count for a quorum depends on data, not on tokens: every node that holds the partition counts.
  * A new owner gets writes at once, but counts only when it has its copy; a former owner counts until it has
@@ -14,7 +15,8 @@ import type { Key, NodeId, Partition, RingDigest } from "../protocol/identifiers
 import { crc32 } from "../../base/crc32.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { bucketsDigest } from "../membership/buckets.ts";
-import { type Claim, type Member, type View, holds, stays } from "../membership/membership.ts";
+import { type Claim, type Member, type View, holds, isKeeper, stays } from "../membership/membership.ts";
+import { sharedVersion } from "../protocol/protocol-versions.ts";
 import { partitionOf, positionOf } from "./address.ts";
 import { type Placement, placementOf } from "./placement.ts";
 
@@ -36,6 +38,7 @@ export class Ring {
   /** Derived from the view alone. */
   readonly placement: Placement;
   readonly #members: ReadonlyMap<NodeId, Member>;
+  readonly #keepers: readonly NodeId[];
   readonly #lists: (PreferenceList | undefined)[];
 
   /** `before`: the previous ring. Preference lists that cannot have changed are reused. */
@@ -43,6 +46,7 @@ export class Ring {
     this.view = view;
     this.digest = digestOf(view);
     this.#members = new Map(view.members.map((member) => [member.node, member]));
+    this.#keepers = keepersOf(view);
     const same = before !== undefined && sameTokens(before.view, view);
     this.placement = same ? before.placement : placementOf(view);
     this.#lists = same ? this.#taken(before) : new Array<undefined>(view.claims.length);
@@ -67,7 +71,8 @@ export class Ring {
 
   #taken(before: Ring): (PreferenceList | undefined)[] {
     const { claims, members } = this.view;
-    if (before.#members.size !== members.length) return new Array<undefined>(claims.length);
+    if (before.#members.size !== members.length || before.#keepers.join() !== this.#keepers.join())
+      return new Array<undefined>(claims.length);
     const lists = before.#lists.slice();
     for (const member of members) {
       const old = before.#members.get(member.node);
@@ -85,7 +90,8 @@ export class Ring {
   }
 
   #list(partition: Partition): PreferenceList {
-    const met = this.placement.walk(partition);
+    const walked = this.placement.walk(partition);
+    const met = this.#keepers.length === 0 ? walked : [...new Set([...this.#keepers, ...walked])];
     const n = Math.min(this.view.parameters.n, met.length);
     const owners: NodeId[] = [];
     const zones = new Set<string>();
@@ -112,6 +118,12 @@ export class Ring {
     const fallbacks = [...others, ...willing].filter((node) => !counted.includes(node));
     return { owners, counted, joining, fallbacks };
   }
+}
+
+/** None while a member runs a build that does not know keepers, because all must agree on every list. */
+function keepersOf(view: View): NodeId[] {
+  const keepers = view.members.filter((member) => isKeeper(member) && stays(member)).map((member) => member.node);
+  return keepers.length > 0 && sharedVersion(view, 3) === 3 ? keepers : [];
 }
 
 const rings = new WeakMap<View, Ring>();
@@ -157,7 +169,8 @@ export function digestOf(view: View): RingDigest {
  * placements 1 and 2 it is the tokens in the members' entries, and which entries exist.
  */
 export function placementDigest(view: View): number {
-  const claims = claimsDigest(view.claims);
+  // The checksum of no keepers is 0.
+  const claims = (claimsDigest(view.claims) ^ crc32(utf8Encode(keepersOf(view).join()))) >>> 0;
   const going = view.members.filter((member) => !stays(member)).map((member) => member.node);
   if (view.parameters.placement === 3)
     return going.length === 0 ? claims : crc32(utf8Encode(JSON.stringify([claims, going])));
