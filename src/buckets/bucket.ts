@@ -11,13 +11,13 @@ import { type RequestOptions, bucketOptions, requestOptions } from "../call-opti
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type Clock, descends } from "../core/replica/dvvset.ts";
 import { FUNCTION, TEXT, takeArgument } from "../driver/arguments.ts";
-import { takeValue } from "../driver/request.ts";
+import { parseOperation, takeValue } from "../driver/request.ts";
 import { decodeContext, encodeContext } from "../wire/context.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
 import { type Kept, keptGet, keptPut, pause } from "./kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
-import { VersionReader, commonOperation } from "./versions.ts";
+import { VersionReader, commonOperation, halfId } from "./versions.ts";
 import { watchKey } from "./watch.ts";
 
 /** How often a change is tried while other devices write in between. The last try may leave a conflict. */
@@ -144,11 +144,19 @@ export function makeBucket<Value>(
   };
 
   const update = async (address: Key, change: (value: Value | undefined) => Value, given: RequestOptions) => {
+    // A caller's retry may write other bytes than its first attempt, and two values must never share an operation id.
+    const family = given.operation === undefined ? undefined : halfId(parseOperation(given.operation));
     for (let tries = 1; ; tries++) {
       const got = await read(address, given);
+      const made = family === undefined ? undefined : got.siblings.find((one) => one.operation.startsWith(family));
+      if (made !== undefined) {
+        const result = await write(address, made.value, { ...given, operation: made.operation, context: undefined });
+        return { value: versions.read(address, [made]).value!, result };
+      }
       const value = change(got.value);
       const bytes = encode(value);
-      const asked = { operation: host.newOperation(), ...given, context: got.context };
+      const operation = family === undefined ? host.newOperation() : family + halfId(got.clock, toHex(md5Of(bytes)));
+      const asked = { ...given, operation, context: got.context };
       const make = versions.showsNewest && tries < CHANGES_MAX ? writeFirst : write;
       const result = await showing(address, bytes, asked, () => make(address, bytes, asked));
       if (result !== undefined) return { value, result };

@@ -220,3 +220,18 @@ test("both spellings stay reachable where an older program wrote both", async ()
     expect((await during(places.list({ prefix: key }))).map(({ value }) => value)).toEqual([0, 1]);
   }
 });
+
+test("an update that is retried with its operation id counts once, and loses no write that came in between", async () => {
+  const [ada, bob] = await open(3);
+  const options = { codec: json<string[]>(), reconcile: (lists: readonly string[][]) => lists.flat().sort() };
+  const [hers, his] = [ada.bucket("lists", options), bob.bucket("lists", options)];
+  const addTea = () => hers.update("a", (list = []) => [...list, "tea"], { r: 1, operation: "7".repeat(32) });
+  await cutOffFirst();
+  await expect(during(addTea())).rejects.toMatchObject({ code: "quorum", mayTakeEffect: true });
+  await during(his.update("a", () => ["milk"]));
+  await heal();
+  await during(addTea());
+  await during(addTea());
+  await during(hers.put("a", ["bread"], { context: (await during(addTea())).result.context }));
+  expect((await during(his.get("a"))).value).toEqual(["bread", "milk", "tea"]);
+});

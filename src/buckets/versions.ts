@@ -26,6 +26,11 @@ export function mergeOf<Value>(codec: Codec<Value>, reconcile: (siblings: readon
   return (siblings) => codec.encode(reconcile(siblings.map((bytes) => codec.decode(bytes))));
 }
 
+/** Half of an operation id that follows from these facts. */
+export function halfId(...facts: readonly unknown[]): string {
+  return toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(16);
+}
+
 const COMMON = "c0aa0a1d00000000";
 
 /**
@@ -33,7 +38,7 @@ const COMMON = "c0aa0a1d00000000";
  * writes count once, and any other write is shown before them, whatever the clocks say.
  */
 export function commonOperation(...facts: readonly unknown[]): string {
-  return COMMON + toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(COMMON.length);
+  return COMMON + halfId(...facts);
 }
 
 function newestOf(versions: readonly Version[]): Version {
