@@ -267,7 +267,7 @@ export class LightClient {
     "change-membership": ({ request }) => this.#answer(request, { kind: "report-change", refusal: NOT_READY }),
     "client-gather": ({ request }) => this.#answer(request, NOTHING_GATHERED),
     "client-gather-more": ({ request }) => this.#answer(request, NOTHING_GATHERED),
-    "client-follow": ({ request, prefix }) => this.#follower.start(request, prefix),
+    "client-follow": ({ request, prefix, isOneKey }) => this.#follower.start(request, { prefix, isOneKey }),
     "client-follow-more": ({ request }) => this.#follower.more(request),
     "channel-post": ({ post }) => this.#channels.send(post),
     "client-sizes": ({ request }) => this.#answer(request, { kind: "report-sizes", sizes: [] }),

@@ -183,9 +183,8 @@ export class NodeParts {
         else this.sender.answer(to, page, epoch);
       },
       tell: (to: NodeId, news: FollowNews) => {
-        if (to !== env.self) return this.sender.send(to, news, "foreground");
-        this.follower.onNews(news);
-        return true;
+        if (to === env.self) this.follower.onNews(news);
+        else this.sender.send(to, news, "foreground");
       },
     };
     const answersFor = (partition: Partition) => this.eligibility.answersFor(partition);
@@ -236,7 +235,8 @@ export class NodeParts {
     });
     this.channels = new ChannelRouter(env, this.detector, "member");
     this.sender = new PeerSender(env, this.detector, {
-      mayReceive: (peer, message) => !bringsRecords(message) || !this.replicaServer.isStranger(peer),
+      mayReceive: (peer, message) =>
+        !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer),
       sent: (peer, message) => this.slowPeers.onSent(peer, message),
     });
     this.gossip = new Gossip(env, this.membership, this.detector, { seeds: () => this.#reachableSeeds() });

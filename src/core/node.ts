@@ -209,7 +209,7 @@ export class DynamoNode {
     "change-membership": ({ request, change, wallMs }) => this.#parts.membership.change(request, change, wallMs),
     "client-gather": ({ request, wanted }) => this.#parts.partitionReader.start(request, wanted),
     "client-gather-more": ({ request }) => this.#parts.partitionReader.more(request),
-    "client-follow": ({ request, prefix }) => this.#parts.follower.start(request, prefix),
+    "client-follow": ({ request, prefix, isOneKey }) => this.#parts.follower.start(request, { prefix, isOneKey }),
     "client-follow-more": ({ request }) => this.#parts.follower.more(request),
     "channel-post": ({ post }) => this.#parts.channels.send(post),
     "set-bucket": ({ request, name, properties }) => {

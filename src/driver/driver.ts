@@ -238,9 +238,9 @@ export class Driver {
    * Follows all keys with this prefix. Each item has what is new since the one before. Ends with an error when the
    * signal aborts or the node is closed.
    */
-  async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<Followed> {
+  async *follow(prefix: string, signal: AbortSignal, isOneKey = false): AsyncGenerator<Followed> {
     const request = this.#callers.nextRequest();
-    let event: CallerEvent = { kind: "client-follow", prefix };
+    let event: CallerEvent = { kind: "client-follow", prefix, isOneKey };
     try {
       for (;;) {
         const { what } = await this.#ask(event, (answer: AnswerOf<"followed">) => answer, { request, signal });

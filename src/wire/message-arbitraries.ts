@@ -494,6 +494,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     coveredFrom: uint,
   }),
   "follow-request": record({
+    isOneKey: fc.boolean(),
     request: uint,
     prefix: fc.constantFrom("", "carts/", "ä/"),
     after: address,

@@ -105,6 +105,7 @@ const followedTo = text("the place where a page ends", 0, 8 + KEY_BYTES_MAX + 32
 export const followRequest = message<FollowRequest>("follow-request", {
   request,
   prefix,
+  isOneKey: boolean("whether one key is wanted"),
   after: followedTo,
   since: optional("whether a position is known", struct<NonNullable<FollowRequest["since"]>>({ log: logId, position })),
 });

@@ -4,25 +4,30 @@
  *
  * States of a prefix: gathering (requests wait), followed. It is given up when the last lease has ended.
  *
- * Limits: LEASES_MAX leases, each LEASE_MS long; RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` in a page.
+ * Limits: RELAYED_MAX prefixes; WAITING_MAX requests for each; a lease is LEASE_MS long;
+ * RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` in a page.
  */
 
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { FollowNews, FollowPage, FollowRequest } from "../protocol/message.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
-import { type Followed, LEASE_MS } from "./followed.ts";
+import { type Followed, LEASE_MS, type WantedKeys } from "./followed.ts";
 import type { Follower } from "./follower.ts";
 
-const LEASES_MAX = 1_024;
+const RELAYED_MAX = 1_024;
+const WAITING_MAX = 256;
 const RECORDS_PER_PAGE_MAX = 1_024;
 
 export interface FollowRelayActions {
   reply(to: NodeId, page: FollowPage, epoch: Epoch): void;
-  tell(to: NodeId, news: FollowNews): boolean;
+  tell(to: NodeId, news: FollowNews): void;
 }
 
 interface Relayed {
+  readonly prefix: string;
+  /** Before its first answer nobody needs news: the pages will have everything. */
+  hasAnswered: boolean;
   readonly request: RequestId;
   /** Names the order of these changes. Another start of this node counts anew. */
   readonly log: string;
@@ -59,16 +64,14 @@ export class FollowRelay {
   }
 
   onRequest(from: NodeId, asked: FollowRequest): void {
-    const { prefix } = asked;
+    const name = `${asked.isOneKey} ${asked.prefix}`;
     const epoch = this.#env.epochOf(from);
-    let leases = 0;
-    for (const { leases: others } of this.#relayed.values()) leases += others.size;
-    const known = this.#relayed.get(prefix);
-    if (leases >= LEASES_MAX && known?.leases.has(from) !== true) {
+    const known = this.#relayed.get(name);
+    if (known === undefined ? this.#relayed.size >= RELAYED_MAX : known.waiting.length >= WAITING_MAX) {
       this.#node.reply(from, pageOf(asked, "refused"), epoch);
       return;
     }
-    const relayed = known ?? this.#begin(prefix);
+    const relayed = known ?? this.#begin(name, asked);
     relayed.leases.set(from, this.#env.now + LEASE_MS);
     relayed.waiting.push({ to: from, epoch, asked });
     this.#answer(relayed);
@@ -76,15 +79,15 @@ export class FollowRelay {
 
   /** News of a prefix that this relay follows. Returns false if somebody else does. */
   onFollowed(request: RequestId, { records, ...state }: Followed): boolean {
-    for (const [prefix, relayed] of this.#relayed) {
+    for (const relayed of this.#relayed.values()) {
       if (relayed.request !== request) continue;
       relayed.state = state;
       for (const { key, set } of records) {
         relayed.records.delete(key);
         relayed.records.set(key, { set, position: ++relayed.position });
-        for (const [node, until] of relayed.leases)
-          if (until <= this.#env.now || !this.#node.tell(node, { kind: "follow-news", prefix, key, set }))
-            relayed.leases.delete(node);
+        if (!relayed.hasAnswered) continue;
+        for (const node of relayed.leases.keys())
+          this.#node.tell(node, { kind: "follow-news", prefix: relayed.prefix, key, set });
       }
       this.#answer(relayed);
       this.#follower.more(request);
@@ -94,36 +97,40 @@ export class FollowRelay {
   }
 
   onTimer(): void {
-    for (const [prefix, { request, leases }] of [...this.#relayed]) {
+    for (const [name, { request, leases }] of [...this.#relayed]) {
       for (const [node, until] of leases) if (until <= this.#env.now) leases.delete(node);
       if (leases.size > 0) continue;
-      this.#relayed.delete(prefix);
+      this.#relayed.delete(name);
       this.#follower.onAbandoned(request);
     }
   }
 
-  #begin(prefix: string): Relayed {
+  #begin(name: string, { prefix, isOneKey }: WantedKeys): Relayed {
     const relayed: Relayed = {
+      prefix,
+      hasAnswered: false,
       request: -this.#env.nextRequest(),
       log: this.#env.random.hex(8),
       records: new Map(),
       position: 0,
-      state: { complete: false, waits: true, older: false },
+      state: { complete: false, waits: true, answered: false, older: false },
       leases: new Map(),
       waiting: [],
     };
-    this.#relayed.set(prefix, relayed);
-    this.#follower.start(relayed.request, prefix);
+    this.#relayed.set(name, relayed);
+    this.#follower.start(relayed.request, { prefix, isOneKey });
     return relayed;
   }
 
   #answer(relayed: Relayed): void {
     if (!relayed.state.complete && relayed.state.waits) return;
+    relayed.hasAnswered = true;
     for (const { to, epoch, asked } of relayed.waiting.splice(0))
       this.#node.reply(to, this.#pageFor(relayed, asked), epoch);
   }
 
   #pageFor({ log, records, position, state }: Relayed, asked: FollowRequest): FollowPage {
+    if (!state.answered) return pageOf(asked, "refused");
     if (asked.since !== undefined && asked.since.log !== log) return { ...pageOf(asked, "restart"), log };
     const after = asked.since?.position ?? Number(asked.after || 0);
     const { transferPageBytesMax } = this.#env.config;

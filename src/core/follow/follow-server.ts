@@ -4,22 +4,22 @@
  *
  * States of a page: being read from the disk (records, then hints), or key by key from the log of recent writes.
  *
- * Limits: PAGES_MAX pages at once; FOLLOWERS_MAX leases, each of them LEASE_MS long; RECORDS_PER_PAGE_MAX records and
- * `transferPageBytesMax` in a page.
+ * Limits: PAGES_MAX pages at once. A page ends once it has RECORDS_PER_PAGE_MAX records or `transferPageBytesMax`, or
+ * after SCANS_PER_PAGE_MAX reads of the disk.
  */
 
 import type { ScannedRecord } from "../protocol/effect.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
-import type { Epoch, Key, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
+import type { Epoch, Key, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
 import type { FollowNews, FollowPage, FollowRequest } from "../protocol/message.ts";
-import { LEASE_MS } from "./followed.ts";
-import type { WriteLog } from "../repair/write-log.ts";
+import { Leases } from "./leases.ts";
+import type { LogPosition, WriteLog } from "../repair/write-log.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
-import { keyOfRecord, parseHintAddress, partitionRange, rangeFrom } from "../ring/address.ts";
+import { keyOfRecord, keyRange, parseHintAddress, partitionRange, rangeFrom } from "../ring/address.ts";
 
 const PAGES_MAX = 256;
-const FOLLOWERS_MAX = 1_024;
+const SCANS_PER_PAGE_MAX = 16;
 const RECORDS_PER_PAGE_MAX = 256;
 const CHANGES_PER_PAGE_MAX = 1_024;
 const EVERYTHING = partitionRange(0, 1);
@@ -30,7 +30,7 @@ export interface FollowServerActions {
   answersFor(partition: Partition): boolean;
   /** The asker may be this node itself. */
   reply(to: NodeId, page: FollowPage, epoch: Epoch): void;
-  tell(to: NodeId, news: FollowNews): boolean;
+  tell(to: NodeId, news: FollowNews): void;
 }
 
 interface Page {
@@ -39,11 +39,12 @@ interface Page {
   readonly asked: FollowRequest;
   readonly records: { readonly key: Key; readonly set: DvvSet }[];
   bytes: number;
-  /** Keys of the log that are still being read. */
-  readonly reading: Set<Key>;
-  /** The end of the log when the page was asked for, and whether the log has more. */
-  readonly upTo: number;
-  readonly more: boolean;
+  scans: number;
+  /** Changes of the log that are still to be read, the oldest first. */
+  unread: { readonly key: Key; readonly position: LogPosition }[];
+  /** How far in the log the page goes, and whether the log has more. */
+  upTo: LogPosition;
+  more: boolean;
 }
 
 export class FollowServer {
@@ -53,8 +54,7 @@ export class FollowServer {
   readonly #node: FollowServerActions;
   /** By the ticket of the present scan, or of the page if it comes from the log. */
   readonly #pages = new Map<Ticket, Page>();
-  /** When the lease of each follower ends, by prefix. */
-  readonly #leases = new Map<string, Map<NodeId, Millis>>();
+  readonly #leases = new Leases();
 
   constructor(env: Environment, log: WriteLog, replica: Pick<Replica, "read">, actions: FollowServerActions) {
     this.#env = env;
@@ -68,7 +68,7 @@ export class FollowServer {
   }
 
   get memory(): unknown {
-    return { pages: this.#pages, leases: this.#leases };
+    return { pages: this.#pages, leases: this.#leases.memory };
   }
 
   onRequest(from: NodeId, asked: FollowRequest): void {
@@ -80,11 +80,12 @@ export class FollowServer {
       asked,
       records: [],
       bytes: 0,
-      reading: new Set(),
+      scans: 0,
+      unread: [],
       upTo,
       more,
     });
-    if (ring === undefined || this.#pages.size >= PAGES_MAX || !this.#lease(asked.prefix, from)) {
+    if (ring === undefined || this.#pages.size >= PAGES_MAX || !this.#leases.renew(from, asked.prefix, this.#env.now)) {
       this.#reply(page(), "refused", undefined);
       return;
     }
@@ -103,9 +104,8 @@ export class FollowServer {
     const logged = page(excerpt.more, excerpt.upTo);
     const ticket = this.#env.nextTicket();
     this.#pages.set(ticket, logged);
-    for (const { key } of excerpt.changes) if (key.startsWith(asked.prefix)) logged.reading.add(key);
-    for (const key of [...logged.reading]) this.#replica.read(key, { kind: "follow", ticket, key });
-    this.#endLogged(ticket, logged);
+    logged.unread = excerpt.changes.filter(({ key }) => key.startsWith(asked.prefix));
+    this.#readLogged(ticket, logged);
   }
 
   /** A key of the log was read. */
@@ -113,9 +113,13 @@ export class FollowServer {
     const { origin, key } = completion;
     const page = origin.kind === "follow" ? this.#pages.get(origin.ticket) : undefined;
     if (origin.kind !== "follow" || page === undefined || completion.kind !== "read") return;
-    page.reading.delete(key);
-    if (completion.outcome === "found") page.records.push({ key, set: completion.set });
-    this.#endLogged(origin.ticket, page);
+    if (completion.outcome === "failed") {
+      this.#pages.delete(origin.ticket);
+      // A scan tells a damaged record from a disk that fails for a moment.
+      return this.#reply(page, "restart", undefined);
+    }
+    if (completion.outcome === "found") add(page, key, completion.set);
+    this.#readLogged(origin.ticket, page);
   }
 
   /** True if the scan belongs to this mechanism. */
@@ -134,15 +138,12 @@ export class FollowServer {
       }
       // Another replica has a sound copy of a damaged record, and read repair brings it here.
       if (record === "damaged") continue;
-      page.records.push({ key, set: record.set });
-      for (const { value } of record.set.siblings) page.bytes += value?.length ?? 0;
+      add(page, key, record.set);
     }
     const last = entries.at(-1)?.address;
     const next = done || last === undefined ? (isHints ? undefined : HINTS) : `${isHints ? HINTS : ""}${last}`;
-    const { transferPageBytesMax } = this.#env.config;
-    const isFull = page.records.length >= RECORDS_PER_PAGE_MAX || page.bytes >= transferPageBytesMax;
     // Most records may have another prefix. So a page goes on until it is worth a message.
-    if (next === undefined || isFull) this.#reply(page, "page", next);
+    if (next === undefined || this.#isFull(page) || ++page.scans >= SCANS_PER_PAGE_MAX) this.#reply(page, "page", next);
     else this.#scan({ ...page, asked: { ...page.asked, after: next } }, next);
     return true;
   }
@@ -157,36 +158,33 @@ export class FollowServer {
 
   /** The record, or a hint of it, is stored here. */
   onStored(key: Key, set: DvvSet): void {
-    for (const [prefix, followers] of this.#leases) {
-      if (!key.startsWith(prefix)) continue;
-      for (const [node, until] of followers)
-        // A follower that cannot be reached asks again when it can, and learns of the change from the log.
-        if (until <= this.#env.now || !this.#node.tell(node, { kind: "follow-news", prefix, key, set }))
-          followers.delete(node);
-      if (followers.size === 0) this.#leases.delete(prefix);
-    }
+    // A follower that cannot be reached learns of the change from the log.
+    for (const { node, prefix } of this.#leases.on(key, this.#env.now))
+      this.#node.tell(node, { kind: "follow-news", prefix, key, set });
   }
 
-  #lease(prefix: string, node: NodeId): boolean {
-    const followers = this.#leases.get(prefix) ?? new Map<NodeId, Millis>();
-    let leases = 0;
-    for (const others of this.#leases.values()) leases += others.size;
-    if (!followers.has(node) && leases >= FOLLOWERS_MAX) return false;
-    this.#leases.set(prefix, followers.set(node, this.#env.now + LEASE_MS));
-    return true;
+  #isFull({ records, bytes }: Page): boolean {
+    return records.length >= RECORDS_PER_PAGE_MAX || bytes >= this.#env.config.transferPageBytesMax;
   }
 
   #scan(page: Page, after: string): void {
     const isHints = after.startsWith(HINTS);
     const address = isHints ? after.slice(HINTS.length) : after;
-    const range = address === "" ? EVERYTHING : rangeFrom(address, EVERYTHING);
+    const range = rangeFrom(address, page.asked.isOneKey ? keyRange(page.asked.prefix as Key) : EVERYTHING);
     const { transferPageBytesMax } = this.#env.config;
     const ticket = scan(this.#env, isHints ? "hints" : "records", range, RECORDS_PER_PAGE_MAX, transferPageBytesMax);
     this.#pages.set(ticket, page);
   }
 
-  #endLogged(ticket: Ticket, page: Page): void {
-    if (page.reading.size > 0 || !this.#pages.delete(ticket)) return;
+  /** Reads one key after the other, because only its record tells whether the page is full. */
+  #readLogged(ticket: Ticket, page: Page): void {
+    const next = page.unread.shift();
+    if (next !== undefined) {
+      if (!this.#isFull(page)) return this.#replica.read(next.key, { kind: "follow", ticket, key: next.key });
+      page.upTo = next.position - 1;
+      page.more = true;
+    }
+    this.#pages.delete(ticket);
     this.#reply(page, "page", page.more ? "" : undefined);
   }
 
@@ -210,4 +208,9 @@ export class FollowServer {
     } as const;
     this.#node.reply(to, page, epoch);
   }
+}
+
+function add(page: Page, key: Key, set: DvvSet): void {
+  page.records.push({ key, set });
+  for (const { value } of set.siblings) page.bytes += value?.length ?? 0;
 }

@@ -17,14 +17,16 @@ import { presentMembers } from "../membership/membership.ts";
 import type { LogPosition } from "../repair/write-log.ts";
 import { type DvvSet, equal, sync } from "../replica/dvvset.ts";
 import { quorumOf } from "../requests/quorum.ts";
-import type { Followed } from "./followed.ts";
+import type { Followed, WantedKeys } from "./followed.ts";
 
-const PREFIXES_MAX = 1_024;
+const PREFIXES_MAX = 4_096;
 const TICK_MS: Millis = 500;
 /** How often a member is asked for what was lost on the way. The lease lasts three times as long. */
 const RENEW_MS: Millis = 10_000;
+/** The wait for a page doubles each time that it runs out: a disk or a link may be that slow. */
 const ANSWER_MS: Millis = 5_000;
-/** A node that has just opened needs this long to link to the other members. */
+const ANSWER_MS_MAX: Millis = 40_000;
+/** A node that has just opened needs this long to link to the other members, and a newcomer to serve reads. */
 const LINKS_MS: Millis = 2_000;
 /** The most records that the caller gets at once. */
 const RECORDS_TOGETHER = 1_024;
@@ -40,6 +42,9 @@ interface Source {
   /** The request that it has to answer; undefined if it follows or is lost. */
   asked: RequestId | undefined;
   askedAt: Millis;
+  answerMs: Millis;
+  /** When it was chosen, or last sent a page that brought a light client further. */
+  usefulAt: Millis;
   /** Where the next page begins. */
   after: string;
   /** All that it had up to this position of its log has arrived. */
@@ -50,10 +55,10 @@ interface Source {
   serves: ReadonlySet<Partition> | undefined;
 }
 
-interface Following {
+interface Following extends WantedKeys {
   readonly request: RequestId;
-  readonly prefix: string;
-  readonly begunAt: Millis;
+  /** When it began, or when the ring last changed while it was complete. */
+  unsettledAt: Millis;
   readonly sources: Map<NodeId, Source>;
   readonly known: Map<Key, DvvSet>;
   readonly news: Set<Key>;
@@ -84,15 +89,15 @@ export class Follower {
     return this.#followings;
   }
 
-  start(request: RequestId, prefix: string): void {
+  start(request: RequestId, wanted: WantedKeys): void {
     if (this.#followings.size >= PREFIXES_MAX) {
-      this.#node.followed(request, { records: [], complete: false, waits: false, older: false });
+      this.#node.followed(request, { records: [], complete: false, waits: false, answered: false, older: false });
       return;
     }
     const following: Following = {
       request,
-      prefix,
-      begunAt: this.#env.now,
+      ...wanted,
+      unsettledAt: this.#env.now,
       sources: new Map(),
       known: new Map(),
       news: new Set(),
@@ -158,6 +163,7 @@ export class Follower {
 
   onRing(): void {
     for (const following of this.#followings.values()) {
+      if (following.told?.complete === true) following.unsettledAt = this.#env.now;
       following.state = undefined;
       this.#askAll(following);
       this.#tell(following);
@@ -168,12 +174,13 @@ export class Follower {
     const { now } = this.#env;
     for (const following of this.#followings.values()) {
       for (const [node, source] of following.sources) {
-        const isLate = source.asked !== undefined && now - source.askedAt >= ANSWER_MS;
+        const isLate = source.asked !== undefined && now - source.askedAt >= source.answerMs;
         if (isLate) {
+          source.answerMs = Math.min(2 * source.answerMs, ANSWER_MS_MAX);
           source.serves = undefined;
           following.state = undefined;
         }
-        const waitMs = source.serves === undefined ? TICK_MS : RENEW_MS;
+        const waitMs = this.#isBehind(following, node, source) ? TICK_MS : RENEW_MS;
         if (isLate || (source.asked === undefined && now - source.askedAt >= waitMs))
           this.#ask(following, node, source);
       }
@@ -183,6 +190,15 @@ export class Follower {
       this.#tell(following);
     }
     this.#arm();
+  }
+
+  /** Whether the member is lost, or is needed for partitions that it did not serve when it last answered. */
+  #isBehind({ told }: Following, node: NodeId, { serves }: Source): boolean {
+    const { ring } = this.#env;
+    if (serves === undefined || ring === undefined) return true;
+    if (told?.complete === true) return false;
+    const counts = (partition: Partition) => this.#isLight || ring.preferenceList(partition).counted.includes(node);
+    return ring.view.claims.some((_, partition) => !serves.has(partition) && counts(partition));
   }
 
   /** Asks members that are new, and forgets those that have gone. */
@@ -196,6 +212,8 @@ export class Follower {
       const source: Source = {
         asked: undefined,
         askedAt: 0,
+        answerMs: ANSWER_MS,
+        usefulAt: this.#env.now,
         after: "",
         log: undefined,
         begunAt: undefined,
@@ -211,10 +229,13 @@ export class Follower {
     return this.#node.askSelf === undefined;
   }
 
-  /** The member that a light client asks: the same as before, unless that cannot answer for the whole cluster. */
+  /** The member that a light client asks. Another one has to send everything again, so it changes them seldom. */
   #chosen({ sources }: Following, present: readonly NodeId[]): readonly NodeId[] {
     const able = present.filter((node) => this.#canAsk(node));
-    const good = able.filter((node) => sources.get(node)?.serves?.size !== 0);
+    const good = able.filter((node) => {
+      const source = sources.get(node);
+      return source === undefined || this.#env.now - source.usefulAt < RENEW_MS + 2 * source.answerMs;
+    });
     const [before] = good.filter((node) => sources.has(node));
     return [before ?? this.#env.random.pick(good.length > 0 ? good : able)].flatMap((node) => node ?? []);
   }
@@ -225,8 +246,15 @@ export class Follower {
     if (node !== self && !this.#canAsk(node)) return;
     const request = this.#env.nextRequest();
     source.asked = request;
-    const { prefix } = following;
-    const asked: FollowRequest = { kind: "follow-request", request, prefix, after: source.after, since: source.log };
+    const { prefix, isOneKey } = following;
+    const asked: FollowRequest = {
+      kind: "follow-request",
+      request,
+      prefix,
+      isOneKey,
+      after: source.after,
+      since: source.log,
+    };
     if (node === self) this.#node.askSelf?.(asked);
     else if (!this.#env.send(node, asked, "foreground")) source.asked = undefined;
   }
@@ -237,16 +265,21 @@ export class Follower {
 
   #take(following: Following, from: NodeId, source: Source, page: FollowPage): void {
     following.state = undefined;
-    if (page.outcome !== "page") {
+    if (page.outcome === "refused") {
+      source.serves = undefined;
+      return;
+    }
+    // A member that has started again between two pages has also forgotten the lease.
+    if (page.outcome === "restart" || page.log !== (source.begunAt?.log ?? page.log)) {
       source.serves = undefined;
       source.after = "";
       source.begunAt = undefined;
-      if (page.outcome === "refused") return;
       source.log = undefined;
       this.#ask(following, from, source);
       return;
     }
     for (const { key, set } of page.records) this.#merge(following, key, set);
+    if (page.next !== undefined || page.serves.length > 0) source.usefulAt = this.#env.now;
     const here = { log: page.log, position: page.upTo };
     if (source.log !== undefined) source.log = here;
     else source.begunAt ??= here;
@@ -260,6 +293,7 @@ export class Follower {
     source.begunAt = undefined;
     source.after = "";
     source.serves = new Set(page.serves);
+    source.answerMs = Math.max(ANSWER_MS, 2 * (this.#env.now - source.askedAt));
   }
 
   #merge(following: Following, key: Key, set: DvvSet): void {
@@ -274,7 +308,7 @@ export class Follower {
     if (!following.waits) return;
     const state = (following.state ??= this.#stateOf(following));
     const { told, news } = following;
-    const isTold = told?.complete === state.complete && told.waits === state.waits && told.older === state.older;
+    const isTold = (["complete", "waits", "answered", "older"] as const).every((name) => told?.[name] === state[name]);
     if (news.size === 0 && isTold) return;
     const some = [...news].slice(0, RECORDS_TOGETHER);
     for (const key of some) news.delete(key);
@@ -287,22 +321,28 @@ export class Follower {
   }
 
   /** Complete: of each partition so many holders answer that one of them has any write that W nodes acknowledged. */
-  #stateOf({ sources, begunAt }: Following): State {
+  #stateOf({ sources, unsettledAt }: Following): State {
     const { ring, self, now } = this.#env;
-    if (ring === undefined) return { complete: false, waits: true, older: false };
+    if (ring === undefined) return { complete: false, waits: true, answered: false, older: false };
     const isAwaited = ([node, { serves }]: readonly [NodeId, Source]): boolean =>
       serves === undefined && (node === self || this.#canAsk(node));
-    const isWaiting = now - begunAt < LINKS_MS || [...sources].some(isAwaited);
+    const isAsking = [...sources].some(isAwaited);
+    const isWaiting = isAsking || now - unsettledAt < LINKS_MS;
+    const answered = [...sources.values()].some(({ log }) => log !== undefined);
     if (this.#isLight) {
       const complete = [...sources.values()].some(({ serves }) => serves?.size === ring.view.claims.length);
       const older =
-        !complete && [...presentMembers(ring.view)].some(({ node }) => !this.#env.reads(node, "follow-request"));
-      return { complete, waits: !complete && isWaiting, older };
+        !complete &&
+        !isWaiting &&
+        [...presentMembers(ring.view)].some(({ node }) => !this.#env.reads(node, "follow-request"));
+      return { complete, waits: !complete && isWaiting, answered, older };
     }
     const { n, w } = ring.view.parameters;
     const isOlder = (node: NodeId): boolean =>
       node !== self && this.#env.reachable(node) && !this.#env.reads(node, "follow-request");
-    let complete = true;
+    // Writes that were made offline may be on this node's disk alone.
+    const own = sources.get(self);
+    let complete = own?.asked === undefined || own.log !== undefined || now - unsettledAt >= ANSWER_MS;
     let older = false;
     for (let partition = 0; partition < ring.view.claims.length; partition++) {
       const { counted } = ring.preferenceList(partition);
@@ -310,9 +350,9 @@ export class Follower {
       const answer = counted.filter((node) => sources.get(node)?.serves?.has(partition) === true).length;
       if (answer >= needed) continue;
       complete = false;
-      if (counted.some(isOlder)) older = true;
+      if (!isAsking && counted.some(isOlder)) older = true;
     }
-    return { complete, waits: !complete && isWaiting, older };
+    return { complete, waits: !complete && isWaiting, answered, older };
   }
 
   #arm(): void {

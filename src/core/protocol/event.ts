@@ -55,7 +55,7 @@ export type NodeEvent = { readonly at: Millis } & (
   /** Asks for the next page. */
   | { readonly kind: "client-gather-more"; readonly request: RequestId }
   /** Follows all keys with this prefix; see `follower.ts`. */
-  | { readonly kind: "client-follow"; readonly request: RequestId; readonly prefix: string }
+  | { readonly kind: "client-follow"; readonly request: RequestId; readonly prefix: string; readonly isOneKey: boolean }
   /** Waits for the next news. */
   | { readonly kind: "client-follow-more"; readonly request: RequestId }
   /** Sends a message on a channel; not answered. */

@@ -440,6 +440,8 @@ export interface FollowRequest {
   readonly kind: "follow-request";
   readonly request: RequestId;
   readonly prefix: string;
+  /** Only the key that equals the prefix is needed. */
+  readonly isOneKey: boolean;
   /** The `next` of the page before; empty at the start. */
   readonly after: string;
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;

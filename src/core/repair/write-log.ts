@@ -25,7 +25,7 @@ export interface LogExcerpt {
   /** Partitions for which the log no longer has all changes; ascending. */
   readonly uncovered: readonly Partition[];
   /** The changes of the other partitions, in order. */
-  readonly changes: readonly LoggedChange[];
+  readonly changes: readonly Entry[];
   /** All changes up to this position are included. */
   readonly upTo: LogPosition;
   /** Whether there are later changes. */

@@ -59,6 +59,12 @@ export function rangeFrom(address: string, { after, before }: AddressRange): Add
   return { after: address > after ? address : after, before };
 }
 
+/** Contains the record of a key and its hints. */
+export function keyRange(key: Key): AddressRange {
+  const address = recordAddress(key, positionOf(key));
+  return { after: address.slice(0, POSITION_DIGITS), before: `${address}g` };
+}
+
 export function partitionRange(partition: Partition, partitions: number): AddressRange {
   const bound = (p: number) =>
     p >= partitions

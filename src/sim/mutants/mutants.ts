@@ -1360,24 +1360,46 @@ export const mutants = mutantsIn<Mutant>({
     "followed-past-the-end-of-the-log": {
       trap: "A live list lacks a change for ever.",
       bug: "A follower that was away too long for the log gets what the log still has.",
-      caughtBy: ["follow"],
-      find: "if (log !== this.#log.id || excerpt.uncovered.length > 0) {",
-      replace: "if (log !== this.#log.id) {",
+      caughtBy: ["scenario"],
+      scenario: "followed-through-losses",
+      find: "log !== this.#log.id || excerpt.uncovered.length > 0",
+      replace: "log !== this.#log.id",
+    },
+  },
+  "core/follow/follow-relay.ts": {
+    "relay-keeps-its-news": {
+      trap: "A light client sees changes ten seconds late.",
+      bug: "The relay goes on as if it were still gathering.",
+      caughtBy: ["scenario"],
+      scenario: "followed-by-a-light-client",
+      find: "relayed.hasAnswered = true;",
+      replace: "relayed.hasAnswered = false;",
     },
   },
   "core/follow/follower.ts": {
     "follower-asks-only-once": {
       trap: "A live list lacks a change for ever.",
       bug: "A follower relies on the news alone and never asks what it has missed.",
-      caughtBy: ["follow"],
-      find: "const waitMs = source.serves === undefined ? TICK_MS : RENEW_MS;",
-      replace: "const waitMs = source.serves === undefined ? TICK_MS : Infinity;",
-      also: [
-        {
-          file: "core/follow/follower.ts",
-          find: "else if (source.asked === undefined) this.#ask(following, peer, source);",
-        },
-      ],
+      caughtBy: ["scenario"],
+      scenario: "followed-through-losses",
+      find: "? TICK_MS : RENEW_MS;",
+      replace: "? TICK_MS : Infinity;",
+    },
+    "newcomer-is-not-asked-again": {
+      trap: "Lists are offline for ten seconds when a tab opens.",
+      bug: "What a member serves is learned only when its lease is renewed.",
+      caughtBy: ["scenario"],
+      scenario: "followed-while-joining",
+      find: "if (told?.complete === true) return false;",
+      replace: "if (told !== undefined) return false;",
+    },
+    "follower-never-waits-longer": {
+      trap: "A list never loads from a slow disk.",
+      bug: "Each page is given up after the same time.",
+      caughtBy: ["scenario"],
+      scenario: "followed-on-a-slow-disk",
+      find: ">= source.answerMs;",
+      replace: ">= ANSWER_MS;",
     },
   },
   "core/backup/history-ledger.ts": {

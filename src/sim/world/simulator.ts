@@ -353,7 +353,7 @@ export class Simulator extends EventQueue {
    */
   follow(node: NodeId, prefix: string, answer: (what: Followed | undefined) => void): RequestId {
     return this.#host(node).ask(
-      { kind: "client-follow", request: this.#nextRequest++, prefix },
+      { kind: "client-follow", request: this.#nextRequest++, prefix, isOneKey: false },
       "followed",
       ({ what }) => answer(what),
       () => answer(undefined),
