@@ -48,6 +48,12 @@ export default defineConfig({
             "lib0/encoding",
             "simple-peer/simplepeer.min.js",
             "valibot",
+            "keyv",
+            "react",
+            "react-dom/client",
+            "unstorage",
+            "y-protocols/awareness",
+            "yjs",
           ],
         },
         test: {

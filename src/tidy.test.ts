@@ -107,8 +107,9 @@ const ENTRIES = [
   /^src\/(index|(sim|paper)\/([a-z-]+\/)?run[a-z-]*)\.ts$/,
   /\.setup\.ts$/,
   /^signaling\/main\.ts$/,
-  /^tool\/(build-package|record-build)\.mjs$/,
-  /^e2e\/(bench|chaos)\/run(-[a-z-]+)?\.ts$/,
+  /^tool\/(build-package|record-build|record-data)\.mjs$/,
+  /^(tool\/reference|compare)\/run\.ts$/,
+  /^e2e\/(bench|chaos|package)\/run(-[a-z-]+)?\.ts$/,
 ];
 
 const SKIPPED_FOLDERS = new Set([

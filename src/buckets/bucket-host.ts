@@ -5,6 +5,7 @@ import { toHex } from "../base/bytes.ts";
 import { bucketNamed } from "../core/membership/buckets.ts";
 import type { Key, NodeId } from "../core/protocol/identifiers.ts";
 import { writersOf } from "../core/requests/request-quorum.ts";
+import { onDemand } from "../driver/on-demand.ts";
 import type { StoreHost } from "../store-parts.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-keys.ts";
@@ -12,6 +13,8 @@ import type { RequestHost } from "./kept-requests.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { UnspreadWrites } from "./unspread-writes.ts";
 import type { MergeRules } from "./versions.ts";
+
+const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
 /** The keys are those of the store: `name/key`. */
 export interface BucketHost extends RequestHost, MergeRules {
@@ -60,10 +63,9 @@ export function bucketHost(
     followed: new FollowedPrefixes({
       ...requests,
       onRead: (key, set) => expired.onRead(key, set),
-      isLight: () => parts().light === true,
-      follow: (prefix, signal) => driver().follow(prefix, signal),
+      follow: (...wanted) => driver().follow(...wanted),
       readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
-      readPrefix: async (prefix, signal) => (await import("./prefix-reader.ts")).readPrefix(driver(), prefix, signal),
+      readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
     }),
     writersOf(key, w) {
       const { view } = driver();

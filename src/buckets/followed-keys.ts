@@ -30,11 +30,10 @@ const DEADLINES_MS: Millis = 10_000;
 type State = Live<unknown>["state"];
 
 export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed"> {
-  follow(prefix: string, signal: AbortSignal): AsyncIterable<Followed>;
+  follow(prefix: string, signal: AbortSignal, isOneKey: boolean): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
   onRead(key: Key, set: DvvSet): void;
-  isLight(): boolean;
 }
 
 /** The versions of a key, deleted ones included. It is the same object until they change. */
@@ -129,9 +128,10 @@ export class FollowedKeys {
     this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
     while (!signal.aborted) {
       try {
-        for await (const { records, complete, waits, older } of this.#host.follow(this.prefix, signal)) {
+        for await (const followed of this.#host.follow(this.prefix, signal, this.isOneKey)) {
+          const { records, complete, waits, answered, older } = followed;
           this.#older = older;
-          this.hasAnswers ||= complete || !(waits || older || this.#host.isLight());
+          this.hasAnswers ||= answered;
           this.#merge(records, complete ? "live" : waits || older ? this.state : "offline");
           if (older && !this.#isPolling) void this.#poll();
         }
@@ -168,7 +168,6 @@ export class FollowedKeys {
       return [key];
     });
     if (changed.length === 0 && state === this.state) return;
-    this.hasAnswers ||= changed.length > 0;
     this.state = state;
     if (state === "loading") this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
     else this.#timers.get("loading")?.();

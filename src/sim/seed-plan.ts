@@ -18,13 +18,14 @@ import { ONE_VERSION, type VersionPlan, drawVersions } from "./faults/mixed-vers
 const DELETES_WITH_REAPING = 0.4;
 const CLOCKS = 0xc1_0c75;
 const GRACE = 0x6a_ace1;
+const KEEPERS = 0x4e_e9e5;
 export const LOAD_SEED = 0x10_ad0e;
 const VERSIONS = 0x0b_51_0ae3;
 
 export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "chained-puts", "core",
-   * "exports", "followers", "foundings", "grace", "lights", "load", "older-versions" and "reaping".
+   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions" and "reaping".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */
@@ -48,7 +49,7 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
   const { without = [], dropActions = [] } = options;
   const usual = drawCluster(prng.fork());
   const focus = drawFocus(seed, usual);
-  const plan = focus?.plan ?? usual;
+  const plan = focus?.plan ?? (without.includes("keepers") ? usual : withKeepers(seed, usual));
   const { workloadFrom, faultsUntil } = plan;
   const faults = drawFaultPlan(prng.fork(), workloadFrom, faultsUntil, without, focus);
   const removeAfterMs = drawAutoRemoval(seed, plan, without, focus);
@@ -76,6 +77,13 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
     simulatorSeed: prng.uint32(),
     workload: drawRequests(prng.fork(), cluster, focus, options),
   };
+}
+
+/** In one seed of five, one or two of the nodes that join are servers that keep every key. */
+function withKeepers(seed: number, plan: ClusterPlan): ClusterPlan {
+  const prng = Prng.fromNumber(seed ^ KEEPERS);
+  const keepers = prng.chance(1 / 5) ? prng.between(1, 2) : 0;
+  return { ...plan, joins: plan.joins.map((join, i) => (i < keepers ? { ...join, zone: `keeper:${i}` } : join)) };
 }
 
 function drawRequests(

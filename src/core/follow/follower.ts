@@ -57,7 +57,7 @@ interface Source {
 
 interface Following extends WantedKeys {
   readonly request: RequestId;
-  /** When it began, or when the ring last changed while it was complete. */
+  /** When the ring last changed, before it began or while it was complete. */
   unsettledAt: Millis;
   readonly sources: Map<NodeId, Source>;
   readonly known: Map<Key, DvvSet>;
@@ -75,6 +75,8 @@ export class Follower {
   readonly #env: Environment;
   readonly #node: FollowerActions;
   readonly #followings = new Map<RequestId, Following>();
+  /** When the ring last changed. Members that have no link long after that are not waited for. */
+  #ringAt: Millis | undefined;
 
   constructor(env: Environment, actions: FollowerActions) {
     this.#env = env;
@@ -97,7 +99,7 @@ export class Follower {
     const following: Following = {
       request,
       ...wanted,
-      unsettledAt: this.#env.now,
+      unsettledAt: this.#ringAt ?? this.#env.now,
       sources: new Map(),
       known: new Map(),
       news: new Set(),
@@ -162,6 +164,7 @@ export class Follower {
   }
 
   onRing(): void {
+    this.#ringAt = this.#env.now;
     for (const following of this.#followings.values()) {
       if (following.told?.complete === true) following.unsettledAt = this.#env.now;
       following.state = undefined;

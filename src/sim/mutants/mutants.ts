@@ -1085,6 +1085,14 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/ring/ring.ts": {
+    "keeper-holds-only-its-share": {
+      trap: "Keys are missing after all tabs were closed.",
+      bug: "A server that keeps data is placed like any tab.",
+      caughtBy: ["scenario"],
+      scenario: "morning-after",
+      find: "this.#keepers = keepersOf(view);",
+      replace: "this.#keepers = keepersOf(view).slice(0, 0);",
+    },
     "newcomers-count-at-once": {
       trap: "A read misses older data.",
       bug: "A new owner counts towards quorums before it has the data.",

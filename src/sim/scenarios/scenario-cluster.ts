@@ -146,7 +146,7 @@ export class ScenarioCluster {
 
   #add(word: string, found: ClusterParameters | undefined, seed: NodeId | undefined): void {
     const [, name, capacity, zone, version] =
-      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z]+))?(?:\/([12]))?$/.exec(word) ?? [];
+      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([12]))?$/.exec(word) ?? [];
     if (name === undefined || name.length > 16 || this.nodes.has(name))
       throw new ScenarioError(`${word} is no name for a new node`);
     const own = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
