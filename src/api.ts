@@ -70,7 +70,13 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult>;
-  /** Deletes a key, like a `put` without a value. A tombstone stays in its place. */
+  /**
+   * Deletes a key, like a `put` without a value. A tombstone stays in its place.
+   *
+   * ```ts
+   * await store.delete("carts/ada", { context });
+   * ```
+   */
   delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult>;
   /**
    * The keys that begin with `name/`, with values of your own type. Without options, values are JSON, and the newest
@@ -106,24 +112,60 @@ export interface Store extends AsyncDisposable {
    *
    * Rejects with an `InvalidBucketError` if the name contains a "/" or more than 64 characters, a setting is out of
    * range, or 256 buckets are set already. Rejects with a `NotReadyError` if this node is not a member yet.
+   *
+   * ```ts
+   * await store.setBucket("catalogue", { r: 1, w: 3 });
+   * ```
    */
   setBucket(name: string, settings: BucketSettings): Promise<void>;
-  /** The buckets that `setBucket` has set, by name, as far as this node knows. */
+  /**
+   * The buckets that `setBucket` has set, by name, as far as this node knows.
+   *
+   * ```ts
+   * for (const { name, properties } of store.buckets()) console.log(name, properties.policy);
+   * ```
+   */
   buckets(): readonly BucketEntry[];
-  /** The members of the cluster, as this node sees them. */
+  /**
+   * The members of the cluster, as this node sees them.
+   *
+   * ```ts
+   * const away = store.nodes().filter(({ reachability }) => reachability === "down");
+   * ```
+   */
   nodes(): readonly NodeInfo[];
-  /** The nodes that are asked for a key, in this order. Empty until this node has met its cluster. */
+  /**
+   * The nodes that are asked for a key, in this order. Empty until this node has met its cluster.
+   *
+   * ```ts
+   * const owners = store.preferenceList("carts/ada").filter(({ role }) => role === "owner");
+   * ```
+   */
   preferenceList(key: string | Uint8Array): readonly PreferenceEntry[];
-  /** For a picture of the ring: the first owner of each partition, and which partitions a node holds. */
+  /**
+   * For a picture of the ring: the first owner of each partition, and which partitions a node holds.
+   *
+   * ```ts
+   * const tokens = store.ring().owners.filter((node) => node === store.status.node).length;
+   * ```
+   */
   ring(): { readonly owners: readonly NodeId[]; holds(node: NodeId, partition: Partition): boolean };
   /**
    * What requests through this node have seen since it was opened: latencies up to the 99.9th percentile, failures,
    * siblings, and requests by the minute. A restart begins at zero.
+   *
+   * ```ts
+   * console.table(store.statistics());
+   * ```
    */
   statistics(): StatisticsFigures;
   /**
    * The statistics of all members, one by one and together. It waits up to 5 seconds by default, and lists members that
    * do not answer instead of failing. Rejects with a `NotReadyError` if the store is closed.
+   *
+   * ```ts
+   * const { merged, silent } = await store.clusterStatistics({ timeoutMs: 2_000 });
+   * ```
    */
   clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics>;
   /**
@@ -134,11 +176,20 @@ export interface Store extends AsyncDisposable {
    * The canary uses one key for each node, in the bucket `$canary`, which is closed to other requests. Its requests
    * count in this node's statistics. A light client cannot have one: it gets a new id at each opening, and would leave
    * a key behind each time.
+   *
+   * ```ts
+   * const canary = store.startCanary();
+   * setInterval(() => console.log(canary.report.availability), 60_000);
+   * ```
    */
   startCanary(options?: { intervalMs?: number }): Canary;
   /**
    * Previews a membership change, and changes nothing. It waits for other nodes to report the size of their data, up to
    * 10 seconds by default. Rejects with a `MembershipChangeError` if this node has not met its cluster yet.
+   *
+   * ```ts
+   * const { keys, bytes } = await store.plan({ kind: "join", capacity: 2 });
+   * ```
    */
   plan(change: OperatorChange, options?: { timeoutMs?: number }): Promise<MembershipPlan>;
   /**
@@ -147,18 +198,31 @@ export interface Store extends AsyncDisposable {
    *
    * `force` removes a node even if it still answers, or if too few other nodes have its data. Data that only this node
    * has is then lost, unless it comes back.
+   *
+   * ```ts
+   * await store.commit(await store.plan({ kind: "move" }));
+   * ```
    */
   commit(plan: MembershipPlan, options?: { force?: boolean }): Promise<void>;
   /**
    * Leaves the cluster for good. This node hands its data to other nodes, deletes its own copies and closes; then the
    * promise resolves. `status` shows the progress. If a new owner of the data cannot be reached, this node waits for
    * it. Rejects with a `MembershipChangeError` if no other node can take over.
+   *
+   * ```ts
+   * await store.leave({ signal: AbortSignal.timeout(60_000) });
+   * ```
    */
   leave(options?: { signal?: AbortSignal }): Promise<void>;
   /**
    * Removes a member that will not come back, and other nodes take over its tokens. If it does come back, it hands its
    * data to the owners and can join again as a new node. Rejects with a `MembershipChangeError` if the node is unknown
    * or still answers, or if too few other nodes have its data. `force` is explained at `commit`.
+   *
+   * ```ts
+   * const lost = store.nodes().find(({ reachability }) => reachability === "down");
+   * if (lost !== undefined) await store.remove(lost.node);
+   * ```
    */
   remove(node: string, options?: { force?: boolean }): Promise<void>;
   /**
@@ -169,6 +233,11 @@ export interface Store extends AsyncDisposable {
    * With an empty list, a node that has never met its cluster founds it anew. Should the old cluster still exist, the
    * two become one when they meet. This never happens by itself. Rejects with a `MembershipChangeError`, and changes
    * nothing, if one of the nodes answers.
+   *
+   * ```ts
+   * const away = store.nodes().filter(({ reachability }) => reachability === "down");
+   * if (confirm("Give up what only the closed tabs have?")) await store.goOnWithout(away.map(({ node }) => node));
+   * ```
    */
   goOnWithout(nodes: readonly string[]): Promise<void>;
   /**
@@ -178,9 +247,20 @@ export interface Store extends AsyncDisposable {
    *
    * Throws an `IncompleteGatheringError` if too few members answer, a `NotReadyError` or an `OverloadedError`. What was
    * read until then has no end and cannot be restored.
+   *
+   * ```ts
+   * const chunks: Uint8Array[] = [];
+   * for await (const chunk of store.export({ bucket: "notes" })) chunks.push(chunk);
+   * ```
    */
   export(options?: ExportOptions): AsyncIterable<Uint8Array>;
-  /** Checks a whole archive and returns its description. Throws an `ArchiveError` that says what is wrong. */
+  /**
+   * Checks a whole archive and returns its description. Throws an `ArchiveError` that says what is wrong.
+   *
+   * ```ts
+   * console.log(await store.verifyArchive(archive));
+   * ```
+   */
   verifyArchive(source: ArchiveSource, options?: { signal?: AbortSignal }): Promise<ArchiveManifestInfo>;
   /**
    * Checks a whole archive and then writes its values with ordinary puts, into this or another cluster, under the same
@@ -189,6 +269,10 @@ export interface Store extends AsyncDisposable {
    *
    * Throws an `ArchiveError` before it writes anything, or the error of a put. Then run it again: a second run
    * completes the first and repeats nothing.
+   *
+   * ```ts
+   * const { written } = await store.restore(archive, { existing: "keep" });
+   * ```
    */
   restore(source: ArchiveSource, options?: RestoreOptions): Promise<RestoreReport>;
   /**
@@ -196,6 +280,10 @@ export interface Store extends AsyncDisposable {
    *
    * Throws a `MomentNotCoveredError` if the bucket keeps no history or not enough of it (the error says how far it
    * reaches), and an `IncompleteGatheringError` if too few members answer.
+   *
+   * ```ts
+   * console.log(await store.previewRewind("prices", Date.now() - 60_000));
+   * ```
    */
   previewRewind(bucket: string, at: number, options?: RewindOptions): Promise<RewindPreview>;
   /**
@@ -206,6 +294,10 @@ export interface Store extends AsyncDisposable {
    *
    * It reads the whole bucket before the first write. Throws like `previewRewind`, or the error of a put; then run it
    * again.
+   *
+   * ```ts
+   * await store.rewind("prices", Date.now() - 60_000);
+   * ```
    */
   rewind(bucket: string, at: number, options?: RewindOptions): Promise<RewindReport>;
   /** Injects faults into this node, for demonstrations and tests. */
@@ -231,11 +323,19 @@ export interface Store extends AsyncDisposable {
    * too. Rejects if the cluster refuses this node, for instance because of a wrong secret, and no other member accepts
    * it. Rejects with a `NobodyThereError` if this node has found no member after 15 seconds. It goes on looking, and
    * you may call `ready` again.
+   *
+   * ```ts
+   * await store.ready().catch((error: Error) => (document.body.textContent = error.message));
+   * ```
    */
   ready(options?: { signal?: AbortSignal }): Promise<void>;
   /**
    * Stops this node. It stays a member and keeps its data, and the next `openStore` of this cluster continues as the
    * same node. A second call does nothing.
+   *
+   * ```ts
+   * await store.close();
+   * ```
    */
   close(): Promise<void>;
 }

@@ -15,7 +15,11 @@ const SHELL = "sh";
 /** Files that a script imports may parse its flags: so many imports are followed. */
 const IMPORTS_DEEP = 2;
 /** Flags of other people's tools that the pages use. */
-const TOOL_FLAGS: Readonly<Record<string, readonly string[]>> = { playwright: ["-c"], vitest: [], vite: [] };
+const TOOL_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  playwright: ["-c"],
+  vitest: ["--reporter"],
+  vite: [],
+};
 
 const { scripts } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as {
   scripts: Readonly<Record<string, string>>;
@@ -95,6 +99,7 @@ function commandFault(line: string): string | undefined {
   if (command === undefined) return `package.json has no script ${name}`;
   const given = rest.slice(rest[0] === "run" ? 2 : 1);
   if (given.length === 0) return undefined;
+  if (name === "example") return existsSync(`${ROOT}examples/${given[0]}`) ? undefined : `no example ${given[0]}`;
   if (given[0] !== "--") return `npm keeps ${given[0]} for itself: write -- before it`;
   const parts = command.split(" ");
   const script = parts.find((word) => /\.(ts|mjs)$/.test(word));

@@ -205,3 +205,9 @@ describe("in a bucket", () => {
     expect((await during(carts.get("erin"))).value).toEqual(["a book"]);
   });
 });
+
+test("an operation id of another form is refused, and nothing is stored", async () => {
+  const refusal = await refusalOf(() => store.put("carts/uuid", value, { operation: crypto.randomUUID() }));
+  expect(refusal).toMatchObject({ code: "invalid-operation" });
+  expect((await during(store.get("carts/uuid"))).siblings).toEqual([]);
+});

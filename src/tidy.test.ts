@@ -107,7 +107,8 @@ const ENTRIES = [
   /^src\/(index|(sim|paper)\/([a-z-]+\/)?run[a-z-]*)\.ts$/,
   /\.setup\.ts$/,
   /^signaling\/main\.ts$/,
-  /^tool\/(build-package|record-build|record-data)\.mjs$/,
+  /^tool\/(build-package|record-build|record-data|example)\.mjs$/,
+  /^examples\/first\.ts$/,
   /^(tool\/reference|compare)\/run\.ts$/,
   /^e2e\/(bench|chaos|package)\/run(-[a-z-]+)?\.ts$/,
 ];

@@ -10,6 +10,7 @@
  *       more count in the statistics
  *   3   a forwarded put names the actor of its dot, so that all retries have the same dot; the report of a
  *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels
+ *       Also: a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other
  */
 
 import type { NodeId } from "./identifiers.ts";
