@@ -1,0 +1,94 @@
+/** Measures one library in real tabs. docs/comparison.md explains the method. */
+
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+import type { BrowserContext } from "@playwright/test";
+import { openTab, pageHtml, shownAt, write } from "./devices.ts";
+import { type Library, gzippedBytes, scriptsOf } from "./libraries.ts";
+
+const WARM_UPS = 5;
+const WRITES = 30;
+const BETWEEN_MS = 100;
+/** For work in the background: after the tabs have met, and before they close. */
+const REST_MS = 2_000;
+const ARRIVAL_MS = 60_000;
+const REMAINS_MS = 10_000;
+
+export type Devices = Readonly<Record<"writer" | "reader" | "newcomer", BrowserContext>>;
+
+export interface Measured {
+  readonly bytes: number;
+  /** Sorted. */
+  readonly latenciesMs: readonly number[];
+  readonly onNewDevice: boolean;
+  readonly withoutServer: boolean;
+}
+
+export async function measure(library: Library, devices: Devices, folder: string): Promise<Measured> {
+  const scripts = await scriptsOf(library);
+  const loaded = new Set<Uint8Array>();
+  let html = "";
+  // Each library has its own origin, and so its own storage.
+  const pages = createServer(({ url = "" }, response) => {
+    const script = scripts.get(url.slice(1));
+    if (script !== undefined) loaded.add(script);
+    response.setHeader("content-type", `text/${script === undefined ? "html" : "javascript"}; charset=utf-8`);
+    response.end(script ?? html);
+  }).listen(0, "127.0.0.1");
+  await once(pages, "listening");
+  const origin = `http://127.0.0.1:${(pages.address() as AddressInfo).port}`;
+  const server = fork(new URL("./server.js", import.meta.url), [library.server, origin], {
+    cwd: folder,
+    execArgv: [],
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+  });
+  const ended = once(server, "exit");
+  const demandServer = (): void => {
+    if (server.exitCode !== null) throw new Error(`The server of ${library.title} has ended; see above.`);
+  };
+  try {
+    html = pageHtml((await Promise.race([once(server, "message"), ended]))[0]);
+    demandServer();
+    const latenciesMs = await latencies(devices, origin);
+    const bytes = gzippedBytes(loaded);
+    const onNewDevice = await remains(devices.newcomer, origin);
+    demandServer();
+    server.kill();
+    await ended;
+    return { bytes, latenciesMs, onNewDevice, withoutServer: await remains(devices.reader, origin) };
+  } finally {
+    server.kill();
+    pages.close().closeAllConnections();
+  }
+}
+
+async function latencies(devices: Devices, origin: string): Promise<number[]> {
+  const [writer, reader] = [await openTab(devices.writer, origin), await openTab(devices.reader, origin)];
+  const send = async (text: string): Promise<number> => {
+    const written = await write(writer, text);
+    // The tabs are left alone while the value travels.
+    await pause(BETWEEN_MS);
+    const shown = await shownAt(reader, text, ARRIVAL_MS);
+    if (shown === undefined) throw new Error(`"${text}" did not reach the second device.`);
+    // The next write must not wait for what is left of this one, such as a checkpoint.
+    await pause(BETWEEN_MS);
+    return shown - written;
+  };
+  await send("hello");
+  await pause(REST_MS);
+  const all: number[] = [];
+  for (let i = 1 - WARM_UPS; i <= WRITES; i++) all.push(await send(`note ${i}`));
+  await pause(REST_MS);
+  await Promise.all([writer.close(), reader.close()]);
+  return all.slice(WARM_UPS).sort((a, b) => a - b);
+}
+
+async function remains(device: BrowserContext, origin: string): Promise<boolean> {
+  const tab = await openTab(device, origin);
+  const at = await shownAt(tab, `note ${WRITES}`, REMAINS_MS);
+  await tab.close();
+  return at !== undefined;
+}
