@@ -21,6 +21,7 @@ const strict = (options: object, include: string[]): string =>
     compilerOptions: {
       strict: true,
       skipLibCheck: false,
+      skipDefaultLibCheck: true,
       noEmit: true,
       target: "es2022",
       lib: ["es2023", "dom"],

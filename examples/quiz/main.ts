@@ -43,7 +43,10 @@ function tally(question: number, choices: string[]): () => void {
 }
 
 let stop = () => {};
+let shown: number | undefined;
 quiz.live("question").subscribe((question = 0) => {
+  if (question === shown) return;
+  shown = question;
   const { text, choices } = QUESTIONS[question % QUESTIONS.length]!;
   find("h2").textContent = text;
   stop();

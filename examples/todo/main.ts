@@ -4,24 +4,29 @@ import { newKey, showFooter } from "../page.ts";
 const store = await openStore(parseInvite(location.href) ?? { cluster: "todo" });
 const todos = store.bucket<{ text: string; done: boolean }>("todos");
 const input = document.querySelector("input")!;
+const list = document.querySelector("ul")!;
+const blank = document.querySelector("template")!.content.querySelector("li")!;
 
 document.querySelector("form")!.onsubmit = () => {
   void todos.put(newKey(), { text: input.value, done: false });
   input.value = "";
 };
 
+// Rows stay in the page, so that somebody else's change does not take away a click or the focus.
 todos.live().subscribe((entries) => {
-  const focused = document.activeElement?.id;
-  const items = entries.map(({ key, value }) => {
-    const item = document.importNode(document.querySelector("template")!.content, true);
-    const box = Object.assign(item.querySelector("input")!, { id: key, checked: value.done });
-    box.onchange = () => todos.update(key, (todo = value) => ({ ...todo, done: box.checked }));
-    item.querySelector("span")!.textContent = value.text;
-    item.querySelector("button")!.onclick = () => todos.delete(key);
-    return item;
+  const keys = new Set(entries.map(({ key }) => key));
+  for (const row of list.querySelectorAll("li")) if (!keys.has(row.id)) row.remove();
+  entries.forEach(({ key, value }, at) => {
+    const row =
+      document.getElementById(key) ?? list.insertBefore(document.importNode(blank, true), list.children.item(at));
+    const box = row.querySelector("input")!;
+    const tick = (done: boolean) => todos.update(key, (todo = value) => ({ ...todo, done }));
+    row.id = key;
+    box.checked = value.done;
+    box.onchange = () => tick(box.checked);
+    row.querySelector("span")!.textContent = value.text;
+    row.querySelector("button")!.onclick = () => todos.delete(key);
   });
-  document.querySelector("ul")!.replaceChildren(...items);
-  if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
 });
 
 showFooter(store);
