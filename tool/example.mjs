@@ -1,4 +1,4 @@
-/** `npm run example -- NAME`: starts an application of `examples/` in Vite. Further arguments are Vite's. */
+/** `npm run example NAME`: starts an application of `examples/` in Vite. Arguments after `--` are Vite's. */
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ const examples = join(root, "examples");
 const names = readdirSync(examples).filter((name) => existsSync(join(examples, name, "index.html")));
 const [name, ...flags] = process.argv.slice(2);
 if (!names.includes(name)) {
-  console.error(`Name one of the examples: ${names.join(", ")}. For instance: npm run example -- todo`);
+  console.error(`Name one of the examples: ${names.join(", ")}. For instance: npm run example todo -- --host`);
   for (const [flag, use] of Object.entries(FLAGS)) console.error(`  --${flag}  ${use}`);
   process.exit(2);
 }
