@@ -101,11 +101,23 @@ async function playwright(...projects) {
   return withExitCode(count(expected, unexpected + flaky + skipped), code);
 }
 
+let installing;
+/** Installs the package outside the repository, and builds projects with it. */
+const installPackage = () => (installing ??= check("tsx/dist/cli.mjs", ["e2e/package/run.ts"]));
+
+async function testsInTabs() {
+  await installPackage();
+  const result = await playwright("tabs", "pages", "package");
+  await runTool("tsx/dist/cli.mjs", ["e2e/package/run.ts", "--clean"]);
+  return result;
+}
+
 /**
  * Tests in tabs mostly wait for timers and for each other. So what only computes runs beside the other parts, at low
- * priority and without counting on any time: first the checks, then the simulator.
+ * priority and without counting on any time: first the package, then the checks, then the simulator.
  */
 const BESIDE = [
+  ["e2e", "the package installs and builds", installPackage],
   ["check", "rules and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
   [
     "check",
@@ -127,7 +139,7 @@ const PARTS = [
   ["unit", "unit, property, contract and fence tests", vitest],
   ["e2e", "build of the demo", () => check("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"], AT_ONCE)],
   ["e2e", "tabs under load", () => playwright("load")],
-  ["e2e", "tests in real tabs", () => playwright("tabs", "pages")],
+  ["e2e", "tests in real tabs", testsInTabs],
 ];
 
 /** Finds a browser, or installs one. Ends the process if neither works. */

@@ -9,8 +9,8 @@
  *       requests count their hops; durability of writes (dw, buffers); load in the gossip and beside sizes; one
  *       more count in the statistics
  *   3   a forwarded put names the actor of its dot, so that all retries have the same dot; the report of a
- *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels
- *       Also: a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other
+ *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels;
+ *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other
  */
 
 import type { NodeId } from "./identifiers.ts";
