@@ -159,6 +159,8 @@ async function installBrowser() {
     const env = { DEBIAN_FRONTEND: "noninteractive" };
     await run("apt-get", ["update", "-q"], { env });
     await run("apt-get", ["install", "-y", "-q", "chromium"], { env });
+    // Older releases have no such package. The tests are then slower.
+    await run("apt-get", ["install", "-y", "-q", "chromium-headless-shell"], { env });
     found = findChromium();
   }
   if (found === undefined) {

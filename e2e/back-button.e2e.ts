@@ -26,7 +26,7 @@ test.beforeEach(async () => {
   const profile = await mkdtemp(join(tmpdir(), "tabring-profile-"));
   const server = await ServerProcess.start(0, data);
   const context = await chromium.launchPersistentContext(profile, {
-    ...chromiumLaunch(),
+    ...chromiumLaunch("whole"),
     ignoreDefaultArgs: ["--disable-back-forward-cache"],
   });
   cluster = new Cluster(server, context, [data, profile]);

@@ -71,15 +71,20 @@ export function findChromium(): FoundBrowser | undefined {
 /**
  * The options with which Playwright and Vitest start the browser. WebRTC between tabs of one machine needs no
  * flag, because its `*.local` candidates connect.
+ *
+ * The headless shell is the same engine without windows and toolbars, and needs less of the processor. Tests of the
+ * back/forward cache, of settings and of killed processes ask for the whole browser.
  */
-export function chromiumLaunch(): LaunchOptions {
+export function chromiumLaunch(wanted: "shell" | "whole" = "shell"): LaunchOptions {
   const found = findChromium();
   if (found === undefined)
     throw new Error(
       `No Chromium was found. Run "npm test", which installs one where it can, or "npx playwright install chromium", or install Chrome or Chromium, or set ${CHROMIUM_PATH} to one.`,
     );
+  const shell = `${found.launch.executablePath}-headless-shell`;
+  const takesShell = wanted === "shell" && !process.env[CHROMIUM_PATH] && existsSync(shell);
   return {
-    ...found.launch,
+    ...(takesShell ? { executablePath: shell } : found.launch),
     args: [
       "--disable-background-networking",
       "--disable-component-update",

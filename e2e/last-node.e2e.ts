@@ -45,7 +45,7 @@ test("if the browser forbids the site to store data, the page says so", async ()
   await mkdir(join(profile, "Default"));
   const blocked = { profile: { default_content_setting_values: { cookies: 2 } } };
   await writeFile(join(profile, "Default", "Preferences"), JSON.stringify(blocked));
-  const browser = new Tabs(await chromium.launchPersistentContext(profile, chromiumLaunch()), [profile]);
+  const browser = new Tabs(await chromium.launchPersistentContext(profile, chromiumLaunch("whole")), [profile]);
   try {
     const tab = await browser.openTab(`${files.address}#/shop?cluster=blocked&secret=${"s".repeat(43)}`);
     await expect(tab.page.getByText("the browser does not let this site store data")).toBeVisible();

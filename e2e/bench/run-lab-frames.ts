@@ -57,7 +57,7 @@ const options = {
 const run = encodeRun({ run: { options, acts: [{ at: 0, act: LOAD }] }, position: 0 });
 
 const files = await serveStaticFiles();
-const browser = await chromium.launch(chromiumLaunch());
+const browser = await chromium.launch(chromiumLaunch("whole"));
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
 const openedAt = performance.now();
 await page.goto(`${files.address}#/lab?run=${run}`);

@@ -62,7 +62,7 @@ export async function openTabs(): Promise<Tabs> {
     undo.push(() => server.stop());
     const seed = await server.seed;
     const context = await chromium.launchPersistentContext(await temporaryFolder("profile"), {
-      ...chromiumLaunch(),
+      ...chromiumLaunch("whole"),
       handleSIGINT: false,
       handleSIGTERM: false,
     });

@@ -24,7 +24,7 @@ export class BrowserProcess {
 
   async start(): Promise<void> {
     const context = await chromium.launchPersistentContext(this.profile, {
-      ...chromiumLaunch(),
+      ...chromiumLaunch("whole"),
       handleSIGINT: false,
       handleSIGTERM: false,
     });
