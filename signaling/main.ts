@@ -25,11 +25,12 @@ function sayWhere(server: TabringServer, pages: string | undefined, keeps: boole
   say(`Tabring is at ${address.href}`);
   if (pages !== undefined) for (const line of inviteLines(server, isDemo(pages) ? "/#/shop" : "/")) say(line);
   else {
-    const fragmentAt = ({ href }: URL): string =>
-      inviteLink({ ...invite, seeds: invite.seeds.with(0, signalAddressOf(href)) }, "about:blank").hash;
-    say(`Invite: ${fragmentAt(address)}`);
-    for (const at of network) if (at.href !== address.href) say(`Invite for phones: ${fragmentAt(at)}`);
-    say("It serves no pages. Put the invite behind the address of your own page, or name a folder with --static.");
+    // The part behind the "#" names the server, so that it works behind any address.
+    const linkAt = ({ href }: URL): string =>
+      href + inviteLink({ ...invite, seeds: invite.seeds.with(0, signalAddressOf(href)) }, "about:blank").hash;
+    say(`Invite: ${linkAt(address)}`);
+    for (const at of network) if (at.href !== address.href) say(`Invite for phones: ${linkAt(at)}`);
+    say("It serves no pages. Append the part from the # on to your own address, or name a folder with --static.");
   }
   if (network.length > 0) say(`Everyone on this network can open it, at ${network.join(" or ")}`);
   else say("Only this computer can open it. To let phones and others in, start it with --host 0.0.0.0");

@@ -5,7 +5,8 @@ import { showFooter } from "../page.ts";
 
 /** Each field has its own key, so that two people can fill in different fields at once. */
 function Field({ id, label, rows }: { id: string; label: string; rows: number }) {
-  const [text = "", setText] = useValue<string>("inspections", id);
+  const [text = "", setText, state] = useValue<string>("inspections", id);
+  const isLoading = state === "loading"; // Typing now would replace a text that is not shown yet.
   const [saving, setSaving] = useState(0);
   const [outcome, setOutcome] = useState("");
   const save = (typed: string) => {
@@ -20,7 +21,7 @@ function Field({ id, label, rows }: { id: string; label: string; rows: number })
   return (
     <div>
       <label htmlFor={id}>{label}</label> <small>{saving > 0 ? "Saving …" : outcome}</small>
-      <textarea id={id} rows={rows} value={text} onChange={(event) => save(event.target.value)} />
+      <textarea id={id} rows={rows} disabled={isLoading} value={text} onChange={(event) => save(event.target.value)} />
     </div>
   );
 }

@@ -213,6 +213,7 @@ class Bench {
       case "note":
         this.notes.push({ node, note: effect.note });
         break;
+      case "channel-heard":
       case "departed":
         break;
     }

@@ -7,6 +7,7 @@
  */
 
 import type { Prng } from "../base/prng.ts";
+import { LEASE_MS } from "../core/follow/followed.ts";
 import { bucketNameOf } from "../core/membership/buckets.ts";
 import { stays } from "../core/membership/membership.ts";
 import { defaultConfig } from "../core/protocol/config.ts";
@@ -97,7 +98,8 @@ export class SettledCluster {
     const until = simulator.now + FOLLOWED_MS_MAX;
     while (checkers.followers.missing() !== undefined && simulator.now < until) yield simulator.now + 500;
     checkers.followers.demand(checkers.followers.missing());
-    checkers.followers.end();
+    // A member goes on following for a light client until the lease ends, and may have to catch up once more.
+    if (checkers.followers.end()) yield simulator.now + LEASE_MS + QUIET_MS;
   }
 
   *#checkQuiet(): Phase {

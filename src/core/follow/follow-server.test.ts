@@ -14,9 +14,9 @@ import { LEASES_MAX, Leases } from "./leases.ts";
 const LOG = "1".repeat(16);
 
 /** A member whose log has five records of 40 kB. */
-function member(outcome: "found" | "failed" = "found") {
+function member(outcome: "found" | "failed" = "found", logged = 1_000) {
   const env = new StubEnvironment(nodeNamed(1), viewOf({ nodes: 3, n: 3, r: 2, w: 2 }));
-  const log = new WriteLog(LOG, 1_000, 100_000);
+  const log = new WriteLog(LOG, logged, 100_000);
   for (let i = 1; i <= 5; i++) log.append(0, 8, `carts/${i}` as Key, i);
   const set = freshWrite(EMPTY, 0, new Uint8Array(40_000));
   const pages: FollowPage[] = [];
@@ -53,6 +53,12 @@ test("a change that cannot be read is not passed over", () => {
   const { pages, ask } = member("failed");
   ask({ since: { log: LOG, position: 0 } });
   expect(pages).toMatchObject([{ outcome: "restart" }]);
+});
+
+test("a member without a log has everything read again only if something has changed", () => {
+  const { pages, ask } = member("found", 0);
+  for (const position of [5, 4, 0]) ask({ since: { log: LOG, position } });
+  expect(pages.map(({ outcome }) => outcome)).toEqual(["page", "restart", "restart"]);
 });
 
 test("a large disk with other keys is answered in pages, before the follower gives up", () => {

@@ -97,7 +97,7 @@ export class FollowServer {
     const { log, position: since } = asked.since;
     const asOf = new Map(partitions.map((partition) => [partition, since]));
     const excerpt = this.#log.since(asOf, CHANGES_PER_PAGE_MAX, this.#env.config.transferPageBytesMax);
-    if (log !== this.#log.id || excerpt.uncovered.length > 0) {
+    if (log !== this.#log.id || (since !== position && excerpt.uncovered.length > 0)) {
       this.#reply(page(), "restart", undefined);
       return;
     }

@@ -52,7 +52,7 @@ export class WriteLog {
   #head: LogPosition = 0;
   #size = 0;
 
-  /** If `entriesMax` is 0, nothing is kept or covered. */
+  /** If `entriesMax` is 0, nothing is kept or covered. The head still says whether anything has changed. */
   constructor(id: string, entriesMax: number, bytesMax: number) {
     this.id = id;
     this.#entriesMax = entriesMax;
@@ -79,7 +79,7 @@ export class WriteLog {
 
   /** The record of the key is durable with this digest. `partitions` is the number of partitions. */
   append(partition: Partition, partitions: number, key: Key, digest: Digest): void {
-    if (!this.isKept) return;
+    if (!this.isKept) return void this.#head++;
     const stretch = this.#stretches.get(partition) ?? { entries: new Map<Key, Entry>(), bytes: 0 };
     this.#stretches.set(partition, stretch);
     this.#take(stretch, key);
@@ -105,7 +105,7 @@ export class WriteLog {
 
   /** Unknown keys of the partition may have changed, because a store has failed. So no earlier position covers it. */
   breakOff(partition: Partition): void {
-    if (!this.isKept) return;
+    if (!this.isKept) return void this.#head++;
     this.#size -= this.#stretches.get(partition)?.entries.size ?? 0;
     this.#stretches.delete(partition);
     this.#floors.set(partition, ++this.#head);

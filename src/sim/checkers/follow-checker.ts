@@ -69,10 +69,11 @@ export class FollowChecker {
     return undefined;
   }
 
-  /** Nobody follows any longer. */
-  end(): void {
+  /** Ends all followers. Returns whether this seed has any. */
+  end(): boolean {
     for (const { node, request } of this.#followings) this.#simulator.abandon(node, request);
     this.#followings.clear();
+    return this.#isOn;
   }
 
   demand(missing: string | undefined): void {
