@@ -30,7 +30,7 @@ const random = (count: number) => new Uint8Array(randomBytes(count));
 
 /** A light client without WebRTC. There is no other member, so its puts are on the seed's disk or nowhere. */
 function clientAt(invite: string): Driver {
-  const [, cluster = "", secret = ""] = /cluster=(\w+)&secret=([\w-]+)/.exec(invite) ?? [];
+  const [, cluster = "", secret = ""] = /cluster=(\w+).*&secret=([\w-]+)/.exec(invite) ?? [];
   const self = randomBytes(16).toString("hex") as NodeId;
   const transport = new WebRtcTransport({
     self,
