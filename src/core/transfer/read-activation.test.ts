@@ -6,7 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
-import { type Member, type View, memberOf } from "../membership/membership.ts";
+import { type Member, type View, memberOf, noHolders } from "../membership/membership.ts";
 import { LEAVES_PER_PARTITION, MerkleForest } from "../repair/merkle-forest.ts";
 import { ReadActivation } from "./read-activation.ts";
 import { Ring } from "../ring/ring.ts";
@@ -652,5 +652,40 @@ describe("with random events", () => {
     );
     // Make sure that the random events open partitions, too.
     expect(early).toBeGreaterThan(200);
+  });
+});
+
+describe("among holders of which none serves reads", () => {
+  /** Returns how many questions were asked in this time. */
+  function pass(fixture: Fixture, ms: number): number {
+    let asked = 0;
+    for (let passed = 0; passed < ms; passed += 10) {
+      fixture.tick(10);
+      const questions = fixture.questions();
+      asked += questions.length;
+      for (const { to, request } of questions) fixture.answer(to, request, true, [0]);
+      for (const { peer, serial } of fixture.begun()) fixture.activation.onExchanged(peer, serial, true);
+    }
+    return asked;
+  }
+
+  test("a node waits, and asks by the clock instead of after each reply", () => {
+    const fixture = new Fixture(three);
+    fixture.tell(5, [0]);
+    expect(pass(fixture, 200 * TICK_MS)).toBeLessThan(210 * fixture.others.length);
+    expect(fixture.opened).toEqual([]);
+  });
+
+  test("a node goes on after a while if a member was removed, because that may have been the last one to serve", () => {
+    const fixture = new Fixture(three);
+    const { view } = fixture.env.ring!;
+    const departure = { standing: "removed", by: nodeNamed(1), at: 1 } as const;
+    const removed = { ...view.members[0]!, node: nodeNamed(9), holders: noHolders(view.claims.length), departure };
+    fixture.see({ ...view, members: [...view.members, removed] });
+    fixture.tell(5, [0]);
+    pass(fixture, 15_000);
+    expect(fixture.opened).toEqual([]);
+    pass(fixture, 15_000);
+    expect(fixture.opened).toEqual([0]);
   });
 });

@@ -20,6 +20,8 @@ import type { TreeExchange } from "../repair/tree-exchange.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 const ASK_MS = 150;
+/** Long enough for gossip to bring a serving holder that the others know and this node does not. */
+const ORPHANED_MS = 20_000;
 
 interface Peer {
   /** The open question, and the version of this node's entry that it asks about. */
@@ -43,6 +45,8 @@ export class ReadActivation {
   readonly #exchange: Exchange;
   readonly #membership: Membership;
   readonly #peers = new Map<NodeId, Peer>();
+  /** Since when none of the holders of a partition has served reads. */
+  readonly #orphaned = new Map<Partition, Millis>();
   /** The incarnation of this node's entry, because versions begin anew with each. */
   #incarnation = 0;
   #serials = 0;
@@ -71,7 +75,7 @@ export class ReadActivation {
   }
 
   get memory(): unknown {
-    return { peers: this.#peers, incarnation: this.#incarnation, serials: this.#serials };
+    return { peers: this.#peers, orphaned: this.#orphaned, incarnation: this.#incarnation, serials: this.#serials };
   }
 
   onRing(): void {
@@ -84,6 +88,7 @@ export class ReadActivation {
     const unopened = this.#membership.unopened;
     if (own === undefined || unopened.size === 0) {
       this.#peers.clear();
+      this.#orphaned.clear();
       return;
     }
     if (own.incarnation !== this.#incarnation) this.#peers.clear();
@@ -107,9 +112,11 @@ export class ReadActivation {
     const asked = peer?.asked;
     if (peer === undefined || asked?.request !== request) return;
     peer.asked = undefined;
+    // Going on at once after every reply would ask as fast as the link allows.
+    const isNews = asked.version > peer.known || unopened.length !== peer.unopened.size;
     peer.unopened = new Set(unopened);
     if (known) peer.known = Math.max(peer.known, asked.version);
-    if (known) this.#env.timers.set("opening", this.#env.now);
+    if (known && isNews) this.#env.timers.set("opening", this.#env.now);
   }
 
   onPeerDown(node: NodeId): void {
@@ -164,11 +171,26 @@ export class ReadActivation {
       const { others, alreadyOpen, needed } = this.#needs(partition);
       const through = alreadyOpen.filter((node) => this.#isCompared(node, partition)).length;
       const busy = others.some((node) => this.#peers.get(node)?.comparing?.failures.has(partition) === true);
-      if (through >= needed && !busy) open.push(partition);
+      if ((this.#isOrphaned(partition, others, alreadyOpen) || through >= needed) && !busy) open.push(partition);
     }
     if (open.length === 0) return;
     for (const peer of this.#peers.values()) for (const partition of open) peer.compared.delete(partition);
     this.#membership.opened(open);
+  }
+
+  /**
+   * Whether the last serving holder was removed, so that the others would wait for each other for ever. Once this node
+   * has compared with all of them, it has everything that is left.
+   */
+  #isOrphaned(partition: Partition, others: readonly NodeId[], alreadyOpen: readonly NodeId[]): boolean {
+    const { ring, now } = this.#env;
+    const since = this.#orphaned.get(partition) ?? now;
+    this.#orphaned.delete(partition);
+    if (alreadyOpen.length > 0 || !ring?.view.members.some(({ departure }) => departure?.standing === "removed"))
+      return false;
+    if (!others.every((node) => this.#env.reachable(node) && this.#isCompared(node, partition))) return false;
+    if (now - since < ORPHANED_MS) this.#orphaned.set(partition, since);
+    return now - since >= ORPHANED_MS;
   }
 
   /**
