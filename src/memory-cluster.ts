@@ -4,6 +4,7 @@ import { Prng } from "./base/prng.ts";
 import { defaultParameters } from "./core/protocol/config.ts";
 import type { ClusterParameters, Config } from "./core/protocol/config.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
+import { PROTOCOL } from "./core/protocol/protocol-versions.ts";
 import { MemoryDisk, MemoryStorage } from "./driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
@@ -46,11 +47,13 @@ export class MemoryCluster {
     return cluster;
   }
 
-  async open(n: number, light = false): Promise<TabringStore> {
-    const prng = Prng.fromNumber(n);
+  /** With an older `protocol` the others take the node for an older build. */
+  async open(n: number, light = false, protocol = PROTOCOL): Promise<TabringStore> {
+    // A node that opens again must not draw its old operation ids.
+    const prng = Prng.fromNumber(this.disks.has(n) ? n + this.clock.time : n);
     const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
     const options = { self: nodeId(n), cluster: this.#name, secret: new Uint8Array(32), clock: this.clock, random };
-    const memory = new MemoryTransport(this.hub, options);
+    const memory = new MemoryTransport(this.hub, { ...options, protocol });
     const transport: StoreTransport = Object.assign(memory, {
       setCut: () => undefined,
       setServerCut: () => undefined,

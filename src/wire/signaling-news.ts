@@ -6,6 +6,7 @@
  */
 
 import * as v from "valibot";
+import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { isNodeId, type NodeId } from "../core/protocol/identifiers.ts";
 import { malformed } from "./primitives.ts";
 
@@ -75,14 +76,14 @@ export function isLoopback(url: string): boolean {
 }
 
 export function encodeServerNews(told: ServerNews): Uint8Array {
-  return new TextEncoder().encode(String.fromCharCode(SERVER_NEWS) + JSON.stringify(told));
+  return utf8Encode(String.fromCharCode(SERVER_NEWS) + JSON.stringify(told));
 }
 
 /** Undefined for a link message of another kind. @throws MalformedMessageError */
 export function decodeServerNews(message: Uint8Array): ServerNews | undefined {
   if (message[0] !== SERVER_NEWS) return undefined;
   try {
-    return v.parse(news, JSON.parse(new TextDecoder().decode(message.subarray(1)))) as ServerNews;
+    return v.parse(news, JSON.parse(utf8Decode(message.subarray(1)) ?? "")) as ServerNews;
   } catch {
     throw malformed("they are no news of a server");
   }

@@ -1370,7 +1370,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A follower that was away too long for the log gets what the log still has.",
       caughtBy: ["scenario"],
       scenario: "followed-through-losses",
-      find: "log !== this.#log.id || excerpt.uncovered.length > 0",
+      find: "log !== this.#log.id || (since !== position && excerpt.uncovered.length > 0)",
       replace: "log !== this.#log.id",
     },
   },
