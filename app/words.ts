@@ -3,11 +3,16 @@
 import { QuorumError, TabringError } from "../src/base/errors.ts";
 import type { AdmissionReason, Note } from "../src/core/protocol/effect.ts";
 import type { Message } from "../src/core/protocol/message.ts";
-import type { FaultName, StoreStatus } from "../src/api.ts";
+import type { FaultName, NodeInfo, StoreStatus } from "../src/api.ts";
 import { unreachable } from "../src/base/assert.ts";
 
 const EUROS = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
 const CLOCK_TIME = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
+
+/** A server either keeps no data, or says by its zone that it keeps all. */
+export function isServer({ capacity, zone }: NodeInfo): boolean {
+  return capacity === 0 || zone.startsWith("keeper:");
+}
 
 export function price(cents: number): string {
   return EUROS.format(cents / 100);

@@ -3,7 +3,7 @@
   import type { NodeInfo } from "../../src/api.ts";
   import type { NodeId } from "../../src/core/protocol/identifiers.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { shortNode } from "../words.ts";
+  import { isServer, shortNode } from "../words.ts";
 
   let { cluster }: { cluster: ClusterState } = $props();
 
@@ -11,14 +11,14 @@
   /** The nodes whose group was chosen by hand: true for group 2. All others follow {@link startsOnSecond}. */
   let moved: Readonly<Record<string, boolean>> = $state.raw({});
 
-  const tabs = $derived(cluster.nodes.filter((node) => node.capacity > 0));
-  const servers = $derived(cluster.nodes.filter((node) => node.capacity === 0));
+  const tabs = $derived(cluster.nodes.filter((node) => !isServer(node)));
+  const servers = $derived(cluster.nodes.filter(isServer));
   const isOpen = $derived(cluster.phase === "open" && cluster.status?.state !== "closed");
   const usable = $derived(isOpen && cluster.ready);
 
   /** By default, group 1 has this tab, half of the other tabs, and the server. */
   function startsOnSecond(node: NodeInfo): boolean {
-    if (node.self || node.capacity === 0) return false;
+    if (node.self || isServer(node)) return false;
     const others = tabs.filter((tab) => !tab.self);
     return others.indexOf(node) >= Math.ceil(tabs.length / 2) - 1;
   }
@@ -78,7 +78,7 @@
         <fieldset data-testid="side" data-node={node.node}>
           <legend>
             <code>{shortNode(node.node)}</code>
-            {node.self ? "this tab" : node.capacity === 0 ? "server" : node.reachability === "down" ? "away" : ""}
+            {node.self ? "this tab" : isServer(node) ? "server" : node.reachability === "down" ? "away" : ""}
           </legend>
           {#each [1, 2] as side (side)}
             <label>

@@ -2,12 +2,13 @@
 <script lang="ts">
   import type { PreferenceEntry } from "../../src/api.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { count, faultWord, listed, shortNode, statusWord } from "../words.ts";
+  import { count, faultWord, isServer, listed, shortNode, statusWord } from "../words.ts";
 
   let { cluster, owners }: { cluster: ClusterState; owners: readonly PreferenceEntry[] } = $props();
 
   const status = $derived(cluster.status);
   const self = $derived(status?.node);
+  const servers = $derived(cluster.nodes.filter(isServer).map(({ node }) => node));
   /** A stopped node hears no other node, so it shows nothing about them. */
   const isStopped = $derived(status?.state === "closed");
   const counting = $derived(owners.filter((entry) => entry.role === "owner" || entry.role === "holder"));
@@ -118,9 +119,11 @@
           data-role={entry.role}
           data-reachable={entry.reachable}
           title={roleWord(entry)}
-          >{shortNode(entry.node)}{entry.node === self ? " (this tab)" : ""}{entry.role === "owner"
-            ? ""
-            : `, ${roleWord(entry)}`}{entry.reachable ? "" : ", away"}</span
+          >{shortNode(entry.node)}{entry.node === self
+            ? " (this tab)"
+            : servers.includes(entry.node)
+              ? " (server)"
+              : ""}{entry.role === "owner" ? "" : `, ${roleWord(entry)}`}{entry.reachable ? "" : ", away"}</span
         >
       {/each}
     </p>

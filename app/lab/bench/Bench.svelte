@@ -3,6 +3,7 @@
   assignment beside it.
 -->
 <script lang="ts">
+  import { firstOwners } from "../../../src/lab/views/first-owners.ts";
   import { type Snippet, onDestroy, onMount, tick } from "svelte";
   import { LOAD_LABEL, LabError, type LabNode } from "../../../src/lab/worlds/world.ts";
   import RingStage from "./RingStage.svelte";
@@ -291,7 +292,8 @@
                   <td class="numbers"
                     >{seenBy === undefined
                       ? 0
-                      : scene.world.listsAt(seenBy.id).filter(({ owners }) => owners[0] === node.id).length}</td
+                      : firstOwners(scene.world.listsAt(seenBy.id), scene.nodes).filter((id) => id === node.id)
+                          .length}</td
                   >
                 </tr>
               {/each}

@@ -8,6 +8,7 @@
   The lists beside the ring have the same information as text.
 -->
 <script lang="ts">
+  import { firstOwners } from "../../../src/lab/views/first-owners.ts";
   import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
   import type { Flight, LabNode } from "../../../src/lab/worlds/world.ts";
   import NodeMark from "../../components/NodeMark.svelte";
@@ -76,7 +77,8 @@
   /** Messages are drawn larger if there are few nodes. */
   const scale = $derived(shown.length <= 12 ? 1.5 : 1);
   const lists = $derived(seenBy === undefined ? [] : scene.world.listsAt(seenBy.id));
-  const arcs = $derived(arcsOf(lists.map(({ owners }) => owners[0])));
+  const firsts = $derived(firstOwners(lists, scene.nodes));
+  const arcs = $derived(arcsOf(firsts));
   const partition = $derived(lists.length === 0 ? undefined : tokenOf(session.key, lists.length));
   const list = $derived(partition === undefined ? undefined : lists[partition]);
   const drawn = $derived(
@@ -119,7 +121,7 @@
 
   function describe(node: LabNode): string {
     const role = roleOf(node.id);
-    const tokens = lists.filter(({ owners }) => owners[0] === node.id).length;
+    const tokens = firsts.filter((owner) => owner === node.id).length;
     const roleWords = role === undefined ? "" : `, number ${role.number} of the walk of ${session.key}`;
     const cutOff = (groupOf.get(node.id) ?? 0) > 0 ? ", cut off from the ring" : "";
     return `${node.isServer ? "Server" : "Node"} ${node.name}: ${STATE_WORDS[node.state]}${cutOff}, zone ${node.zone}, ${count(tokens, "token")}${roleWords}`;

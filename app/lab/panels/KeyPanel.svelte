@@ -100,7 +100,7 @@
             <td>{session.nameOf(row.node)}</td>
             <td>
               {#if row.damaged}<span class="bad">damaged</span>
-              {:else if row.record === undefined}<span class="soft">none</span>
+              {:else if row.record === undefined}<span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
               {:else}{count(row.record.siblings.length, "version")}{/if}
               {#each row.hints as hint (hint.target)}
                 <span class="hint">hint for {session.nameOf(hint.target)}</span>

@@ -65,7 +65,7 @@
     <strong>{node.name}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity {node.capacity}{node.isLight
       ? ", a light client"
       : node.isServer
-        ? ", the server: it introduces nodes and keeps no data"
+        ? `, the server: it introduces nodes and keeps ${node.capacity > 0 ? "a copy of all" : "no"} data`
         : ""}.
     {#if ailments.length > 0}<span class="ails">{listed(ailments)}.</span>{/if}
   </p>

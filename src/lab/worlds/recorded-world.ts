@@ -8,7 +8,7 @@
  */
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { type Member, isGone, memberOf } from "../../core/membership/membership.ts";
+import { type Member, isGone, isKeeper, memberOf } from "../../core/membership/membership.ts";
 import type { Plan, PlannedChange } from "../../core/membership/membership-plan.ts";
 import type { NodeView } from "../../core/node.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
@@ -120,7 +120,7 @@ export class RecordedWorld implements LabWorld {
     const state = this.#recording.stateAt(node, key, this.now);
     const tab = this.#tabs.get(node);
     if (state === undefined || tab === undefined || this.#stateOf(tab) === "gone")
-      return { record: undefined, damaged: false, hints: [] };
+      return { record: undefined, damaged: false, hints: [], isUnknown: !this.reports(node) };
     return {
       record: state.record,
       damaged: state.damaged,
@@ -166,7 +166,7 @@ export class RecordedWorld implements LabWorld {
       hidden: member?.hidden ?? false,
       clockSkewMs: faults.clockSkewMs,
       isLight: tab.isLight,
-      isServer: member?.capacity === 0 && !tab.isLight,
+      isServer: member !== undefined && (member.capacity === 0 || isKeeper(member)) && !tab.isLight,
       diskFull: faults.diskFull,
       diskSlowness: 1,
       networkSlowness: 1,

@@ -98,6 +98,8 @@ export interface LabNode {
 
 export interface RecordsOfKey {
   readonly record: DvvSet | undefined;
+  /** The node does not report to the lab, so it may have the key all the same. */
+  readonly isUnknown?: boolean;
   /** The checksum of its record is wrong. */
   readonly damaged: boolean;
   readonly hints: readonly { readonly target: NodeId; readonly set: DvvSet }[];
