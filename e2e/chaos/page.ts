@@ -72,14 +72,17 @@ class ChaosPage {
   }
 
   /** The clock and versions of each key on this tab's own disk, as text to compare. */
-  onDisk(keys: readonly string[]): Promise<string[]> {
-    return Promise.all(
-      keys.map(async (key) => {
-        const { record } = await store.inspector.recordsOf(key);
+  async onDisk(keys: readonly string[]): Promise<string[]> {
+    const texts: string[] = [];
+    // A long run has more keys than a disk takes calls at once.
+    for (let from = 0; from < keys.length; from += READS_AT_ONCE) {
+      const some = keys.slice(from, from + READS_AT_ONCE);
+      for (const { record } of await Promise.all(some.map((key) => store.inspector.recordsOf(key)))) {
         const versions = record?.set.siblings.map(({ dots, operation }) => ({ dots, operation }));
-        return JSON.stringify([record?.set.clock, versions]);
-      }),
-    );
+        texts.push(JSON.stringify([record?.set.clock, versions]));
+      }
+    }
+    return texts;
   }
 
   ownersOf(keys: readonly string[]): NodeId[][] {
