@@ -50,6 +50,13 @@ test("with one of four tabs open no cart looks empty or free, and everything is 
   const left = (await Promise.all(cluster.tabs.map((tab) => owns(tab, "catalogue/edition-1")))).indexOf(false);
   const tab = cluster.tabs[left]!;
   const { page } = tab;
+  // It drops the records of a partition only after it has given it up. Until then it would show the books.
+  const hasDropped = (): Promise<boolean> =>
+    page.evaluate(async () => {
+      const { record, hints } = await window.tabring!.store.inspector.recordsOf("catalogue/edition-1");
+      return record === undefined && hints.length === 0;
+    });
+  await waitUntil(hasDropped, { what: "the tab has dropped its list of shelves" });
   const knowsSales = await owns(tab, "sales/index");
   const [mine, theirs] = [await cartThatIs(true, tab), await cartThatIs(false, tab)];
   for (const id of [mine, theirs]) {
