@@ -26,7 +26,8 @@ class Fixture {
       return true;
     },
   };
-  readonly merge = new ClusterMerge(this.env, new MerkleForest(), this.exchange, {
+  readonly forest = new MerkleForest();
+  readonly merge = new ClusterMerge(this.env, this.forest, this.exchange, {
     resume: (request) => this.resumed.push(request),
     expired: (request) => this.expired.push(request),
     changed: () => undefined,
@@ -102,6 +103,18 @@ test("an unreachable member is waited for until a first link would exist, and ag
   fixture.tellAll();
   fixture.compare();
   expect(merge.isApart(partition)).toBe(false);
+});
+
+test("a finished member stays finished while another one is away, whatever fails later", () => {
+  const fixture = new Fixture();
+  fixture.env.down.add(mate);
+  fixture.merge.begin(new Set([stranger]));
+  fixture.pass(0);
+  fixture.tellAll();
+  fixture.compare();
+  fixture.forest.recount(0, 0, 1);
+  expect(fixture.forest.failuresIn(0)).toBe(1);
+  expect(fixture.merge.apart()).toEqual([]);
 });
 
 test("after a restart a node compares with all reachable members and waits for no others", () => {

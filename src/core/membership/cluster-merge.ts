@@ -168,7 +168,6 @@ export class ClusterMerge {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
     let busy = false;
-    let finished = true;
     for (const [node, other] of this.#others) {
       const member = ring === undefined ? undefined : memberOf(ring.view, node);
       if (own === undefined || member === undefined || isGone(member) || other.attempts >= ATTEMPTS_MAX) {
@@ -176,15 +175,17 @@ export class ClusterMerge {
         continue;
       }
       const due = other.isStranger ? this.#due(own, member, other) : [];
-      if (other.aware && due.length === 0) continue;
-      finished = false;
+      if (other.aware && due.length === 0) {
+        // If it stayed, a later change of the ring would stop reads of a partition while nothing compares it.
+        this.#others.delete(node);
+        continue;
+      }
       if (!this.#isThere(node, other)) continue;
       busy = true;
       if (!this.#env.reachable(node)) continue;
       if (!other.aware) this.#ask(node, other, own);
       else this.#compare(node, other, due);
     }
-    if (finished) this.#others.clear();
     this.#judge();
     this.#resume();
     if (busy || this.#waiting.size > 0) this.#arm();
