@@ -5,6 +5,7 @@
  * - A client's request is answered once.
  */
 
+import { ofOneStart } from "../../core/membership/epochs.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Epoch, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
@@ -23,6 +24,8 @@ export class AnswerChecker {
   readonly #told = new Map<NodeId, Map<NodeId, { asked: Epoch; oldest: Epoch }>>();
   /** What each node has requested from others since it started, and the epochs by which it asked to be addressed. */
   readonly #asked = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
+  /** The epochs of the earlier starts of each node. */
+  readonly #earlier = new Map<NodeId, readonly Epoch[]>();
 
   constructor(world: Pick<Watched, "nameOf" | "inspect">) {
     this.#world = world;
@@ -31,6 +34,7 @@ export class AnswerChecker {
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (event.kind === "started") {
       this.#told.set(node, new Map());
+      this.#earlier.set(node, [...(this.#earlier.get(node) ?? []), ...(this.#asked.get(node)?.epochs ?? [])]);
       this.#asked.set(node, { requests: new Set(), epochs: new Set() });
     } else if (event.kind === "message-received") this.#checkLateness(node, event, effects);
     const gently = noted(effects, "epochs-renewed");
@@ -59,6 +63,8 @@ export class AnswerChecker {
     else if ("request" in message) {
       const asked = this.#asked.get(to);
       if (asked?.epochs.has(epoch) !== true || asked.requests.has(message.request)) return;
+      // A restored disk repeats an incarnation, so no peer can see the restart. Random request ids protect the node.
+      if (this.#earlier.get(to)?.some((old) => ofOneStart(old, epoch)) === true) return;
       throw new InvariantViolation(
         "late-frame",
         `${this.#world.nameOf(node)} answers ${this.#world.nameOf(to)} with a ${message.kind} to request ${message.request}, which is from before its restart`,
