@@ -63,6 +63,14 @@ test("each peer has its own limits, and requests and background work do not shar
   expect(own.admits(id(3), page)).toBe(true);
 });
 
+test("a peer that has used up its background work still gets statistics and sizes, within a limit", () => {
+  const { limits: own } = limits(small);
+  while (own.admits(id(2), page));
+  expect(own.admits(id(2), { kind: "sizes-request", request: 1, partitions: [0] })).toBe(true);
+  const answers = [1, 2, 3, 4, 5].map((request) => own.admits(id(2), { kind: "statistics-request", request }));
+  expect(answers).toEqual([true, true, true, true, false]);
+});
+
 // Paper: E6.
 test("messages between coordinator and replica, and those for membership and liveness, are never limited", () => {
   const { limits: own, notes } = limits({ ...small, peerRequestsBurst: 0, peerBackgroundBurst: 0 });
@@ -76,7 +84,7 @@ test("messages between coordinator and replica, and those for membership and liv
   ];
   for (const message of never) expect(own.admits(id(2), message), message.kind).toBe(true);
   expect(own.size).toBe(0);
-  expect(limitedWork({ kind: "statistics-request", request: 1 })).toBe("background");
+  expect(limitedWork({ kind: "statistics-request", request: 1 })).toBe("figures");
   expect(own.admits(id(2), get)).toBe(false);
   expect(notes).toHaveLength(1);
 });

@@ -5,11 +5,11 @@
  *
  *   requests     client requests that the peer wants coordinated here. The peer tries the next node, and
  *                coordinates the request itself if all refuse, so that no write is refused
- *   background   repaired, released and hinted records, pages of transfers and archives, statistics. The
- *                sender tries again
+ *   background   repaired, released and hinted records, pages of transfers and archives. The sender tries again
+ *   figures      statistics and sizes. They are asked only once, so a transfer must not use up their tokens
  *   views        what light clients ask about the membership. Another bucket limits all of them together
  *
- * The defaults are several times what a tab normally does. Limits: three buckets for each of PEERS_MAX peers.
+ * The defaults are several times what a tab normally does. Limits: four buckets for each of PEERS_MAX peers.
  */
 
 import { TokenBucket } from "../../base/token-bucket.ts";
@@ -20,7 +20,7 @@ import type { Environment } from "../protocol/environment.ts";
 /** If there are more, the peer that has been silent longest loses its buckets; they may be full again anyway. */
 const PEERS_MAX = MEMBERS_MAX;
 
-export type LimitedWork = "requests" | "background" | "views";
+export type LimitedWork = "requests" | "background" | "figures" | "views";
 
 /**
  * The bucket that a message draws on; undefined if it is never limited.
@@ -40,9 +40,10 @@ export function limitedWork(message: Message): LimitedWork | undefined {
     case "transfer-request":
     case "archive-request":
     case "follow-request":
+      return "background";
     case "statistics-request":
     case "sizes-request":
-      return "background";
+      return "figures";
     case "view-request":
       return "views";
     default:
@@ -69,10 +70,11 @@ export class PeerLimits {
   }
 
   get memory(): unknown {
-    const peers = [...this.#peers].map(([peer, { requests, background, views }]) => ({
+    const peers = [...this.#peers].map(([peer, { requests, background, figures, views }]) => ({
       peer,
       requests: requests?.memory,
       background: background?.memory,
+      figures: figures?.memory,
       views: views?.memory,
     }));
     return { peers, views: this.#views?.memory };
@@ -108,6 +110,6 @@ export class PeerLimits {
       background: { perSecond: config.peerBackgroundPerSecond, burst: config.peerBackgroundBurst },
       views: { perSecond: config.peerViewsPerSecond, burst: config.peerViewsBurst },
     };
-    return limits[work];
+    return limits[work === "figures" ? "background" : work];
   }
 }

@@ -27,13 +27,7 @@ import { noted } from "./noted.ts";
 import type { Simulator, StatisticsReport } from "../world/simulator.ts";
 
 const MINUTE_MS = 60_000;
-const BACKGROUND: ReadonlySet<Message["kind"]> = new Set([
-  "transfer-request",
-  "archive-request",
-  "follow-request",
-  "statistics-request",
-  "sizes-request",
-]);
+const BACKGROUND: ReadonlySet<Message["kind"]> = new Set(["transfer-request", "archive-request", "follow-request"]);
 
 interface Asked {
   readonly kind: "get" | "put";
@@ -69,9 +63,10 @@ class Book {
 }
 
 /** Which limit a message counts against; undefined if it is never limited. */
-function accountOf(message: Message): "requests" | "background" | "views" | undefined {
+function accountOf(message: Message): "requests" | "background" | "figures" | "views" | undefined {
   if (message.kind === "coordinate-get" || message.kind === "coordinate-put") return "requests";
   if (message.kind === "view-request") return "views";
+  if (message.kind === "statistics-request" || message.kind === "sizes-request") return "figures";
   const isBackground = BACKGROUND.has(message.kind) || (message.kind === "replica-put" && message.purpose !== "write");
   return isBackground ? "background" : undefined;
 }
@@ -118,6 +113,7 @@ export class StatisticsChecker {
     const config = this.#simulator.configOf(node);
     const limits = {
       requests: [config.peerRequestsPerSecond, config.peerRequestsBurst],
+      figures: [config.peerBackgroundPerSecond, config.peerBackgroundBurst],
       background: [config.peerBackgroundPerSecond, config.peerBackgroundBurst],
       views: [config.peerViewsPerSecond, config.peerViewsBurst],
     } as const;
