@@ -351,10 +351,9 @@ export class Callers {
     if (this.#options.foundedApart !== true || acknowledged === undefined) return true;
     const { coordinator, needed, strict } = acknowledged;
     if (view === undefined || memberOf(view, coordinator) === undefined) return false;
+    if (needed >= (strict?.asked ?? 0)) return true;
     const peers = simulator.running.flatMap((other) => simulator.inspect(other)?.peers ?? []);
-    return (
-      needed >= (strict?.asked ?? 0) || peers.every((peer) => peer.node !== coordinator || peer.reachability === "up")
-    );
+    return peers.every((peer) => peer.node !== coordinator || peer.reachability === "up");
   }
 
   /** The last acknowledged put of a key. A read that begins now would show it if quorums were strict. */
@@ -483,8 +482,8 @@ export class Callers {
     );
     if (known && !possible.includes(needed)) wrong(`after ${needed} of ${counted} quorum members`);
     if (answered.length < needed) wrong(`after ${answered.length} of ${needed} copies`);
-    // The reply came from another node. Meanwhile a temporary holder may have dropped its copy.
-    const now = coordinator === node ? needed : promisedOf(result.report, this.#options.parameters.n);
+    // A temporary holder may have handed its copy over since it answered.
+    const now = promisedOf(result.report, this.#options.parameters.n);
     const strictNow = Math.min(strictAnswered, now);
     this.#checkers.durability.onAcknowledged(operation, now, ownersAnswered, strictNow);
     // A retry may be acknowledged with more copies than the first attempt, which raises the promise. If fewer

@@ -371,7 +371,8 @@ export class Host {
       throw new SimulationError(`${name} took ${STEPS_PER_MOMENT_MAX} steps at one moment: it spins`);
     world.steps++;
     this.#inspected = undefined;
-    const event = { ...happening, at: this.#clockOrigin + now * this.#clockRate } as NodeEvent;
+    // A spread is slow here, where objects of many shapes pass.
+    const event = Object.assign({}, happening, { at: this.#clockOrigin + now * this.#clockRate }) as NodeEvent;
     let effects: readonly Effect[];
     try {
       effects = node.step(event);

@@ -172,7 +172,7 @@ export class VirtualNetwork {
   readonly #now: () => Millis;
   readonly #codec: MessageCodec | undefined;
   readonly #ends = new Map<NodeId, Map<NodeId, End>>();
-  readonly #latency = new Map<string, Millis>();
+  readonly #latency = new Map<NodeId, Map<NodeId, Millis>>();
   readonly #dialling = new Set<string>();
   /** Multiplies the latency to and from a slow node. */
   readonly #slowness = new Map<NodeId, number>();
@@ -579,9 +579,10 @@ export class VirtualNetwork {
   }
 
   #latencyOf(from: NodeId, to: NodeId): Millis {
-    const direction = `${from} ${to}`;
-    let latency = this.#latency.get(direction);
-    if (latency === undefined) this.#latency.set(direction, (latency = draw(this.#prng, this.profile.latencyMs)));
+    let known = this.#latency.get(from);
+    if (known === undefined) this.#latency.set(from, (known = new Map<NodeId, Millis>()));
+    let latency = known.get(to);
+    if (latency === undefined) known.set(to, (latency = draw(this.#prng, this.profile.latencyMs)));
     if (this.#slowness.size === 0) return latency;
     return latency * (this.#slowness.get(from) ?? 1) * (this.#slowness.get(to) ?? 1);
   }
