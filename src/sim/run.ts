@@ -32,7 +32,8 @@ const MINUTES_MAX = 1_440;
 const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 
 const USAGE =
-  "npm run sim -- [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink] [--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small]";
+  "npm run sim -- [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink] " +
+  "[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small]";
 
 /** The current commit, and whether there are uncommitted changes. */
 function commit(): string {
@@ -229,8 +230,10 @@ const summary = {
 if (words.json) out(`${JSON.stringify(summary)}\n`);
 else {
   out(
-    `${summary.seeds} seeds, ${summary.failed} failed; ${summary.acknowledged} puts acknowledged, ${summary.lost} lost; ` +
-      `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s, ${summary.eventsPerSecond} events a second; settled within ${summary.settledMsMax} ms (seed ${summary.settledMsMaxSeed})\n`,
+    `${summary.seeds} seeds, ${summary.failed} failed; ${summary.acknowledged} puts acknowledged, ` +
+      `${summary.lost} lost; ` +
+      `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s, ${summary.eventsPerSecond} events a ` +
+      `second; settled within ${summary.settledMsMax} ms (seed ${summary.settledMsMaxSeed})\n`,
   );
   for (const [name, count] of Object.entries(summary.sometimes)) out(`  ${name}: ${count}\n`);
   if (neverReached.length > 0) out(`  never reached: ${neverReached.join(", ")}\n`);

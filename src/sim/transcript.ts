@@ -13,7 +13,7 @@ import type { Answer } from "../core/protocol/answer.ts";
 import type { Effect, Note, RecordStore } from "../core/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
 import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../core/ring/address.ts";
-import type { Actor, Millis, NodeId, RequestId } from "../core/protocol/identifiers.ts";
+import type { Actor, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite, Message, RequestReport } from "../core/protocol/message.ts";
 
 export interface Names {
@@ -23,8 +23,8 @@ export interface Names {
 }
 
 /** How to write each member of a union. `Tag` is the field by which its members differ. */
-export type Formats<Union, Tag extends keyof Union> = {
-  readonly [Kind in Union[Tag] & string]: (item: Union & { readonly [_ in Tag]: Kind }, names: Names) => string;
+export type Formats<Union, Tag extends keyof Union, Text = string> = {
+  readonly [Kind in Union[Tag] & string]: (item: Union & { readonly [_ in Tag]: Kind }, names: Names) => Text;
 };
 
 const SIBLINGS_SHOWN = 12;
@@ -83,7 +83,10 @@ export function formatSet(set: DvvSet, names: Names): string {
 function formatWrite(write: ClientWrite, names: Names): string {
   const w = `${write.w === undefined ? "" : ` w=${write.w}`}${write.pw === undefined ? "" : ` pw=${write.pw}`}`;
   const policy = write.policy === "last-write-wins" ? ` ${write.policy}` : "";
-  return `${formatValue(write.value)} op=${write.operation.slice(0, 6)} context=${formatClock(write.context, names)}${w}${policy}`;
+  return (
+    `${formatValue(write.value)} op=${write.operation.slice(0, 6)} ` +
+    `context=${formatClock(write.context, names)}${w}${policy}`
+  );
 }
 
 function formatReadQuorum({ r, pr }: { readonly r: number | undefined; readonly pr?: number | undefined }): string {
@@ -106,7 +109,8 @@ function formatReport(report: RequestReport | undefined, names: Names): string {
   const strict = report.strictNeeded === 0 ? "" : ` strict=${report.strictAnswered}/${report.strictNeeded}`;
   const kept = `${strict}${report.inMemory === 0 ? "" : ` memory=${report.inMemory}`}`;
   return (
-    `by ${names.node(report.coordinator)} needed=${report.needed}/${report.counted}${owners}${kept} answered=${list(report.answered)}` +
+    `by ${names.node(report.coordinator)} needed=${report.needed}/${report.counted}${owners}${kept} ` +
+    `answered=${list(report.answered)}` +
     ` silent=${list(report.silent)} hinted=${list(report.hintedFor)} in ${report.elapsedMs} ms`
   );
 }
@@ -124,89 +128,89 @@ function formatHops(hops: number): string {
   return hops === 1 ? "" : ` hops=${hops}`;
 }
 
-const formatPing = (message: Message & { kind: "ping" | "pong" }) =>
-  `${message.kind} #${message.sequence} epoch=${message.epoch}`;
+const formatPing = (message: Message & { kind: "ping" | "pong" }) => `#${message.sequence} epoch=${message.epoch}`;
 const formatQuiet = (message: Message & { kind: "reap-watch-reply" | "reap-proof-reply" }) =>
-  `${message.kind} #${message.request} quiet=${message.quiet.length}`;
-const formatRequest = (message: Message & { readonly request: RequestId }) => `${message.kind} #${message.request}`;
-const messages: Formats<Message, "kind"> = {
+  `quiet=${message.quiet.length}`;
+const nothing = () => undefined;
+const formatRecords = ({ records }: Message & { kind: "fetch-reply" | "archive-page" | "follow-page" }, names: Names) =>
+  records.map(({ key, set }) => `${key} ${formatSet(set, names)}`).join(", ");
+const formatPage = (page: Message & { kind: "archive-page" | "follow-page" }, names: Names) =>
+  `${page.outcome} ${formatRecords(page, names)}${page.next === undefined ? "" : " and more"}`;
+const formatNews = ({ members, claims }: { readonly members: readonly unknown[]; readonly claims?: unknown }) =>
+  `members=${members.length} claims=${claims === undefined ? "no" : "yes"}`;
+/** Empty if the value is absent. */
+const optional = (label: string, value: string | number | undefined) =>
+  value === undefined ? "" : ` ${label}${value}`;
+
+/** What follows the kind of a message and its request id. */
+const messages: Formats<Message, "kind", string | undefined> = {
   ping: formatPing,
   pong: formatPing,
-  probe: (message, names) => `probe #${message.sequence} ${names.node(message.target)}`,
-  "probe-reply": (message, names) =>
-    `probe-reply #${message.sequence} ${names.node(message.target)} ${message.alive ? "alive" : "silent"}`,
-  "gossip-digest": (message) => `gossip-digest ${message.ring ?? "none"}`,
-  "gossip-versions": (message) => `gossip-versions members=${message.members.length}`,
-  "load-news": (message, names) =>
-    `load-news ${message.entries.map(({ node, level }) => `${names.node(node)}=${level}`).join(" ")}`,
-  "gossip-news": (message) =>
-    `gossip-news members=${message.members.length} claims=${message.claims === undefined ? "no" : "yes"}${message.buckets === undefined ? "" : ` buckets=${message.buckets.length}`} wanted=${message.wanted.length}`,
-  "light-hello": () => "light-hello",
-  "view-request": (message) =>
-    `view-request #${message.request} ${message.digest ?? "none"}${message.known === undefined ? "" : ` members=${message.known.members.length}`}`,
-  "view-reply": (message) =>
-    `view-reply #${message.request} ${message.outcome}${message.news === undefined ? "" : ` members=${message.news.members.length} claims=${message.news.claims === undefined ? "no" : "yes"}`}`,
+  probe: ({ sequence, target }, names) => `#${sequence} ${names.node(target)}`,
+  "probe-reply": ({ sequence, target, alive }, names) =>
+    `#${sequence} ${names.node(target)} ${alive ? "alive" : "silent"}`,
+  "gossip-digest": ({ ring }) => `${ring ?? "none"}`,
+  "gossip-versions": ({ members }) => `members=${members.length}`,
+  "load-news": ({ entries }, names) => `${entries.map(({ node, level }) => `${names.node(node)}=${level}`).join(" ")}`,
+  "gossip-news": (news) =>
+    `${formatNews(news)}${optional("buckets=", news.buckets?.length)} wanted=${news.wanted.length}`,
+  "light-hello": nothing,
+  "view-request": ({ digest, known }) => `${digest ?? "none"}${optional("members=", known?.members.length)}`,
+  "view-reply": ({ outcome, news }) => outcome + optional("", news && formatNews(news)),
   "replica-put": (message, names) => {
     const hint = message.hintFor === undefined ? "" : ` hint for ${names.node(message.hintFor)}`;
-    return `replica-put #${message.request} ${message.purpose} ${message.key} ${formatSet(message.set, names)}${hint}`;
+    return `${message.purpose} ${message.key} ${formatSet(message.set, names)}${hint}`;
   },
-  "replica-put-reply": (message) => `replica-put-reply #${message.request} ${message.outcome}`,
-  "replica-get": (message) => `replica-get #${message.request} ${message.key}`,
-  "replica-get-reply": (message, names) =>
-    `replica-get-reply #${message.request} ${message.outcome}${message.set === undefined ? "" : ` ${formatSet(message.set, names)}`}`,
-  "coordinate-get": (message) =>
-    `coordinate-get #${message.request} ${message.key}${formatHops(message.hops)}${formatReadQuorum(message)}`,
-  "coordinate-put": (message, names) =>
-    `coordinate-put #${message.request} ${message.key}${formatHops(message.hops)} ${formatWrite(message.write, names)}`,
-  "coordinate-reply": (message, names) => `coordinate-reply #${message.request} ${formatResult(message.result, names)}`,
-  "transfer-request": (message) =>
-    `transfer-request #${message.request} partition=${message.partition} after=${message.after === "" ? "start" : message.after}`,
-  "transfer-page": (message) =>
-    `transfer-page #${message.request} partition=${message.partition} ${message.outcome} records=${message.records.length}${message.next === undefined ? " last" : ""}`,
-  "release-request": (message) => `release-request #${message.request} partitions=${message.partitions.length}`,
-  "release-reply": (message) => `release-reply #${message.request} partitions=${message.partitions.length}`,
-  "known-request": (message) => `known-request #${message.request} version=${message.incarnation}.${message.version}`,
-  "known-reply": (message) => `known-reply #${message.request} ${message.known ? "known" : "not known"}`,
-  "tree-request": (message) => `tree-request #${message.request} level=${message.level} nodes=${message.nodes.length}`,
-  "tree-reply": (message) =>
-    `tree-reply #${message.request} level=${message.level} differing=${message.differing.length}${message.refused.length === 0 ? "" : ` refused=${message.refused.length}`}`,
-  "leaf-request": (message) => `leaf-request #${message.request} leaf=${message.leaf}`,
-  "leaf-reply": (message) =>
-    `leaf-reply #${message.request} ${message.outcome} ${message.records.map(({ key, digest }) => (digest === 0 ? `${key} damaged` : key)).join(", ")}`,
-  "fetch-request": (message) => `fetch-request #${message.request} ${message.keys.join(", ")}`,
-  "fetch-reply": (message, names) =>
-    `fetch-reply #${message.request} ${message.records.map(({ key, set }) => `${key} ${formatSet(set, names)}`).join(", ")}`,
-  "archive-request": (message) =>
-    `archive-request #${message.request} partition=${message.partition} ${message.store}${message.after === "" ? "" : ` after ${message.after}`}${message.through === undefined ? "" : ` through ${message.through}`} known=${message.known.length}`,
-  "archive-page": (message, names) =>
-    `archive-page #${message.request} ${message.outcome} ${message.records.map(({ key, set }) => `${key} ${formatSet(set, names)}`).join(", ")}${message.next === undefined ? "" : " and more"}`,
-  "follow-request": (message) =>
-    `follow-request #${message.request} ${message.prefix}${message.since === undefined ? (message.after === "" ? "" : ` after ${message.after}`) : ` since ${message.since.position}`}`,
-  "follow-page": (message, names) =>
-    `follow-page #${message.request} ${message.outcome} ${message.records.map(({ key, set }) => `${key} ${formatSet(set, names)}`).join(", ")}${message.next === undefined ? "" : " and more"}`,
-  "follow-news": (message, names) => `follow-news ${message.key} ${formatSet(message.set, names)}`,
-  "channel-message": ({ channel, author, sequence }, names) =>
-    `channel-message ${channel} ${names.node(author)}:${sequence}`,
-  "recent-request": (message) =>
-    `recent-request #${message.request} ${message.log === undefined ? "head" : `since ${message.since.map(({ position, partitions }) => `${position} (${partitions.length})`).join(", ")}`}`,
-  "recent-reply": (message) =>
-    `recent-reply #${message.request} up to ${message.upTo}${message.more ? " and more" : ""} uncovered=${message.uncovered.length} ${message.changes.map(({ key }) => key).join(", ")}`,
-  "reap-watch-request": (message) =>
-    `reap-watch-request #${message.request} ${message.records.map(({ key }) => key).join(", ")}`,
+  "replica-put-reply": ({ outcome }) => outcome,
+  "replica-get": ({ key }) => key,
+  "replica-get-reply": ({ outcome, set }, names) => outcome + optional("", set && formatSet(set, names)),
+  "coordinate-get": (message) => `${message.key}${formatHops(message.hops)}${formatReadQuorum(message)}`,
+  "coordinate-put": ({ key, hops, write }, names) => `${key}${formatHops(hops)} ${formatWrite(write, names)}`,
+  "coordinate-reply": ({ result }, names) => formatResult(result, names),
+  "transfer-request": ({ partition, after }) => `partition=${partition} after=${after === "" ? "start" : after}`,
+  "transfer-page": ({ partition, outcome, records, next }) =>
+    `partition=${partition} ${outcome} records=${records.length}${next === undefined ? " last" : ""}`,
+  "release-request": ({ partitions }) => `partitions=${partitions.length}`,
+  "release-reply": ({ partitions }) => `partitions=${partitions.length}`,
+  "known-request": ({ incarnation, version }) => `version=${incarnation}.${version}`,
+  "known-reply": ({ known }) => (known ? "known" : "not known"),
+  "tree-request": ({ level, nodes }) => `level=${level} nodes=${nodes.length}`,
+  "tree-reply": ({ level, differing, refused }) =>
+    `level=${level} differing=${differing.length}${refused.length === 0 ? "" : ` refused=${refused.length}`}`,
+  "leaf-request": ({ leaf }) => `leaf=${leaf}`,
+  "leaf-reply": ({ outcome, records }) =>
+    `${outcome} ${records.map(({ key, digest }) => (digest === 0 ? `${key} damaged` : key)).join(", ")}`,
+  "fetch-request": ({ keys }) => keys.join(", "),
+  "fetch-reply": formatRecords,
+  "archive-request": ({ partition, store, after, through, known }) =>
+    `partition=${partition} ${store}${after && ` after ${after}`}${optional("through ", through)} ` +
+    `known=${known.length}`,
+  "archive-page": formatPage,
+  "follow-request": ({ prefix, since, after }) =>
+    prefix + (optional("since ", since?.position) || (after && ` after ${after}`)),
+  "follow-page": formatPage,
+  "follow-news": ({ key, set }, names) => `${key} ${formatSet(set, names)}`,
+  "channel-message": ({ channel, author, sequence }, names) => `${channel} ${names.node(author)}:${sequence}`,
+  "recent-request": ({ log, since }) =>
+    log === undefined ? "head" : `since ${since.map((at) => `${at.position} (${at.partitions.length})`).join(", ")}`,
+  "recent-reply": ({ upTo, more, uncovered, changes }) =>
+    `up to ${upTo}${more ? " and more" : ""} uncovered=${uncovered.length} ${changes.map(({ key }) => key).join(", ")}`,
+  "reap-watch-request": ({ records }) => records.map(({ key }) => key).join(", "),
   "reap-watch-reply": formatQuiet,
   "reap-proof-reply": formatQuiet,
-  "reap-drop": (message) => `reap-drop ${message.records.map(({ key }) => key).join(", ")}`,
-  "sizes-request": formatRequest,
-  "sizes-reply": formatRequest,
-  "reap-proof-request": formatRequest,
-  "statistics-request": formatRequest,
-  "statistics-reply": formatRequest,
+  "reap-drop": ({ records }) => records.map(({ key }) => key).join(", "),
+  "sizes-request": nothing,
+  "sizes-reply": nothing,
+  "reap-proof-request": nothing,
+  "statistics-request": nothing,
+  "statistics-reply": nothing,
 };
 
 export const messageKinds = Object.keys(messages) as readonly Message["kind"][];
 
 export function formatMessage(message: Message, names: Names): string {
-  return (messages[message.kind] as (message: Message, names: Names) => string)(message, names);
+  const rest = (messages[message.kind] as (message: Message, names: Names) => string | undefined)(message, names);
+  return message.kind + optional("#", "request" in message ? message.request : undefined) + optional("", rest);
 }
 
 const formatHint = (note: Note & { what: "hint-kept" | "hint-delivered" | "hint-refused" }, names: Names) =>
@@ -304,11 +308,14 @@ const events: Formats<NodeEvent, "kind"> = {
     `from ${names.node(event.from)} (epoch ${event.epoch}): ${formatMessage(event.message, names)}`,
   "client-sizes": (event) => `client-sizes #${event.request} partitions=${event.partitions.length}`,
   "change-membership": (event, names) =>
-    `change-membership #${event.request} ${event.change.kind}${event.change.kind === "remove" ? ` ${names.node(event.change.node)}` : ""}`,
+    `change-membership #${event.request} ` +
+    `${event.change.kind}${event.change.kind === "remove" ? ` ${names.node(event.change.node)}` : ""}`,
   "peer-connected": formatLink,
   "peer-lost": formatLink,
-  loaded: (event, names) =>
-    `loaded #${event.ticket} ${event.records.map((record) => (record === undefined ? "missing" : typeof record === "string" ? record : formatSet(record.set, names))).join(" ")}`,
+  loaded: ({ ticket, records }, names) => {
+    const texts = records.map((read) => (typeof read === "object" ? formatSet(read.set, names) : (read ?? "missing")));
+    return `loaded #${ticket} ${texts.join(" ")}`;
+  },
   stored: (event) => `stored #${event.ticket}`,
   "storage-failed": (event) => `storage-failed #${event.ticket} ${event.reason}`,
   scanned: (event) => `scanned #${event.ticket} entries=${event.entries.length}${event.done ? " done" : ""}`,
@@ -357,16 +364,15 @@ const effects: Formats<Effect, "kind"> = {
   disconnect: formatDial,
   load: (effect, names) =>
     `load #${effect.ticket} ${effect.reads.map((read) => formatAddress(read.store, read.address, names)).join(", ")}`,
-  store: (effect, names) =>
-    `store #${effect.ticket} ${effect.writes
-      .map((write) =>
-        write.store === "meta"
-          ? `meta incarnation=${write.meta.incarnation}`
-          : write.store === "leaves"
-            ? `leaf ${write.leaf} ${write.change === "add" ? "changed" : "corrected"}`
-            : `${formatAddress(write.store, write.address, names)} ${write.record === null ? "removed" : formatSet(write.record.set, names)}`,
-      )
-      .join(", ")}${effect.durability === "strict" ? " strictly" : ""}`,
+  store: ({ ticket, writes, durability }, names) => {
+    const texts = writes.map((write) => {
+      if (write.store === "meta") return `meta incarnation=${write.meta.incarnation}`;
+      if (write.store === "leaves") return `leaf ${write.leaf} ${write.change === "add" ? "changed" : "corrected"}`;
+      const record = write.record === null ? "removed" : formatSet(write.record.set, names);
+      return `${formatAddress(write.store, write.address, names)} ${record}`;
+    });
+    return `store #${ticket} ${texts.join(", ")}${durability === "strict" ? " strictly" : ""}`;
+  },
   "load-leaves": (effect) => `load-leaves #${effect.ticket}`,
   scan: (effect) => `scan #${effect.ticket} ${effect.store} after ${effect.after === "" ? "start" : effect.after}`,
   answer: (effect, names) => `${effect.what.kind} #${effect.request}${formatAnswer(effect.what, names)}`,

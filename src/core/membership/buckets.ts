@@ -70,7 +70,8 @@ export function bucketFault(name: string, properties: BucketProperties, n: numbe
       : `its buffered is ${JSON.stringify(buffered)}, but must be true or false`) ??
     (isBucketPolicy(policy)
       ? undefined
-      : `its policy is ${JSON.stringify(policy)}, but must be "siblings", "last-write-wins" or "merge:" and a name of 1 to 32 characters of a-z, 0-9 and "-"`)
+      : `its policy is ${JSON.stringify(policy)}, but must be "siblings", ` +
+        `"last-write-wins" or "merge:" and a name of 1 to 32 characters of a-z, 0-9 and "-"`)
   );
 }
 

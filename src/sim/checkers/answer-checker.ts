@@ -67,7 +67,8 @@ export class AnswerChecker {
       if (this.#earlier.get(to)?.some((old) => ofOneStart(old, epoch)) === true) return;
       throw new InvariantViolation(
         "late-frame",
-        `${this.#world.nameOf(node)} answers ${this.#world.nameOf(to)} with a ${message.kind} to request ${message.request}, which is from before its restart`,
+        `${this.#world.nameOf(node)} answers ${this.#world.nameOf(to)} with a ${message.kind} to ` +
+          `request ${message.request}, which is from before its restart`,
       );
     }
   }
@@ -96,7 +97,8 @@ export class AnswerChecker {
     if (!dropped)
       throw new InvariantViolation(
         "late-frame",
-        `${this.#world.nameOf(node)} accepted a ${message.kind} of ${this.#world.nameOf(from)} to its epoch ${epoch}, though it had asked for ${told.asked}`,
+        `${this.#world.nameOf(node)} accepted a ${message.kind} of ${this.#world.nameOf(from)} to ` +
+          `its epoch ${epoch}, though it had asked for ${told.asked}`,
       );
   }
 }

@@ -230,7 +230,9 @@ export class BackupChecker {
       if (set !== undefined && this.#history.of(operation.key).shows(set, operation)) continue;
       throw new InvariantViolation(
         "archive",
-        `an archive of ${name}, which covers what ${coversW} or more nodes had of partition ${partition}, misses put ${operation.index} of ${operation.key} (${operation.operation.slice(0, 6)}), acknowledged earlier by ${needed}`,
+        `an archive of ${name}, which covers what ${coversW} or more nodes had of partition ${partition}, misses ` +
+          `put ${operation.index} of ${operation.key} (${operation.operation.slice(0, 6)}), ` +
+          `acknowledged earlier by ${needed}`,
       );
     }
     if (own.atRest) this.#judgeRest(own, part, w);
@@ -262,7 +264,9 @@ export class BackupChecker {
         if (history.shows(state, operation)) continue;
         throw new InvariantViolation(
           "look-back",
-          `a read of the past at ${moment} by ${this.#simulator.nameOf(node)}, which covers what ${coversW} or more nodes had, misses put ${operation.index} of ${key} (${operation.operation.slice(0, 6)}), acknowledged at ${acknowledged.at} by ${acknowledged.needed}`,
+          `a read of the past at ${moment} by ${this.#simulator.nameOf(node)}, which covers what ${coversW} or ` +
+            `more nodes had, misses put ${operation.index} of ${key} (${operation.operation.slice(0, 6)}), ` +
+            `acknowledged at ${acknowledged.at} by ${acknowledged.needed}`,
         );
       }
     }
@@ -285,7 +289,8 @@ export class BackupChecker {
     if (silent.length > 0 && lost < w)
       throw new InvariantViolation(
         "archive",
-        `at rest ${simulator.nameOf(own.node)} did not get all of partition ${partition} from ${silent.map((node) => simulator.nameOf(node)).join(" ")}`,
+        `at rest ${simulator.nameOf(own.node)} did not get all of partition ${partition} from ` +
+          `${silent.map((node) => simulator.nameOf(node)).join(" ")}`,
       );
     const view = simulator.viewOf(own.node);
     if (view === undefined) return;

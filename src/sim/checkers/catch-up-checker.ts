@@ -149,7 +149,8 @@ export class CatchUpChecker {
       if (mine !== undefined && has(mine, last.set)) continue;
       throw new InvariantViolation(
         "catch-up",
-        `${this.#world.nameOf(node)} claims to have caught up with the log of ${this.#world.nameOf(peer)}, but never had its ${address.slice(8)}`,
+        `${this.#world.nameOf(node)} claims to have caught up with the log of ${this.#world.nameOf(peer)}, ` +
+          `but never had its ${address.slice(8)}`,
       );
     }
   }

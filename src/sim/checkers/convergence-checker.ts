@@ -145,7 +145,10 @@ export class ConvergenceChecker {
         if (owners.length > 0 ? without.length === 0 : this.#copies.count(operation) > 0) continue;
         throw new InvariantViolation(
           "no-lost-write",
-          `${describePut(operation)}, acknowledged at ${operation.acknowledged.at} by ${world.nameOf(operation.acknowledged.coordinator)}, is missing at ${without.map((node) => world.nameOf(node)).join(" ")} (${this.#copies.count(operation)} copies are left)`,
+          `${describePut(operation)}, acknowledged at ${operation.acknowledged.at} by ` +
+            `${world.nameOf(operation.acknowledged.coordinator)}, is missing at ` +
+            `${without.map((node) => world.nameOf(node)).join(" ")} ` +
+            `(${this.#copies.count(operation)} copies are left)`,
         );
       }
     }
@@ -167,7 +170,8 @@ export class ConvergenceChecker {
       if (back === undefined) continue;
       throw new InvariantViolation(
         "no-resurrection",
-        `${describePut(history.byId.get(back.operation)!)} is back at ${this.#world.nameOf(owner)}, though ${describePut(operation)}${operation.value === null ? ", a delete," : ""} had replaced it`,
+        `${describePut(history.byId.get(back.operation)!)} is back at ${this.#world.nameOf(owner)}, ` +
+          `though ${describePut(operation)}${operation.value === null ? ", a delete," : ""} had replaced it`,
       );
     }
   }

@@ -102,7 +102,8 @@ export class CopyChecker {
     if (isTold) return;
     throw new InvariantViolation(
       "copies-kept",
-      `${this.#world.nameOf(node)} considers its hint of ${key} for ${this.#world.nameOf(target)} delivered, though only ${told?.size ?? 0} nodes have confirmed it`,
+      `${this.#world.nameOf(node)} considers its hint of ${key} for ${this.#world.nameOf(target)} delivered, ` +
+        `though only ${told?.size ?? 0} nodes have confirmed it`,
     );
   }
 
@@ -132,7 +133,8 @@ export class CopyChecker {
       const what = target === undefined ? "record" : `hint for ${this.#world.nameOf(target)}`;
       throw new InvariantViolation(
         "copies-kept",
-        `${this.#world.nameOf(node)} dropped its ${what} with put ${operation.index} of ${key}, which too few of the required nodes have`,
+        `${this.#world.nameOf(node)} dropped its ${what} with put ${operation.index} of ${key}, ` +
+          "which too few of the required nodes have",
       );
     }
   }
@@ -219,7 +221,8 @@ export class CopyChecker {
       if (operation.copiesLost > 0 || operation.reaped || this.#has(node, history, operation)) continue;
       throw new InvariantViolation(
         "placement",
-        `${this.#world.nameOf(node)} serves reads of partition ${partition}, but has not copied put ${operation.index} of ${history.key}`,
+        `${this.#world.nameOf(node)} serves reads of partition ${partition}, ` +
+          `but has not copied put ${operation.index} of ${history.key}`,
       );
     }
   }

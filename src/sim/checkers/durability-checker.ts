@@ -184,7 +184,9 @@ export class DurabilityChecker {
       if (left + operation.copiesLost >= Math.min(operation.acknowledged.needed, most)) continue;
       throw new InvariantViolation(
         "copies-kept",
-        `${this.#world.nameOf(node)} dropped its ${store === "hints" ? `hint for ${this.#world.nameOf(parseHintAddress(address).target)}` : "record"} and left ${left} copies of ${describePut(operation)}; ${operation.acknowledged.needed} were promised`,
+        `${this.#world.nameOf(node)} dropped its ` +
+          `${store === "hints" ? `hint for ${this.#world.nameOf(parseHintAddress(address).target)}` : "record"} and ` +
+          `left ${left} copies of ${describePut(operation)}; ${operation.acknowledged.needed} were promised`,
       );
     }
   }
@@ -247,13 +249,15 @@ export class DurabilityChecker {
     if (records + operation.copiesLost + operation.recordsLost < owners)
       throw new InvariantViolation(
         "durable-before-ack",
-        `${describePut(operation)} was acknowledged by ${owners} owners, but is in only ${records} records, not counting hints`,
+        `${describePut(operation)} was acknowledged by ${owners} owners, but is in only ${records} records, ` +
+          "not counting hints",
       );
     const flushed = strict === 0 ? 0 : this.#copies.countFlushed(operation);
     if (flushed + operation.copiesLost < strict)
       throw new InvariantViolation(
         "durable-before-ack",
-        `${describePut(operation)} was acknowledged with ${strict} strict commits, but a power failure would leave ${flushed}`,
+        `${describePut(operation)} was acknowledged with ${strict} strict commits, ` +
+          `but a power failure would leave ${flushed}`,
       );
     // The promised copies were lost while the reply was on its way.
     if (operation.copiesLost >= needed) operation.forgiven = true;

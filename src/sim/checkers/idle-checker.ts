@@ -63,7 +63,10 @@ export class IdleChecker {
     const nodeSeconds = (nodes * (now - this.#since)) / 1_000;
     const pages = nodes * (1 + (now - this.#since) / scrubMs);
     this.#since = undefined;
-    const told = `an idle cluster of ${nodes} nodes took ${this.#steps} steps, sent ${this.#messages} messages and used its disks ${this.#disk} times, noted ${this.#noted} times what to know at the next start, and read ${this.#scans} pages, in ${nodeSeconds} node seconds`;
+    const told =
+      `an idle cluster of ${nodes} nodes took ${this.#steps} steps, sent ${this.#messages} messages and used its ` +
+      `disks ${this.#disk} times, noted ${this.#noted} times what to know at the next start, ` +
+      `and read ${this.#scans} pages, in ${nodeSeconds} node seconds`;
     if (
       this.#disk > 0 ||
       this.#noted > nodes * (nodes - 1) ||

@@ -119,7 +119,8 @@ export class RecordChecker {
         if (known !== undefined && known !== operation)
           throw new InvariantViolation(
             "unique-dots",
-            `${where} in which dot ${dot.actor.slice(0, 6)}…${dot.actor.slice(-4)}:${dot.counter} is ${describePut(operation)}, but it was ${describePut(known)}`,
+            `${where} in which dot ${dot.actor.slice(0, 6)}…${dot.actor.slice(-4)}:${dot.counter} is ` +
+              `${describePut(operation)}, but it was ${describePut(known)}`,
           );
         dots[dot.counter - 1] = operation;
       }

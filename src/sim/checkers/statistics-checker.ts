@@ -203,7 +203,8 @@ export class StatisticsChecker {
     const answered = told.filter(({ failure }) => failure === undefined || failure === "too-many-siblings").length;
     demand(
       told.length === 0 || answeredShare(merged.gets, merged.puts) === answered / told.length,
-      `they report an answered share of ${answeredShare(merged.gets, merged.puts)}, but it is ${answered / told.length}`,
+      `they report an answered share of ${answeredShare(merged.gets, merged.puts)}, ` +
+        `but it is ${answered / told.length}`,
     );
   }
 

@@ -152,7 +152,8 @@ export class ThrottlingChecker {
     if (account.refusals.length > REFUSALS_PER_SECOND)
       throw new InvariantViolation(
         "insistence",
-        `${this.#simulator.nameOf(node)} insisted: its disk has refused ${account.refusals.length} writes in a second that it asked for after a refusal`,
+        `${this.#simulator.nameOf(node)} insisted: ` +
+          `its disk has refused ${account.refusals.length} writes in a second that it asked for after a refusal`,
       );
   }
 
@@ -170,7 +171,8 @@ export class ThrottlingChecker {
     if (now - account.heardAt > DEAF_MS && patience <= 1)
       throw new InvariantViolation(
         "accusation",
-        `${name} has heard nothing for ${now - account.heardAt} ms, but suspects ${this.#simulator.nameOf(peer)} without having become more patient`,
+        `${name} has heard nothing for ${now - account.heardAt} ms, ` +
+          `but suspects ${this.#simulator.nameOf(peer)} without having become more patient`,
       );
   }
 }

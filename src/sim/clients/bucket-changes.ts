@@ -126,7 +126,8 @@ export class BucketChanges {
       if (this.#simulator.stateOf(by) === "wiped" || (this.entryOf(name)?.version ?? 0) >= version) continue;
       throw new InvariantViolation(
         "no-lost-write",
-        `bucket ${name} was set to version ${version} at ${this.#simulator.nameOf(by)}, but now its version is ${this.entryOf(name)?.version ?? "none"}`,
+        `bucket ${name} was set to version ${version} at ${this.#simulator.nameOf(by)}, ` +
+          `but now its version is ${this.entryOf(name)?.version ?? "none"}`,
       );
     }
   }

@@ -177,12 +177,13 @@ export class Callers {
         (result) => {
           if (result?.outcome !== "put")
             throw new InvariantViolation("answered", `a put of ${key} failed after all faults had ended`);
-          this.#acknowledged(writer, operation, result, write);
+          this.#acknowledged(operation, result, write);
           this.#get(reader, key, {}, (after) => {
             if (after?.outcome === "got" && this.#history.of(key).shows(after.set, operation)) return;
             throw new InvariantViolation(
               "read-your-writes",
-              `a get of ${key} at ${this.#simulator.nameOf(reader)} did not show the put that ${this.#simulator.nameOf(writer)} had just acknowledged`,
+              `a get of ${key} at ${this.#simulator.nameOf(reader)} did not show the put that ` +
+                `${this.#simulator.nameOf(writer)} had just acknowledged`,
             );
           });
         },
@@ -201,14 +202,15 @@ export class Callers {
         if (result?.outcome === "failed" && result.failure.code === "too-many-siblings") return;
         if (result?.outcome !== "put")
           throw new InvariantViolation("answered", `a put of ${key} failed after all faults had ended`);
-        this.#acknowledged(node, operation, result, write);
+        this.#acknowledged(operation, result, write);
         const { needed, counted } = result.report;
         const w = quorumOf(properties.w ?? this.#options.parameters.w, this.#options.parameters.n, counted);
         const alone = properties.policy !== "last-write-wins" || result.siblings === 1;
         if (needed !== w || !alone)
           throw new InvariantViolation(
             "answered",
-            `a put of ${key} at ${this.#simulator.nameOf(node)} needed ${needed} and left ${result.siblings} siblings, but bucket ${name} says w=${w} and ${properties.policy}`,
+            `a put of ${key} at ${this.#simulator.nameOf(node)} needed ${needed} and left ${result.siblings} ` +
+              `siblings, but bucket ${name} says w=${w} and ${properties.policy}`,
           );
       },
     );
@@ -274,7 +276,8 @@ export class Callers {
     if (code === "overloaded" && this.#simulator.isLight(node)) return;
     throw new InvariantViolation(
       "served",
-      `a healthy core did not serve a ${what} at ${this.#simulator.nameOf(node)}: ${JSON.stringify(result ?? "no answer")}`,
+      `a healthy core did not serve a ${what} at ${this.#simulator.nameOf(node)}: ` +
+        `${JSON.stringify(result ?? "no answer")}`,
     );
   }
 
@@ -436,7 +439,7 @@ export class Callers {
       (answer) => simulator.put(node, operation.key, write, { prefer, timeoutMs }, answer),
       (result) => {
         if (result?.outcome === "put") {
-          this.#acknowledged(node, operation, result, write);
+          this.#acknowledged(operation, result, write);
           const seen = operation.past.copy();
           seen.add(operation.index);
           caller.put.set(operation.key, { context: result.clock, seen, prefer: undefined });
@@ -459,7 +462,6 @@ export class Callers {
 
   /** `node`: the node that the client asked. */
   #acknowledged(
-    node: NodeId,
     operation: Operation,
     result: ClientResult & { readonly outcome: "put" },
     { w, pw, dw }: Pick<ClientWrite, "w" | "pw" | "dw">,

@@ -86,6 +86,7 @@ const summary = {
 if (isJson) out(`${JSON.stringify(summary)}\n`);
 else
   out(
-    `${summary.states} distinct states, ${summary.complete ? "complete" : "NOT complete"}, ${summary.violations} violations\n`,
+    `${summary.states} distinct states, ${summary.complete ? "complete" : "NOT complete"}, ` +
+      `${summary.violations} violations\n`,
   );
 process.exitCode = summary.complete && summary.violations === 0 ? 0 : 1;

@@ -200,7 +200,8 @@ const descriptions: Formats<Action, "kind"> = {
     `the first waiting commit of ${letterOf(action.node)} fails${action.applied ? ", but is applied" : ""}`,
   "fail-load": (action) => `a load fails at ${letterOf(action.node)}`,
   repeat: (action) =>
-    `the network keeps a copy of what ${letterOf(action.from)} sent to ${letterOf(action.to)}${action.lane === "background" ? " (background)" : ""}`,
+    `the network keeps a copy of what ${letterOf(action.from)} sent to ` +
+    `${letterOf(action.to)}${action.lane === "background" ? " (background)" : ""}`,
   "deliver-late": () => "the copy that the network kept arrives",
   "time-passes": (action) => `${action.ms} ms pass`,
 };

@@ -178,7 +178,8 @@ export class MixedVersions {
       if (note.what === "not-read" && ASKED.has(note.message))
         throw new InvariantViolation(
           "protocol",
-          `${this.#name(node)} wanted to send ${this.#name(note.by)} a ${note.message}, and had not looked whether it is read there`,
+          `${this.#name(node)} wanted to send ${this.#name(note.by)} a ${note.message}, ` +
+            "and had not looked whether it is read there",
         );
     }
   }

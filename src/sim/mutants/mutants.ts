@@ -68,7 +68,9 @@ export const mutants = mutantsIn<Mutant>({
   "core/replica/replica.ts": {
     "actor-kept-over-restart": {
       trap: "Two puts get the same dot, and replicas lose one of them.",
-      bug: "The node's start has no identifier of its own, so it continues an old actor although a write of it may have been lost in the crash.",
+      bug:
+        "The node's start has no identifier of its own, " +
+        "so it continues an old actor although a write of it may have been lost in the crash.",
       caughtBy: ["unique-dots", "no-vanishing"],
       find: "this.#start = env.random.hex(8);",
       replace: 'this.#start = "always";',
@@ -81,7 +83,9 @@ export const mutants = mutantsIn<Mutant>({
     },
     "actor-kept-after-drop": {
       trap: "Two puts get the same dot, and replicas lose one of them.",
-      bug: "A node uses one actor for each start, so it counts from 1 again after a hint was delivered or a record released.",
+      bug:
+        "A node uses one actor for each start, " +
+        "so it counts from 1 again after a hint was delivered or a record released.",
       caughtBy: ["unique-dots", "no-vanishing"],
       find: "(this.#env.self + this.#env.random.hex(8)) as Actor",
       replace: "(this.#env.self + this.#start) as Actor",
@@ -99,11 +103,14 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["durable-before-ack"],
       find: "    const waiters = origin === undefined ? [] : [{ origin }];\n",
       replace:
-        '    const waiters: { readonly origin: Origin }[] = [];\n    if (origin !== undefined) this.#env.complete({ kind: "stored", origin, key: state.key });\n',
+        "    const waiters: { readonly origin: Origin }[] = [];\n    if (origin !== undefined) " +
+        'this.#env.complete({ kind: "stored", origin, key: state.key });\n',
     },
     "known-is-not-yet-durable": {
       trap: "A crash loses an acknowledged write.",
-      bug: "A copy that changes nothing is acknowledged at once, even if the equal record is still on its way to the disk.",
+      bug:
+        "A copy that changes nothing is acknowledged at once, " +
+        "even if the equal record is still on its way to the disk.",
       caughtBy: ["durable-before-ack"],
       find: "if (store === undefined) this.#env.complete(",
       replace: "if (store === undefined || !state.doubtful) this.#env.complete(",
@@ -164,7 +171,9 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["convergence", "copies-kept"],
       find: "    const changed = before === undefined || !equal(merged, before.set);\n",
       replace:
-        '    if (merged.siblings.length > 4) {\n      this.#refuse(state.key, origin, "too-many-siblings", merged.siblings.length);\n      return;\n    }\n    const changed = before === undefined || !equal(merged, before.set);\n',
+        '    if (merged.siblings.length > 4) {\n      this.#refuse(state.key, origin, "too-many-siblings", ' +
+        "merged.siblings.length);\n      return;\n    }\n    const changed = before " +
+        "=== undefined || !equal(merged, before.set);\n",
     },
     "dw-counted-at-relaxed-commit": {
       trap: "A power failure loses a put that was acknowledged with dw.",
@@ -275,7 +284,9 @@ export const mutants = mutantsIn<Mutant>({
     },
     "put-answers-with-a-gap": {
       trap: "A client's next put destroys siblings that it never saw.",
-      bug: "The context returned by a put includes the new dot even if that also covers earlier dots which the client has not seen.",
+      bug:
+        "The context returned by a put includes the new dot even if that also " +
+        "covers earlier dots which the client has not seen.",
       caughtBy: ["no-vanishing", "no-lost-write"],
       find: "if (dot === undefined || dot.counter - 1 > counterOf(context, dot.actor)) return context;",
       replace: "if (dot === undefined || dot.counter < counterOf(context, dot.actor)) return context;",
@@ -309,7 +320,8 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["durable-before-ack", "answered"],
       find: "      return;\n    }\n    this.#keepHint(put, owner, put.set);",
       replace:
-        "      return;\n    }\n    put.answeredBy.add(owner);\n    put.tally.ask(owner);\n    put.tally.answer(owner);\n" +
+        "      return;\n    }\n    put.answeredBy.add(owner);\n    " +
+        "put.tally.ask(owner);\n    put.tally.answer(owner);\n" +
         "    this.#keepHint(put, owner, put.set);",
     },
     "put-without-time-bound": {
@@ -340,7 +352,8 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["durable-before-ack", "strict-quorum"],
       find: "      if (owner && put.storedBy.has(from)) put.owners.answer(from);",
       replace:
-        "      put.owners.ask(sent.owner);\n      put.owners.answer(sent.owner);\n      if (owner && put.storedBy.has(from)) put.owners.answer(from);",
+        "      put.owners.ask(sent.owner);\n      put.owners.answer(sent.owner);\n      if " +
+        "(owner && put.storedBy.has(from)) put.owners.answer(from);",
     },
   },
   "sim/world/host.ts": {
@@ -371,7 +384,9 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A replica never receives new versions.",
       bug: "A merge keeps its own siblings and the common ones, but adds no new ones.",
       caughtBy: ["no-vanishing"],
-      find: "...(theirs?.dots ?? []).filter((dot) => !(mine !== undefined && hasDot(mine, dot)) && !covers(a.clock, dot)),",
+      find:
+        "...(theirs?.dots ?? []).filter((dot) => !(mine !== undefined && hasDot(mine, " +
+        "dot)) && !covers(a.clock, dot)),",
       replace:
         "...(theirs?.dots ?? []).filter((dot) => mine !== undefined && !hasDot(mine, dot) && !covers(a.clock, dot)),",
     },
@@ -571,7 +586,9 @@ export const mutants = mutantsIn<Mutant>({
       trap: "An acknowledged write is lost.",
       bug: "A hint is dropped when its target is removed.",
       caughtBy: ["copies-kept", "no-lost-write"],
-      find: "return { nodes: list.owners, needed: Math.min(ring.view.parameters.w, list.owners.length), entrusted: false };",
+      find:
+        "return { nodes: list.owners, needed: Math.min(ring.view.parameters.w, list.owners.length), " +
+        "entrusted: false };",
       replace: "return { nodes: [], needed: 0, entrusted: false };",
     },
     "hints-take-no-slice": {
@@ -591,17 +608,24 @@ export const mutants = mutantsIn<Mutant>({
     },
     "one-hint-for-all": {
       trap: "An acknowledged put has fewer copies than promised.",
-      bug: "A former owner acknowledges a write as soon as it has a hint for one owner. If that owner has acknowledged the write too, two copies become one.",
+      bug:
+        "A former owner acknowledges a write as soon as it has a hint for one owner. " +
+        "If that owner has acknowledged the write too, two copies become one.",
       caughtBy: ["copies-kept"],
-      find: "        for (const owner of list.owners) this.#replica.keepHint(key, owner, set, { ...origin, hints }, durability);\n",
+      find:
+        "        for (const owner of list.owners) this.#replica.keepHint(key, owner, set, { ...origin, hints }, " +
+        "durability);\n",
       replace:
-        '        for (const owner of list.owners)\n          this.#replica.keepHint(key, owner, set, hints.left-- === list.owners.length ? { ...origin, hints: { left: 1 } } : { kind: "nobody" }, durability);\n',
+        "        for (const owner of list.owners)\n          this.#replica.keepHint(key, owner, set, hints.left-- " +
+        '=== list.owners.length ? { ...origin, hints: { left: 1 } } : { kind: "nobody" }, durability);\n',
     },
     "former-owner-only-nods": {
       trap: "An acknowledged write is lost.",
       bug: "A former owner acknowledges a write and discards it.",
       caughtBy: ["durable-before-ack", "copies-kept"],
-      find: "        for (const owner of list.owners) this.#replica.keepHint(key, owner, set, { ...origin, hints }, durability);\n",
+      find:
+        "        for (const owner of list.owners) this.#replica.keepHint(key, owner, set, { ...origin, hints }, " +
+        "durability);\n",
       replace: '        if (hints.left >= 0) this.#replyPut(origin, "hinted", "strict", key);\n',
     },
     "two-hints-become-one": {
@@ -615,7 +639,9 @@ export const mutants = mutantsIn<Mutant>({
   "core/requests/eligibility.ts": {
     "stores-while-closing": {
       trap: "A write is lost while a partition changes owners.",
-      bug: "A former owner still accepts writes while it releases the partition, and then drops them without another comparison.",
+      bug:
+        "A former owner still accepts writes while it releases the partition, " +
+        "and then drops them without another comparison.",
       caughtBy: ["copies-kept", "strict-quorum", "placement"],
       find: "if (ring === undefined || this.#release.isClosing(ring.partitionOf(key))) return false;",
       replace: "if (ring === undefined) return false;",
@@ -624,7 +650,8 @@ export const mutants = mutantsIn<Mutant>({
           file: "core/transfer/partition-release.ts",
           find: "if (ring?.owns(self, p) === false) this.#toClear.add(p);",
           replace:
-            "if (ring?.owns(self, p) === false) this.#toClear.add(p) && this.#clear.set(p, ring.preferenceList(p).owners);",
+            "if (ring?.owns(self, p) === false) this.#toClear.add(p) && this.#clear.set(p, " +
+            "ring.preferenceList(p).owners);",
         },
       ],
     },
@@ -767,7 +794,8 @@ export const mutants = mutantsIn<Mutant>({
       scenario: "holder-told-too-early",
       find: "    for (const partition of partitions) {\n      this.#holding.add(partition);\n",
       replace:
-        "    this.#setHolders(partitions, true);\n    for (const partition of partitions) {\n      this.#holding.add(partition);\n",
+        "    this.#setHolders(partitions, " +
+        "true);\n    for (const partition of partitions) {\n      this.#holding.add(partition);\n",
     },
     "tokens-of-the-gone-stay": {
       trap: "Partitions are left with too few owners.",
@@ -826,10 +854,13 @@ export const mutants = mutantsIn<Mutant>({
       trap: "Bucket settings are lost when all nodes restart.",
       bug: "Bucket settings are not written to the disk.",
       caughtBy: ["no-lost-write"],
-      find: "if (view === undefined || own === undefined || this.#holding.size === 0)\n      return { incarnation, view, unopened, buffering };",
+      find:
+        "if (view === undefined || own === undefined || this.#holding.size === 0)\n      return { incarnation, " +
+        "view, unopened, buffering };",
       replace:
         "if (view === undefined || own === undefined || this.#holding.size === 0)\n" +
-        "      return { incarnation, view: view === undefined ? undefined : { ...view, buckets: [] }, unopened, buffering };",
+        "      return { incarnation, view: view === undefined ? undefined : { ...view, buckets: [] }, unopened, " +
+        "buffering };",
     },
     "membership-written-relaxed": {
       trap: "A power failure undoes a confirmed membership change.",
@@ -921,7 +952,8 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["copies-kept", "no-lost-write", "strict-quorum"],
       find: "      this.#released.add(partition);\n",
       replace:
-        "      this.#membership.leaveQuorum([partition]);\n      this.#clear.set(partition, ring.preferenceList(partition).owners);\n",
+        "      this.#membership.leaveQuorum([partition]);\n      this.#clear.set(partition, " +
+        "ring.preferenceList(partition).owners);\n",
     },
     "record-dropped-after-one-exchange": {
       trap: "An acknowledged put has fewer copies than promised.",
@@ -939,11 +971,14 @@ export const mutants = mutantsIn<Mutant>({
     },
     "released-without-asking": {
       trap: "A write is lost while a partition changes owners.",
-      bug: "A former owner leaves the quorum because its own view says that all owners hold the partition, without asking them.",
+      bug:
+        "A former owner leaves the quorum because its own view says that all owners hold the partition, " +
+        "without asking them.",
       caughtBy: ["strict-quorum", "placement", "copies-kept"],
       find: "    const claims = placementDigest(ring.view);\n    const question",
       replace:
-        "    this.#membership.leaveQuorum(partitions);\n    const claims = placementDigest(ring.view);\n    const question",
+        "    this.#membership.leaveQuorum(partitions);\n    const claims = " +
+        "placementDigest(ring.view);\n    const question",
     },
   },
   "core/membership/auto-removal.ts": {
@@ -1019,7 +1054,8 @@ export const mutants = mutantsIn<Mutant>({
       scenario: "long-clock-and-one-away",
       find: "    for (const node of members)\n      if (!this.#env.reads(",
       replace:
-        '    for (const node of members) this.#node.ask(node, { kind: "reap-drop", watch: "", records });\n    for (const node of members)\n      if (!this.#env.reads(',
+        '    for (const node of members) this.#node.ask(node, { kind: "reap-drop", watch: "", ' +
+        "records });\n    for (const node of members)\n      if (!this.#env.reads(",
     },
     "reaps-what-strangers-wrote": {
       trap: "A deleted value returns.",
@@ -1106,7 +1142,8 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["convergence", "placement"],
       find: "    const same = before !== undefined && sameTokens(before.view, view);\n",
       replace:
-        "    const same = before !== undefined && (sameTokens(before.view, view) || before.view.claims === view.claims);\n",
+        "    const same = before !== undefined && (sameTokens(before.view, " +
+        "view) || before.view.claims === view.claims);\n",
     },
     "buckets-left-out-of-the-digest": {
       trap: "Nodes never agree on the buckets.",
@@ -1128,7 +1165,9 @@ export const mutants = mutantsIn<Mutant>({
   "core/repair/recent-writes.ts": {
     "caught-up-before-it-is-here": {
       trap: "A node never fetches writes that it missed from the log.",
-      bug: "A node records that it has caught up with a log when it has requested the records, not when they are on its disk.",
+      bug:
+        "A node records that it has caught up with a log when it has requested the records, " +
+        "not when they are on its disk.",
       caughtBy: ["catch-up"],
       find: 'if (!begun) this.#end(catchUp, "failed");\n      return;',
       replace: 'if (!begun) this.#end(catchUp, "failed");',

@@ -119,7 +119,10 @@ function row({ name, scenario, caught, seeds, seed, invariant, message, seconds 
     invariant === undefined || (mutantNamed(name).caughtBy as readonly string[]).includes(invariant)
       ? ""
       : " (unexpected)";
-  return `${caught ? "caught" : "MISSED"}  ${name.padEnd(40)} ${String(seeds).padStart(5)} seeds ${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}\n`;
+  return (
+    `${caught ? "caught" : "MISSED"}  ${name.padEnd(40)} ${String(seeds).padStart(5)} seeds ` +
+    `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}\n`
+  );
 }
 
 const unfit = (await runSeeds(undefined, ["--each", ...quickFirst(firstSeed, controlSeeds).map(String)])).failed;
@@ -147,6 +150,7 @@ const maxSeeds = counts.at(-1) ?? 0;
 process.stdout.write(
   isJson
     ? `${JSON.stringify({ mutants: findings, caught, missed, medianSeeds, maxSeeds })}\n`
-    : `${caught} of ${findings.length} mutants caught, ${caught - counts.length} by their scenario, the others within ${medianSeeds} seeds (median), ${maxSeeds} at most\n`,
+    : `${caught} of ${findings.length} mutants caught, ${caught - counts.length} by their scenario, ` +
+        `the others within ${medianSeeds} seeds (median), ${maxSeeds} at most\n`,
 );
 process.exitCode = missed > 0 || !sound ? 1 : 0;

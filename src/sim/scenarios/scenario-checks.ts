@@ -40,7 +40,8 @@ export class ScenarioChecks {
       const disk = this.#world.diskOf(node);
       for (const address of this.#hintsOf(node, key))
         parts.push(
-          `hint for ${this.#world.nameOf(parseHintAddress(address).target)} ${formatSet(disk.get("hints", address)!.set, this.#transcript.names)}`,
+          `hint for ${this.#world.nameOf(parseHintAddress(address).target)} ` +
+            `${formatSet(disk.get("hints", address)!.set, this.#transcript.names)}`,
         );
       this.#transcript.add(`${name}: ${parts.join("; ") || "nothing"}`);
     }
