@@ -1,6 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NotReadyError, QuorumError } from "./base/errors.ts";
+import { TestClock } from "./bindings/test-clock.ts";
 import { InvalidArgumentError } from "./driver/arguments.ts";
+import { onDemand } from "./driver/on-demand.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { testCluster } from "./testing.ts";
 
@@ -106,4 +108,15 @@ test("wrong arguments and a closed cluster get named errors", async () => {
   await cluster.close();
   await expect(cluster.restart(0)).rejects.toThrow(NotReadyError);
   await expect(today(0)).rejects.toThrow(NotReadyError);
+});
+
+test("the clock does not leap while a call loads its code", async () => {
+  const clock = new TestClock();
+  onTestFinished(() => clock.stop());
+  const before = clock.now();
+  const slowly = onDemand("tests", async () => {
+    for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve));
+    return clock.now();
+  });
+  expect(await clock.during(slowly())).toBe(before);
 });

@@ -3,6 +3,7 @@
  * test runs the same way on every machine. While the test waits for anything else, it ticks like a real clock.
  */
 
+import { codeLoading } from "../driver/on-demand.ts";
 import type { Clock } from "../driver/ports.ts";
 import { callAside } from "../driver/request-errors.ts";
 
@@ -86,6 +87,10 @@ export class TestClock implements Clock {
     this.#isLeaping = true;
     clearTimeout(this.#tick);
     for (await nextTask(); this.#awaited > 0; await nextTask()) {
+      if (codeLoading() !== undefined) {
+        await codeLoading();
+        continue;
+      }
       const next = [...this.#alarms].reduce((first, alarm) => (isBefore(alarm, first) ? alarm : first));
       this.#remove(next);
       this.#time = next.at;
