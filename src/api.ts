@@ -185,7 +185,8 @@ export interface Store extends AsyncDisposable {
   startCanary(options?: { intervalMs?: number }): Canary;
   /**
    * Previews a membership change, and changes nothing. It waits for other nodes to report the size of their data, up to
-   * 10 seconds by default. Rejects with a `MembershipChangeError` if this node has not met its cluster yet.
+   * 10 seconds by default. Rejects with a `MembershipChangeError` if this node has not met its cluster yet, and with a
+   * `NotReadyError` if the code for a "move" cannot be loaded.
    *
    * ```ts
    * const { keys, bytes } = await store.plan({ kind: "join", capacity: 2 });

@@ -12,6 +12,7 @@
  */
 
 import { bytesEqual, toHex } from "./base/bytes.ts";
+import { PartitionReader } from "./core/backup/partition-reader.ts";
 import { type DvvSet, type Sibling, covers, sync } from "./core/replica/dvvset.ts";
 import { CANARY_BUCKET, clientKey } from "./canary.ts";
 import {
@@ -65,7 +66,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
       w,
       timeoutMs: options.partTimeoutMs ?? PART_TIMEOUT_MS,
     };
-    const pages = host.driver().gather(wanted);
+    const pages = host.driver().gather(PartitionReader, wanted);
     const first = pages.next();
     // An error is handled when the turn of this partition comes.
     first.catch(() => undefined);

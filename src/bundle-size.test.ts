@@ -1,14 +1,41 @@
-/** What a page loads, in gzipped bytes, if Vite bundles the source. `docs/design.md` has the figures. */
+/**
+ * The package's modules: what a page loads of them with Vite, in gzipped bytes, and that they do what the source does.
+ * `docs/design.md` has the figures.
+ */
 
-import { fileURLToPath } from "node:url";
+import { createHash } from "node:crypto";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type Rolldown, build } from "vite";
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
+import { compile } from "../tool/package/compile.ts";
+import { ROOT } from "../tool/package/syntax.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
 
 type Chunk = Rolldown.OutputChunk;
 
+const files = await compile();
+const folder = mkdtempSync(join(tmpdir(), "tabring-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");
+copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
+for (const [path, text] of files)
+  for (const copy of path.endsWith(".late.js") ? ["dist"] : ["dist", "offline"]) {
+    mkdirSync(dirname(join(folder, copy, path)), { recursive: true });
+    writeFileSync(join(folder, copy, path), text);
+  }
+
+/** Node loads it, not Vitest. The copy "offline" lacks the files that are loaded on demand. */
+function builtCluster(copy: "dist" | "offline"): typeof MemoryCluster {
+  const path = join(folder, copy, "src/memory-cluster.js");
+  return (createRequire(path)(path) as { MemoryCluster: typeof MemoryCluster }).MemoryCluster;
+}
+
 async function chunksOf(name: string): Promise<Chunk[]> {
-  const index = JSON.stringify(fileURLToPath(new URL("index.ts", import.meta.url)));
+  const index = JSON.stringify(join(folder, "dist/src/index.js"));
   const { output } = (await build({
     configFile: false,
     logLevel: "error",
@@ -36,21 +63,72 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 
 test("openStore stays within its limits, and starts without WebRTC, archives and rewind", async ({ annotate }) => {
   const chunks = await chunksOf("openStore");
-  const start = loadedWith(chunks, "core/node.ts");
+  const start = loadedWith(chunks, "core/node.js");
   const bytes = {
     start: bytesOf(start),
-    linked: bytesOf(loadedWith(chunks, "core/node.ts", "simplepeer.min.js")),
+    linked: bytesOf(loadedWith(chunks, "core/node.js", "simplepeer.min.js")),
     all: bytesOf(chunks),
   };
   await annotate(JSON.stringify(bytes));
-  const later = /simplepeer|\/(archive|rewind|presence|yjs)\.ts$|\/src\/(sim|lab|paper)\//;
+  const later =
+    /simplepeer|\/(archive|rewind|partition-reader|light-client|presence|yjs)\.(?!load)|\/src\/(sim|lab|paper)\//;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(150_000);
-  expect(bytes.linked).toBeLessThanOrEqual(180_000);
+  expect(bytes.start).toBeLessThanOrEqual(137_000);
+  expect(bytes.linked).toBeLessThanOrEqual(165_000);
+  // So they cannot wait for a top-level await of the page.
+  const late = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
+  expect(late.length).toBeGreaterThan(0);
+  expect(late.flatMap(({ imports }) => imports)).toEqual([]);
 });
 
 test("json alone has less than 1 kB", async ({ annotate }) => {
   const bytes = bytesOf(loadedWith(await chunksOf("json")));
   await annotate(`${bytes}`);
   expect(bytes).toBeLessThan(1_000);
+});
+
+/** Calls what is loaded on demand. Returns the results, and a digest of all steps of all nodes. */
+async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
+  const cluster = await Cluster.of(2, "built", {}, { history: { notes: { keepMs: 3_600_000 } } });
+  const { clock, stores } = cluster;
+  const [member, light] = [stores[0]!, await cluster.open(3, true)];
+  const steps = createHash("sha256");
+  const add = (...facts: unknown[]): void => void steps.update(JSON.stringify(facts));
+  for (const { inspector } of stores) inspector.observe({ stepped: add, stored: add });
+  await cluster.open(4);
+  const notes = light.bucket<string>("notes");
+  await clock.during(notes.put("today", "tea"));
+  const before = clock.wall();
+  await clock.pass(5_000);
+  await clock.during(notes.put("today", "coffee"));
+  const results = [
+    await clock.during(member.verifyArchive(() => member.export())),
+    await clock.during(member.rewind("notes", before)),
+    await clock.during(member.plan({ kind: "move" })),
+    await clock.during(member.inspector.recordsOf("notes/today")),
+  ];
+  expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
+  await cluster.close();
+  return [...results, steps.digest("hex")];
+}
+
+test("a cluster of the built code takes the same steps as one of the source", async () => {
+  expect(await transcriptOf(builtCluster("dist"))).toEqual(await transcriptOf(MemoryCluster));
+});
+
+test("without the late files a member works, and calls that need them reject by name and change nothing", async () => {
+  const cluster = await builtCluster("offline").of(1);
+  const [{ clock }, store] = [cluster, cluster.stores[0]!];
+  const notes = store.bucket<string>("notes");
+  await clock.during(notes.put("today", "tea"));
+  for (const call of [
+    () => store.restore(() => store.export()),
+    () => store.rewind("notes", 0),
+    () => store.plan({ kind: "move" }),
+    () => store.inspector.recordsOf("notes/today"),
+    () => cluster.open(2, true),
+  ])
+    expect(await call().catch(String)).toMatch(/^NotReadyError: The code for .* could not be loaded/);
+  expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
+  await cluster.close();
 });

@@ -29,9 +29,9 @@ import {
   parametersFault,
   parametersFrom,
 } from "./core/protocol/config.ts";
-import { WrongSecretError } from "./base/errors.ts";
+import { StorageError, WrongSecretError } from "./base/errors.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
-import { MemoryStorage } from "./driver/memory-storage.ts";
+import type { Storage } from "./driver/ports.ts";
 import { InvalidClusterOptionsError, openOptions } from "./open-options.ts";
 import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
 import { SharedStores } from "./shared-stores.ts";
@@ -82,7 +82,8 @@ const stores = new SharedStores<TabringStore>();
  * Resolves when the storage is open and the node looks for its cluster; `ready()` resolves when it answers
  * requests. Rejects with an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or
  * `WrongSecretError` for a wrong option; with an `InsecureContextError` or `StorageError` if this page cannot run a
- * node, for instance because it came by plain http; and with the reason of `signal` if that aborts.
+ * node, for instance because it came by plain http; with a `NotReadyError` if the code of a light client cannot be
+ * loaded; and with the reason of `signal` if that aborts.
  */
 export function openStore(options: OpenStoreOptions | LocalStoreOptions): Promise<TabringStore>;
 // Programs that use `Parameters<typeof openStore>` get the last signature, and rely on its `secret` and `seeds`.
@@ -196,6 +197,14 @@ async function memberOpening(
   }
 }
 
+const NO_DISK: Storage = {
+  open: () => Promise.resolve(),
+  read: (reads) => Promise.resolve(reads.map(() => undefined)),
+  commit: () => Promise.reject(new StorageError("A light client has no disk. Nothing was written.")),
+  scan: () => Promise.resolve({ entries: [], done: true }),
+  close: () => Promise.resolve(),
+};
+
 /** A light client has a new node id at each opening, and no database, lock or zone. */
 async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
   // The tabs of one browser find each other by Web Locks.
@@ -205,7 +214,7 @@ async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Prom
     node,
     cluster: options.cluster,
     invite: inviteOf(options),
-    storage: new MemoryStorage(),
+    storage: NO_DISK,
     transport: transportOf(node, options, secret),
     clock: pageClock,
     random,

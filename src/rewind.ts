@@ -10,6 +10,7 @@
 
 import { PART_TIMEOUT_MS, WRITES_AT_ONCE, atOnce, sameLiveValues } from "./archive.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "./api.ts";
+import { PartitionReader } from "./core/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "./core/replica/dvvset.ts";
 import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "./base/errors.ts";
 import { toHex } from "./base/bytes.ts";
@@ -121,7 +122,7 @@ async function lookAt(
   const sets = new Map<Key, DvvSet[]>();
   const stores = ["hints", "records", "history"] as const;
   const wanted = { partition, stores, prefix: `${bucket}/`, moment: at, w, timeoutMs: partTimeoutMs };
-  for await (const what of host.driver().gather(wanted)) {
+  for await (const what of host.driver().gather(PartitionReader, wanted)) {
     signal?.throwIfAborted();
     if (what.outcome === "failed")
       throw what.code === "overloaded"

@@ -3,7 +3,7 @@
 import type { MembershipPlan, OperatorChange } from "./api.ts";
 import { plainCopy } from "./base/plain-copy.ts";
 import { FORCING, TIMED, operatorChange } from "./call-options.ts";
-import { type LoadPlan, planForLoad } from "./core/load/load-plan.ts";
+import type { LoadPlan } from "./core/load/load-plan.ts";
 import { type ChangeRefusal, type MembershipChange, changeRefusal } from "./core/membership/membership-change.ts";
 import { NEWCOMER, type Plan, type PlannedChange, planOf } from "./core/membership/membership-plan.ts";
 import { configFault, parametersFrom } from "./core/protocol/config.ts";
@@ -11,9 +11,12 @@ import type { Millis, NodeId } from "./core/protocol/identifiers.ts";
 import type { PartitionSize } from "./core/protocol/message.ts";
 import { OBJECT, TEXTS, takeArgument, takeOptions } from "./driver/arguments.ts";
 import type { Driver } from "./driver/driver.ts";
+import { onDemand } from "./driver/on-demand.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { MembershipChangeError } from "./operator.ts";
 import type { StoreHost } from "./store-parts.ts";
+
+const movePlans = onDemand("moving tokens", () => import("./move-plan.ts"));
 
 const PLAN_TIMEOUT_MS: Millis = 10_000;
 const NOTHING_CHANGED = "Nothing was changed.";
@@ -51,20 +54,17 @@ export class StoreMembership {
     return membershipPlan(change, plan, sizes, refusal);
   }
 
-  /** Plans which tokens to swap, by the requests that each partition had in the last minute. */
   async #planMove(partitions: number, timeoutMs: Millis): Promise<MembershipPlan> {
+    const { planMove } = await movePlans();
     const sizes = await this.#driver.sizes([...Array(partitions).keys()], timeoutMs);
     const { view } = this.#driver;
     const ring = this.#host.ringOf(view);
     if (view === undefined || ring === undefined) throw new MembershipChangeError({ code: "not-ready" });
-    const demand = new Array<number>(partitions).fill(0);
-    for (const { partition, servedPerMinute } of sizes) demand[partition] = servedPerMinute;
-    const { swaps, load } = planForLoad(view, demand, new Set(this.#driver.inspect()?.slowByMost));
+    const { swaps, load } = planMove(view, sizes, new Set(this.#driver.inspect()?.slowByMost));
     const plan = planOf(view, { kind: "move", swaps }, this.#host.random());
     const change = { kind: "move", swaps, planned: plan.planned } as const;
     const refusal = changeRefusal(ring, this.#host.parts().node, change, () => true);
-    const perSecond = load.map(({ node, before, after }) => ({ node, before: before / 60, after: after / 60 }));
-    return membershipPlan({ kind: "move" }, plan, sizes, refusal, { swaps, load: perSecond });
+    return membershipPlan({ kind: "move" }, plan, sizes, refusal, { swaps, load });
   }
 
   /** Returns the kind of the change that was committed. */

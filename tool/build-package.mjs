@@ -2,7 +2,7 @@
  * Builds the published package into `dist`, unless it is up to date. npm runs this after `npm install`, before it
  * packs, and twice for a git dependency.
  *
- * - `src/`, `signaling/`: one module and one declaration for each source file.
+ * - `src/`, `signaling/`: one module and one declaration for each source file; see `package/compile.ts`.
  * - `tabring.min.js`: one file for a script tag. `browser/`: files for an import map, which load the rest on demand.
  * - `deep/`: what imports such as `tabring/src/index.ts` lead to.
  */
@@ -13,19 +13,6 @@ import { dirname, join, posix } from "node:path";
 import { licencesOf } from "./licences.mjs";
 import { root, runTool } from "./packages.mjs";
 
-/** Source files that programs imported before the package had entry points, and the modules with their exports. */
-const DEEP = {
-  index: ["index"],
-  api: ["api"],
-  store: ["store", "store-parts", "index"],
-  bucket: ["index"],
-  operator: ["operator"],
-  "memory-cluster": ["memory-cluster"],
-  "core/errors": ["base/errors"],
-  "core/config": ["core/protocol/config"],
-  "core/identifiers": ["core/protocol/identifiers"],
-  "core/dvvset": ["core/replica/dvvset"],
-};
 const LICENCES = "THIRD-PARTY-LICENSES.txt";
 const STAMP = "dist/.sources";
 
@@ -66,11 +53,7 @@ function writeCommonJs() {
   }
 }
 
-function writeDeepImports() {
-  const reconcilers = readdirSync(join(root, "dist/src/reconcile"))
-    .filter((file) => file.endsWith(".js"))
-    .map((file) => `reconcile/${posix.basename(file, ".js")}`);
-  const all = { ...DEEP, ...Object.fromEntries(reconcilers.map((each) => [each, [each]])) };
+function writeDeepImports(all) {
   for (const [name, modules] of Object.entries(all)) {
     const up = "../".repeat(name.split("/").length);
     const text = modules.map((module) => `export * from "${up}src/${module}.js";\n`).join("");
@@ -102,10 +85,16 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   rmSync(join(root, "dist"), { recursive: true, force: true });
   const { code } = await runTool("typescript/bin/tsc", ["-p", "tsconfig.package.json"]);
   if (code !== 0) process.exit(code);
+  const { register } = await import("tsx/esm/api");
+  const unregister = register();
+  const { compile } = await import("./package/compile.ts");
+  const { DEEP } = await import("./package/entries.ts");
+  await unregister();
+  for (const [path, text] of await compile()) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   writeCommonJs();
-  writeDeepImports();
+  writeDeepImports(DEEP);
   const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false });
   const split = await bundle(["index", "presence", "crdt"], {
     entryFileNames: "browser/[name].js",

@@ -3,7 +3,7 @@
 import type { NodeView } from "../core/node.ts";
 import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
 import type { NodeObserver } from "../driver/driver.ts";
-import type { DiskRecords } from "../driver/node-disk.ts";
+import type { DiskRecords } from "../driver/disk-records.ts";
 
 export type { DiskRecords, NodeObserver };
 
@@ -24,7 +24,7 @@ export interface StoreInspector {
   readonly statistics: StatisticsSnapshot | undefined;
   /**
    * What this node's disk holds for a key, whichever nodes own the key. Rejects with a `StorageError` if the disk does
-   * not answer or the store is closed.
+   * not answer or the store is closed, and with a `NotReadyError` if its code cannot be loaded.
    */
   recordsOf(key: string | Uint8Array): Promise<DiskRecords>;
 }

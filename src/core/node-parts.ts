@@ -8,7 +8,7 @@ import type { Seed } from "../base/prng.ts";
 import { HistoryLedger } from "./backup/history-ledger.ts";
 import { HistoryPruner } from "./backup/history-pruner.ts";
 import { PartitionReadServer } from "./backup/partition-read-server.ts";
-import { PartitionReader } from "./backup/partition-reader.ts";
+import type { PartitionReader } from "./backup/partition-reader.ts";
 import { ChannelRouter } from "./channels/channel-router.ts";
 import { FollowRelay } from "./follow/follow-relay.ts";
 import { FollowServer } from "./follow/follow-server.ts";
@@ -122,7 +122,7 @@ export class NodeParts {
   readonly reapWatch: ReapWatch;
   readonly recorder: StatisticsRecorder;
   readonly collector: StatisticsCollector;
-  readonly partitionReader: PartitionReader;
+  partitionReader: PartitionReader | undefined;
   readonly pageServer: PartitionReadServer;
   readonly followServer: FollowServer;
   readonly follower: Follower;
@@ -154,9 +154,6 @@ export class NodeParts {
         if (to === env.self) host.ownPage(page);
         else this.sender.send(to, page, "background", epoch);
       },
-    });
-    this.partitionReader = new PartitionReader(env, this.pageServer, {
-      gathered: (request, what) => env.emit({ kind: "answer", request, what: { kind: "gathered", what } }),
     });
     this.membership = new LocalMembership(env, options.meta, {
       changed: () => host.ringChanged(),
@@ -297,6 +294,12 @@ export class NodeParts {
     this.eligibility = new Eligibility(env, this.membership, this.release, this.merge);
   }
 
+  addReader(Reader: typeof PartitionReader): void {
+    this.partitionReader ??= new Reader(this.#env, this.pageServer, {
+      gathered: (request, what) => this.#env.emit({ kind: "answer", request, what: { kind: "gathered", what } }),
+    });
+  }
+
   /** Coordinates a get or a put at this node, as an owner or as a stand-in. */
   #coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void {
     const list = this.#env.listOf(what.key);
@@ -338,7 +341,7 @@ export class NodeParts {
       !this.puts.concerns(key) &&
       !this.gets.concerns(key) &&
       !this.forwarding.concerns(key) &&
-      !this.partitionReader.concerns(this.#partitionOf(key)) &&
+      this.partitionReader?.concerns(this.#partitionOf(key)) !== true &&
       !this.handoff.concerns(key) &&
       !this.treeServer.concerns(key) &&
       !this.transferServer.concerns(this.#partitionOf(key))
@@ -374,7 +377,7 @@ export class NodeParts {
     this.sizes.onPeerDown(peer);
     this.slowPeers.onPeerDown(peer);
     this.load.onPeerDown(peer);
-    this.partitionReader.onPeerDown(peer);
+    this.partitionReader?.onPeerDown(peer);
     this.follower.onPeerDown(peer);
   }
 

@@ -13,6 +13,7 @@
 
 import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
+import { PartitionReader } from "./backup/partition-reader.ts";
 import { refusalOf, refusedPage } from "./load/refusals.ts";
 import { bucketNamed, MERGE_MARK } from "./membership/buckets.ts";
 import { isGone, memberOf, type View } from "./membership/membership.ts";
@@ -35,7 +36,8 @@ export type { LightState, NodeView } from "./node-view.ts";
 
 const REQUESTS_FROM = 2 ** 32;
 
-export class DynamoNode {
+/** A node without its reader of partitions, which a page loads only for archives and rewind. */
+export class MemberNode {
   readonly #id: NodeId;
   readonly #config: Config;
   readonly #random: Prng;
@@ -71,6 +73,11 @@ export class DynamoNode {
       ringChanged: () => (this.#ringChanged = true),
       ownPage: (page) => this.#ownPages.push(page),
     });
+  }
+
+  /** The host calls this before the first `client-gather`. Further calls change nothing. */
+  addReader(Reader: typeof PartitionReader): void {
+    this.#parts.addReader(Reader);
   }
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
@@ -207,8 +214,8 @@ export class DynamoNode {
       this.#parts.requests.onClient(request, { kind: "put", key, write }, prefer, timeoutMs),
     "client-sizes": ({ request, partitions, timeoutMs }) => this.#parts.sizes.start(request, partitions, timeoutMs),
     "change-membership": ({ request, change, wallMs }) => this.#parts.membership.change(request, change, wallMs),
-    "client-gather": ({ request, wanted }) => this.#parts.partitionReader.start(request, wanted),
-    "client-gather-more": ({ request }) => this.#parts.partitionReader.more(request),
+    "client-gather": ({ request, wanted }) => this.#parts.partitionReader!.start(request, wanted),
+    "client-gather-more": ({ request }) => this.#parts.partitionReader?.more(request),
     "client-follow": ({ request, prefix, isOneKey }) => this.#parts.follower.start(request, { prefix, isOneKey }),
     "client-follow-more": ({ request }) => this.#parts.follower.more(request),
     "channel-post": ({ post }) => this.#parts.channels.send(post),
@@ -223,7 +230,7 @@ export class DynamoNode {
     "client-abandoned": ({ request }) => {
       this.#parts.requests.onAbandoned(request);
       this.#parts.collector.onAbandoned(request);
-      this.#parts.partitionReader.onAbandoned(request);
+      this.#parts.partitionReader?.onAbandoned(request);
       this.#parts.follower.onAbandoned(request);
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
@@ -264,7 +271,7 @@ export class DynamoNode {
     "sizes-timeout": (request) => this.#parts.sizes.onTimeout(request),
     "survey-timeout": (request) => this.#parts.collector.onTimeout(request),
     history: () => this.#parts.historyPruner.onTimer(),
-    gather: () => this.#parts.partitionReader.onTimer(),
+    gather: () => this.#parts.partitionReader?.onTimer(),
     follow: () => {
       this.#parts.follower.onTimer();
       this.#parts.followRelay.onTimer();
@@ -308,7 +315,7 @@ export class DynamoNode {
       const completion = this.#completions.shift();
       const page = completion === undefined ? this.#ownPages.shift() : undefined;
       if (completion !== undefined) this.#onCompletion(completion);
-      else if (page !== undefined) this.#parts.partitionReader.onPage(this.#id, page);
+      else if (page !== undefined) this.#parts.partitionReader?.onPage(this.#id, page);
       else if (this.#ringChanged) this.#onRingChanged();
       else return;
     }
@@ -421,7 +428,7 @@ export class DynamoNode {
     this.#parts.release.onRing();
     this.#parts.departure.onRing();
     this.#parts.recentWrites.onRing();
-    this.#parts.partitionReader.onRing();
+    this.#parts.partitionReader?.onRing();
     this.#parts.follower.onRing();
     this.#parts.gossip.onChange();
     this.#timers.set("rebalance", this.#now + this.#config.rebalanceAfterMs);
@@ -514,7 +521,7 @@ export class DynamoNode {
     },
     "transfer-page": (message, from) => this.#parts.transfer.onPage(from, message),
     "archive-request": (message, from) => this.#parts.pageServer.onRequest(from, message),
-    "archive-page": (message, from) => this.#parts.partitionReader.onPage(from, message),
+    "archive-page": (message, from) => this.#parts.partitionReader?.onPage(from, message),
     "follow-request": (message, from) => {
       if (this.#parts.detector.isLight(from)) this.#parts.followRelay.onRequest(from, message);
       else this.#parts.followServer.onRequest(from, message);
@@ -561,5 +568,13 @@ export class DynamoNode {
   #note(note: Note): void {
     this.#parts.recorder.onNote(note);
     this.#effects.push({ kind: "note", note });
+  }
+}
+
+/** A node with all its parts. */
+export class DynamoNode extends MemberNode {
+  constructor(options: NodeOptions) {
+    super(options);
+    this.addReader(PartitionReader);
   }
 }

@@ -23,14 +23,19 @@ import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../c
 import type { ChangeRefusal, MembershipChange } from "../core/membership/membership-change.ts";
 import type { View } from "../core/membership/membership.ts";
 import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
-import { LightClient } from "../core/light-client.ts";
-import { DynamoNode, type NodeView } from "../core/node.ts";
+import type { PartitionReader } from "../core/backup/partition-reader.ts";
+import type { LightClient } from "../core/light-client.ts";
+import { MemberNode, type NodeView } from "../core/node.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { type DistributedOmit, FreezableInput, type Happening } from "./freezable-input.ts";
-import { type DiskRecords, NodeDisk } from "./node-disk.ts";
+import type { DiskRecords } from "./disk-records.ts";
+import { NodeDisk } from "./node-disk.ts";
+import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
 import { asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
+
+const lightClients = onDemand("light clients", () => import("../core/light-client.ts"));
 
 const CLOSED =
   "This node was closed while the request was under way. A put may still take effect; what was acknowledged is safe.";
@@ -102,7 +107,7 @@ export class Driver {
   /** Linked peers that were refused because of their parameters. Each is reported once. */
   readonly #strangers = new Set<NodeId>();
   readonly #observers = new Set<NodeObserver>();
-  #node: DynamoNode | LightClient | undefined;
+  #node: MemberNode | LightClient | undefined;
   #closed = false;
   #at: Millis = 0;
   #cancelTimer: (() => void) | undefined;
@@ -126,10 +131,11 @@ export class Driver {
   async open(): Promise<void> {
     const { transport, id, config, seeds } = this.#options;
     const meta = await this.#disk.open();
+    const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
     // If it was closed meanwhile, nothing would close the links.
     if (this.#closed) throw notOpenError();
     const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [] };
-    this.#node = this.#options.light === true ? new LightClient(options) : new DynamoNode(options);
+    this.#node = new Node(options);
     this.#step({ kind: "started", wall: this.#options.clock.wall() });
     await transport.open({
       connected: (peer, link) => {
@@ -216,9 +222,10 @@ export class Driver {
 
   /**
    * Reads a partition from the cluster, page by page. The last item is "done" or "failed"; to stop earlier, leave
-   * the loop.
+   * the loop. The caller brings the reader, so that other pages need not load it.
    */
-  async *gather(wanted: Gathering): AsyncGenerator<Gathered> {
+  async *gather(Reader: typeof PartitionReader, wanted: Gathering): AsyncGenerator<Gathered> {
+    if (this.#node instanceof MemberNode) this.#node.addReader(Reader);
     const request = this.#callers.nextRequest();
     let event: CallerEvent = { kind: "client-gather", wanted };
     let isOver = false;

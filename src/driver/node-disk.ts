@@ -5,29 +5,23 @@
  */
 
 import { TabringError } from "../base/errors.ts";
-import type { Effect, NodeMeta, ReadRecord, StoredRecord } from "../core/protocol/effect.ts";
-import { type Key, MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
-import { hintAddress, parseHintAddress, positionOf, recordAddress } from "../core/ring/address.ts";
+import type { Effect, NodeMeta, ReadRecord } from "../core/protocol/effect.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../wire/record.ts";
+import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";
+import { onDemand } from "./on-demand.ts";
 import type { Storage, StorageWrite } from "./ports.ts";
 import { asError } from "./request-errors.ts";
 
 /** The key of the node's own state in the store `meta`. */
 export const META_KEY = "node";
-const HINTS_READ_BYTES_MAX = 16 * 1_048_576;
+
+const inspecting = onDemand("the inspector", () => import("./disk-records.ts"));
 
 type EffectOf<Kind extends Effect["kind"]> = Extract<Effect, { kind: Kind }>;
 type Writes = EffectOf<"store">["writes"];
-
-/** What a node's own disk holds of a key. */
-export interface DiskRecords {
-  readonly record: StoredRecord | undefined;
-  /** The record's checksum is wrong. */
-  readonly damaged: boolean;
-  readonly hints: readonly { readonly target: NodeId; readonly record: StoredRecord }[];
-}
 
 export interface NodeDiskHandlers {
   /** A storage effect has ended. */
@@ -108,25 +102,7 @@ export class NodeDisk {
   }
 
   async recordsOf(key: Key): Promise<DiskRecords> {
-    const position = positionOf(key);
-    const lowest = hintAddress(key, position, "" as NodeId);
-    const [[bytes], page] = await Promise.all([
-      this.#storage.read([{ store: "records", key: recordAddress(key, position) }]),
-      this.#storage.scan("hints", {
-        after: lowest,
-        // Targets are hexadecimal, so "g" sorts after all of them.
-        before: `${lowest}g`,
-        countMax: MEMBERS_MAX,
-        bytesMax: HINTS_READ_BYTES_MAX,
-      }),
-    ]);
-    const read = bytes === undefined ? undefined : decoded(bytes);
-    const hints = page.entries.flatMap(([address, hint]) => {
-      const at = parseHintAddress(address);
-      const record = at.key === key ? decoded(hint) : "failed";
-      return typeof record === "string" ? [] : [{ target: at.target, record }];
-    });
-    return { record: typeof read === "string" ? undefined : read, damaged: read === "damaged", hints };
+    return (await inspecting()).recordsOf(this.#storage, key, decoded);
   }
 
   async close(): Promise<void> {
