@@ -116,7 +116,8 @@ export const LIGHT_CANARY = "A light client has a new id at each opening, and wo
 export function canaryFault(intervalMs: number): string | undefined {
   return Number.isFinite(intervalMs) && intervalMs >= CANARY_INTERVAL_MS_MIN && intervalMs <= CANARY_INTERVAL_MS_MAX
     ? undefined
-    : `The canary's interval is ${intervalMs} ms, but must be from ${CANARY_INTERVAL_MS_MIN} to ${CANARY_INTERVAL_MS_MAX}`;
+    : `The canary's interval is ${intervalMs} ms, ` +
+        `but must be from ${CANARY_INTERVAL_MS_MIN} to ${CANARY_INTERVAL_MS_MAX}`;
 }
 
 /** Parses the key of a client's request. Throws an `InvalidKeyError` for keys of the canary's bucket. */

@@ -107,7 +107,8 @@ function demandSound(options: OpenStoreOptions): ClusterParameters {
   const { seeds } = options;
   if (parseSecret(options.secret) === undefined)
     throw new WrongSecretError(
-      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. Ask for the whole invite link again.",
+      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. " +
+        "Ask for the whole invite link again.",
     );
   const parameters = parametersFrom(options.quorum ?? {});
   const fault =
@@ -127,7 +128,8 @@ function demandSound(options: OpenStoreOptions): ClusterParameters {
     );
   if (seeds.includes(SAME_BROWSER) && seeds.length > 1)
     throw new InvalidClusterOptionsError(
-      `"${SAME_BROWSER}" stands for no server at all, but \`seeds\` contains others too. Nothing was opened. Use it alone, or only addresses.`,
+      `"${SAME_BROWSER}" stands for no server at all, but \`seeds\` contains others too. Nothing was opened. ` +
+        "Use it alone, or only addresses.",
     );
   const canaryWrong = options.canaryMs === undefined ? undefined : canaryFault(options.canaryMs);
   if (canaryWrong !== undefined) throw new InvalidClusterOptionsError(`${canaryWrong}. Nothing was opened.`);

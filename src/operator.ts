@@ -19,7 +19,8 @@ export class DepartedError extends TabringError {
   constructor(why: string) {
     super(
       "departed",
-      `This node is no longer a member of its cluster: ${why}. Nothing was sent; other nodes hold all its data. Open the store again to join as a new node.`,
+      `This node is no longer a member of its cluster: ${why}. Nothing was sent; other nodes hold all its data. ` +
+        "Open the store again to join as a new node.",
     );
   }
 }
@@ -36,18 +37,29 @@ function textOf(refusal: ChangeRefusal): string {
     case "already-departed":
       return `The node ${short(refusal.node)} has left already, or was removed. ${nothing}`;
     case "drawn-tokens":
-      return `The tokens of this cluster were placed at random and cannot move. ${nothing} Only a cluster with placement 3 can move tokens.`;
+      return (
+        "The tokens of this cluster were placed at random and cannot move. " +
+        `${nothing} Only a cluster with placement 3 can move tokens.`
+      );
     case "last-member":
-      return `No other member can take over the data, so its last copy would be lost. ${nothing} Let another node join first.`;
+      return (
+        "No other member can take over the data, so its last copy would be lost. " +
+        `${nothing} Let another node join first.`
+      );
     case "too-few-copies": {
       const { partitions, holders, needed } = refusal;
       return (
-        `Without that node, ${partitions} partition${partitions === 1 ? "" : "s"} would have too few copies: one has only ${holders} on other nodes, but needs ${needed}. ${nothing} ` +
-        "Wait until other nodes have finished copying, or bring the node back and let it leave. With `force`, data that only this node holds is lost."
+        `Without that node, ${partitions} partition${partitions === 1 ? "" : "s"} would have too few copies: ` +
+        `one has only ${holders} on other nodes, but needs ${needed}. ${nothing} ` +
+        "Wait until other nodes have finished copying, or bring the node back and let it leave. " +
+        "With `force`, data that only this node holds is lost."
       );
     }
     case "still-reachable":
-      return `The node ${short(refusal.node)} still answers, so it can leave by itself without losing data. ${nothing} Call leave() there, or remove it with \`force\`.`;
+      return (
+        `The node ${short(refusal.node)} still answers, so it can leave by itself without losing data. ` +
+        `${nothing} Call leave() there, or remove it with \`force\`.`
+      );
     case "outdated":
       return `The ring has changed since the plan was made. ${nothing} Make a new plan.`;
     default:

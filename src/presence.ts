@@ -205,6 +205,7 @@ function copyOf<State>(state: State): State {
   if (bytes.length <= STATE_BYTES_MAX) return codec.decode(bytes);
   throw new ChannelLimitError(
     "size",
-    `The state has ${bytes.length} bytes, over the limit of ${STATE_BYTES_MAX}. ${NOTHING} Keep large things in a bucket.`,
+    `The state has ${bytes.length} bytes, over the limit of ${STATE_BYTES_MAX}. ` +
+      `${NOTHING} Keep large things in a bucket.`,
   );
 }

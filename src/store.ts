@@ -299,7 +299,8 @@ export class TabringStore implements Store {
     await this.#closing;
     if (this.#departure === undefined)
       throw new NotReadyError(
-        `This node was closed before it had left: ${this.#closure.why}. It continues to leave when the store is opened again.`,
+        `This node was closed before it had left: ${this.#closure.why}. ` +
+          "It continues to leave when the store is opened again.",
       );
   }
 
@@ -400,9 +401,15 @@ export class TabringStore implements Store {
       case "connecting":
         return "No server answers at the addresses in `seeds`. Check them, and whether the server runs.";
       case "connected":
-        return "The server answers, but no node of this cluster is there. Open a page that has its data, or found it with `found: true`.";
+        return (
+          "The server answers, but no node of this cluster is there. " +
+          "Open a page that has its data, or found it with `found: true`."
+        );
       default:
-        return "No tab of this browser has this cluster open. Open one that has its data, or found it with `found: true`.";
+        return (
+          "No tab of this browser has this cluster open. " +
+          "Open one that has its data, or found it with `found: true`."
+        );
     }
   }
 

@@ -32,7 +32,8 @@ export class ValueTooLargeError extends TabringError {
   constructor(bytes: number, bytesMax: number) {
     super(
       "value-too-large",
-      `The value has ${bytes} bytes, over the limit of ${bytesMax}. Nothing was written. Split it over several keys, or store it elsewhere and keep its address here.`,
+      `The value has ${bytes} bytes, over the limit of ${bytesMax}. Nothing was written. ` +
+        "Split it over several keys, or store it elsewhere and keep its address here.",
     );
   }
 }
@@ -42,7 +43,8 @@ export class InvalidQuorumError extends TabringError {
   constructor(name: string, given: unknown, n: number, least = 1) {
     super(
       "invalid-quorum",
-      `${name} is ${String(given)}, but must be a whole number from ${least} to n = ${n}. Nothing was sent. Leave it out for the default of the bucket or the cluster.`,
+      `${name} is ${String(given)}, but must be a whole number from ${least} to n = ${n}. Nothing was sent. ` +
+        "Leave it out for the default of the bucket or the cluster.",
     );
   }
 }
@@ -59,7 +61,8 @@ export class InvalidOperationError extends TabringError {
   constructor() {
     super(
       "invalid-operation",
-      "The operation id is not 32 lower-case hexadecimal digits. Nothing was sent. Leave it out to have one drawn, and repeat it only to retry the same put.",
+      "The operation id is not 32 lower-case hexadecimal digits. Nothing was sent. " +
+        "Leave it out to have one drawn, and repeat it only to retry the same put.",
     );
   }
 }
@@ -226,7 +229,8 @@ export class UnknownMergeError extends TabringError {
       "unknown-merge",
       (merge === undefined
         ? `${key} has ${siblings} siblings, and neither its bucket nor the caller says how to make one value of them. `
-        : `${key} has ${siblings} siblings, which its bucket merges by "${merge}", but this store has no merge of that name. `) +
+        : `${key} has ${siblings} siblings, which its bucket merges by "${merge}", ` +
+          "but this store has no merge of that name. ") +
         "Nothing is lost and nothing was changed. Read them all with `get` of the store, or " +
         (merge === undefined
           ? "give `bucket` a `reconcile`."
@@ -299,7 +303,8 @@ export class ProtocolVersionError extends TabringError {
   constructor(ours: string, theirs: string) {
     super(
       "protocol-version",
-      `The other side speaks protocol ${theirs}, this build ${ours}. The link was refused and nothing was exchanged. Reload both tabs to get the same build.`,
+      `The other side speaks protocol ${theirs}, this build ${ours}. ` +
+        "The link was refused and nothing was exchanged. Reload both tabs to get the same build.",
     );
   }
 }
@@ -309,7 +314,10 @@ export class NewerFormatError extends TabringError {
   constructor(what: string, theirs: number, ours: number) {
     super(
       "newer-format",
-      `The ${what} on this disk was written by a newer build: it has format ${theirs}, and this build reads up to ${ours}. Nothing was touched and all of it is safe. Reload the page to get the newer build; to go back on purpose, let the newer one write the older format first (\`writesProtocol\`).`,
+      `The ${what} on this disk was written by a newer build: it has format ${theirs}, ` +
+        `and this build reads up to ${ours}. Nothing was touched and all of it is safe. ` +
+        "Reload the page to get the newer build; to go back on purpose, " +
+        "let the newer one write the older format first (`writesProtocol`).",
     );
   }
 }
@@ -319,7 +327,9 @@ export class ParametersDifferError extends TabringError {
   constructor(difference: string) {
     super(
       "parameters-differ",
-      `A member of another cluster is in the same room: ${difference}. Nothing was exchanged with it and what is stored is safe. Give each cluster a name of its own, or open the store without the parameters that differ.`,
+      `A member of another cluster is in the same room: ${difference}. ` +
+        "Nothing was exchanged with it and what is stored is safe. " +
+        "Give each cluster a name of its own, or open the store without the parameters that differ.",
     );
   }
 }
@@ -356,7 +366,8 @@ export class NewerArchiveError extends ArchiveError {
   constructor(theirs: number, ours: number) {
     super(
       "newer-archive",
-      `The archive has format ${theirs}, and this build reads up to ${ours}. Nothing was restored, and the archive is unchanged. Reload the page to get a newer build.`,
+      `The archive has format ${theirs}, and this build reads up to ${ours}. ` +
+        "Nothing was restored, and the archive is unchanged. Reload the page to get a newer build.",
     );
   }
 }
@@ -366,7 +377,8 @@ export class DamagedArchiveError extends ArchiveError {
   constructor(what: string) {
     super(
       "damaged-archive",
-      `The archive is damaged: ${what}. Nothing was restored from it, and what the cluster has is safe. Take another copy of it.`,
+      `The archive is damaged: ${what}. Nothing was restored from it, and what the cluster has is safe. ` +
+        "Take another copy of it.",
     );
   }
 }
@@ -376,7 +388,9 @@ export class TruncatedArchiveError extends ArchiveError {
   constructor(chunks: number) {
     super(
       "truncated-archive",
-      `The archive ends after ${chunks} chunks, without its manifest: its export was interrupted, or the file was cut off. Nothing was restored from it, and what the cluster has is safe. Take another copy of it.`,
+      `The archive ends after ${chunks} chunks, without its manifest: its export was interrupted, ` +
+        "or the file was cut off. Nothing was restored from it, and what the cluster has is safe. " +
+        "Take another copy of it.",
     );
   }
 }
@@ -386,7 +400,9 @@ export class ChangedArchiveError extends ArchiveError {
   constructor(keys: number) {
     super(
       "changed-archive",
-      `The archive has changed since it was verified. By then ${keys} keys had been restored as ordinary writes, and nothing else was overwritten. Restore again and pass the same bytes both times; keys that are already restored stay as they are.`,
+      `The archive has changed since it was verified. By then ${keys} keys had been restored as ordinary writes, ` +
+        "and nothing else was overwritten. " +
+        "Restore again and pass the same bytes both times; keys that are already restored stay as they are.",
     );
   }
 }
@@ -396,7 +412,8 @@ export class IncompleteListError extends TabringError {
   constructor(bucket: string) {
     super(
       "incomplete-list",
-      `Too few nodes answer to list all keys of ${bucket}. Nothing was changed and all data is safe. Open the tabs or devices that have it, or give the bucket \`offline: "keep"\` to list what there is.`,
+      `Too few nodes answer to list all keys of ${bucket}. Nothing was changed and all data is safe. ` +
+        `Open the tabs or devices that have it, or give the bucket \`offline: "keep"\` to list what there is.`,
     );
   }
 }
@@ -411,7 +428,12 @@ export class IncompleteGatheringError extends TabringError {
   constructor(partition: number, w: number, unread: readonly string[]) {
     super(
       "incomplete-gathering",
-      `Partition ${partition} could not be read in full: ${unread.map((id) => id.slice(0, 6)).join(", ")} did not answer in full in time, so that writes acknowledged by ${w} nodes may be missing. All data is safe: what was exported has no end and restores nothing, and nothing was rewound. Bring the nodes back and try again, or export with incomplete: "tell", and the manifest will say what may be missing.`,
+      `Partition ${partition} could not be read in full: ` +
+        `${unread.map((id) => id.slice(0, 6)).join(", ")} did not answer in full in time, ` +
+        `so that writes acknowledged by ${w} nodes may be missing. ` +
+        "All data is safe: what was exported has no end and restores nothing, and nothing was rewound. " +
+        `Bring the nodes back and try again, or export with incomplete: "tell", ` +
+        "and the manifest will say what may be missing.",
     );
     this.partition = partition;
     this.unread = unread;

@@ -40,7 +40,8 @@ export class InvalidClusterError extends TabringError {
   constructor(cluster: string) {
     super(
       "invalid-cluster",
-      `${JSON.stringify(cluster.slice(0, 80))} cannot be a cluster's id: it must be 1 to 64 characters of a-z, A-Z, 0-9, - and _. Nothing was stored. Check the invite link.`,
+      `${JSON.stringify(cluster.slice(0, 80))} cannot be a cluster's id: it must be 1 to 64 characters of a-z, ` +
+        "A-Z, 0-9, - and _. Nothing was stored. Check the invite link.",
     );
   }
 }
@@ -196,7 +197,8 @@ export async function claimIdentity(options: { readonly cluster: string } & Iden
   throw (
     unreadable ??
     new StorageError(
-      `All ${SLOTS_MAX} slots of the cluster ${cluster} on this site are held by other tabs. Nothing was stored. Close some of them.`,
+      `All ${SLOTS_MAX} slots of the cluster ${cluster} on this site are held by other tabs. Nothing was stored. ` +
+        "Close some of them.",
     )
   );
 }
@@ -264,7 +266,9 @@ export async function discardIdentity({ databaseName }: Pick<Identity, "database
     await deleteDB(databaseName);
   } catch (error) {
     throw new StorageError(
-      `The database ${databaseName} of a node that has departed could not be deleted (${error instanceof Error ? error.message : String(error)}). No data is lost: other nodes hold all of it. Delete the database in the browser's settings.`,
+      `The database ${databaseName} of a node that has departed could not be deleted ` +
+        `(${error instanceof Error ? error.message : String(error)}). No data is lost: other nodes hold all of it. ` +
+        "Delete the database in the browser's settings.",
     );
   }
 }
@@ -308,7 +312,8 @@ export async function profileZone(options: IdentityHost = {}): Promise<string> {
     return await profileText("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
   } catch (error) {
     throw new StorageError(
-      `The browser's database failed while reading this profile's id (${String(error)}). Nothing was lost. Allow this site to store data, or name a zone.`,
+      `The browser's database failed while reading this profile's id (${String(error)}). Nothing was lost. ` +
+        "Allow this site to store data, or name a zone.",
     );
   }
 }
@@ -325,7 +330,8 @@ export async function localSecret(cluster: string, draw: () => string, options: 
     return await profileText(secretName(cluster), draw);
   } catch (error) {
     throw new StorageError(
-      `The browser's database failed while reading the cluster's secret (${String(error)}). Nothing was lost. Allow this site to store data, or pass a secret.`,
+      `The browser's database failed while reading the cluster's secret (${String(error)}). Nothing was lost. ` +
+        "Allow this site to store data, or pass a secret.",
     );
   }
 }
@@ -495,7 +501,8 @@ async function readIdentity(
   } catch (error) {
     if (error instanceof TabringError) throw error;
     throw new StorageError(
-      `The identity in the database ${databaseName} could not be read or stored (${String(error)}). Nothing was lost. Free disk space or reload the page.`,
+      `The identity in the database ${databaseName} could not be read or stored (${String(error)}). ` +
+        "Nothing was lost. Free disk space or reload the page.",
     );
   } finally {
     database.close();

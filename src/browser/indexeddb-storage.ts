@@ -65,7 +65,9 @@ export class MissingDatabaseError extends StorageError {
   override readonly name: string = "MissingDatabaseError";
   constructor(databaseName: string) {
     super(
-      `The browser's database ${databaseName} no longer exists. The data and the identity of this node are gone; other nodes keep their copies. Reload the page to start as a new node.`,
+      `The browser's database ${databaseName} no longer exists. ` +
+        "The data and the identity of this node are gone; other nodes keep their copies. " +
+        "Reload the page to start as a new node.",
     );
   }
 }
@@ -101,7 +103,8 @@ export async function openNodeDatabase(
         blocked() {
           reject(
             new StorageError(
-              `Another tab holds an older version of the database ${databaseName} open. Nothing was changed. Close or reload the other tabs of this site, then reload this one.`,
+              `Another tab holds an older version of the database ${databaseName} open. Nothing was changed. ` +
+                "Close or reload the other tabs of this site, then reload this one.",
             ),
           );
         },
@@ -118,7 +121,8 @@ export async function openNodeDatabase(
       stopTimer = deadline(pageClock, options.timeoutMs ?? OPEN_TIMEOUT_MS, () => {
         reject(
           new StorageError(
-            `The database ${databaseName} could not be opened in time: another tab is deleting it or holds it. Nothing was changed. Close the other tabs of this site, then reload this one.`,
+            `The database ${databaseName} could not be opened in time: another tab is deleting it or holds it. ` +
+              "Nothing was changed. Close the other tabs of this site, then reload this one.",
           ),
         );
       });
@@ -126,7 +130,8 @@ export async function openNodeDatabase(
     const storeId = database.objectStoreNames.contains("identity") && (await database.get("identity", "storeId"));
     if (typeof storeId !== "string")
       throw new StorageError(
-        `The database ${databaseName} was not made by this application. It was left as it is. Clear this site's data, or choose another cluster id.`,
+        `The database ${databaseName} was not made by this application. It was left as it is. ` +
+          "Clear this site's data, or choose another cluster id.",
       );
     return { database, storeId };
   } catch (error) {
@@ -148,14 +153,20 @@ function storageErrorOf(error: unknown, what: string): StorageError {
   const name = error instanceof Error || error instanceof DOMException ? error.name : "unknown";
   if (name === "QuotaExceededError")
     return new StorageError(
-      `The browser's quota for this site is used up (${what}). It is not known whether this was stored; earlier acknowledged writes are safe, and reading still works. Free disk space, clear other data of this site, or allow it persistent storage.`,
+      `The browser's quota for this site is used up (${what}). ` +
+        "It is not known whether this was stored; earlier acknowledged writes are safe, and reading still works. " +
+        "Free disk space, clear other data of this site, or allow it persistent storage.",
     );
   if (name === "VersionError")
     return new StorageError(
-      `The database was made by a newer version of this page (${what}). It was left as it is. Reload the page to get that version.`,
+      `The database was made by a newer version of this page (${what}). It was left as it is. ` +
+        "Reload the page to get that version.",
     );
   return new StorageError(
-    `The browser's database failed while ${what} (${name}: ${error instanceof Error ? error.message : String(error)}). It is not known whether a write was stored; earlier acknowledged writes are safe. If this continues, reload the page.`,
+    `The browser's database failed while ${what} (${name}: ` +
+      `${error instanceof Error ? error.message : String(error)}). ` +
+      "It is not known whether a write was stored; earlier acknowledged writes are safe. " +
+      "If this continues, reload the page.",
   );
 }
 
@@ -477,8 +488,10 @@ export class IndexedDbStorage implements Storage {
       "refusing",
       new StorageError(
         deleted
-          ? "Another tab is deleting this node's database, so it was closed. The copies on other nodes are safe. Reload the page to start as a new node."
-          : "Another tab runs a newer version of this page and upgrades the database, so it was closed. Acknowledged writes are safe. Reload this page.",
+          ? "Another tab is deleting this node's database, so it was closed. The copies on other nodes are safe. " +
+              "Reload the page to start as a new node."
+          : "Another tab runs a newer version of this page and upgrades the database, so it was closed. " +
+              "Acknowledged writes are safe. Reload this page.",
       ),
     );
     this.#options.onClosed?.(deleted ? "deleted" : "upgraded");

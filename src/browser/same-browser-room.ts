@@ -141,7 +141,9 @@ export class SameBrowserRoom implements Signaling {
   #join(stay: Stay, present: readonly NodeId[]): void {
     const { self } = this.#options;
     if (present.filter((node) => node !== self).length >= ROOM_MEMBERS_MAX) {
-      const message = `${ROOM_MEMBERS_MAX} tabs of this cluster are open in this browser, which is the limit. Close one of them.`;
+      const message =
+        `${ROOM_MEMBERS_MAX} tabs of this cluster are open in this browser, which is the limit. ` +
+        "Close one of them.";
       this.#handlers?.refused(new SignalingError("room-full", message, "The room of this browser"));
       this.#tryLater();
       return;
