@@ -29,7 +29,7 @@ export interface StoreStatus {
   /** The state in a sentence that you can show to people. */
   readonly reason: string;
   /** Why this node's disk refused the last record or hint; undefined if it stored it. */
-  readonly diskRefusal: string | undefined;
+  readonly diskRefusal?: string | undefined;
   /** The id of this node. */
   readonly node: NodeId;
   readonly cluster: string;

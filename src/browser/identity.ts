@@ -30,7 +30,7 @@ const PROFILE_DATABASE = "tabring/profile";
  * stored.
  */
 export class InsecureContextError extends TabringError {
-  constructor(why: string, whatToDo: string) {
+  constructor(why: string, whatToDo = "Open the page over https:// in an up-to-date browser") {
     super("insecure-context", `${why}. Nothing was stored or sent. ${whatToDo}.`);
   }
 }

@@ -7,8 +7,8 @@ export const PAGE = `${ROOT}docs/reference.md`;
 const HEAD = `# Reference
 
 Everything that the package exports. \`npm run docs:reference\` makes this page from the doc comments, and a test
-compiles its examples. [Errors](errors.md) have a page of their own. Any call refuses an argument of the wrong type with an
-\`InvalidArgumentError\`.`;
+compiles its examples. [Errors](errors.md) have a page of their own. Any call refuses an argument of the wrong
+type with an \`InvalidArgumentError\`.`;
 
 /** What a newcomer looks for comes first. */
 const FIRST = ["openStore", "Store", "Bucket", "Live"];
