@@ -56,6 +56,8 @@ interface WaitingCommit {
 
 export class FileStorage implements Storage {
   readonly #folder: string;
+  readonly #logPath: string;
+  readonly #nextPath: string;
   readonly #liveBytesMax: number;
   readonly #notice: (text: string) => void;
   #state: "new" | "opening" | "open" | "broken" | "closed" = "new";
@@ -78,6 +80,8 @@ export class FileStorage implements Storage {
 
   constructor(options: FileStorageOptions) {
     this.#folder = options.folder;
+    this.#logPath = join(options.folder, "tabring.log");
+    this.#nextPath = `${this.#logPath}.next`;
     this.#liveBytesMax = options.liveBytesMax ?? LIVE_BYTES_MAX;
     this.#notice = options.onNotice ?? (() => {});
   }
@@ -130,10 +134,7 @@ export class FileStorage implements Storage {
             "acknowledged before is safe. Write more slowly.",
         ),
       );
-    const copies = writes.map((write) => ({
-      ...write,
-      value: write.value === null ? null : new Uint8Array(write.value),
-    }));
+    const copies = writes.map((write) => ({ ...write, value: write.value && new Uint8Array(write.value) }));
     return new Promise((resolve, reject) => {
       this.#waiting.push({ writes: copies, bytes, resolve, reject });
       this.#waitingBytes += bytes;
@@ -158,13 +159,6 @@ export class FileStorage implements Storage {
       this.#disk = new MemoryDisk();
     })();
     return this.#closing;
-  }
-
-  get #logPath(): string {
-    return join(this.#folder, "tabring.log");
-  }
-  get #nextPath(): string {
-    return join(this.#folder, "tabring.log.next");
   }
 
   async #letGo(): Promise<void> {

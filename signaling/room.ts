@@ -94,8 +94,7 @@ export class Rooms {
     room.members.set(node, socket);
     this.#places.set(socket, { room, node });
     sends.push(this.#joined(room, node, socket));
-    for (const other of this.#others(room, node))
-      sends.push({ kind: "message", socket: other, message: { type: "present", node } });
+    for (const other of this.#others(room, node)) sends.push(tell(other, { type: "present", node }));
     return sends;
   }
 
@@ -104,11 +103,8 @@ export class Rooms {
     const place = this.#places.get(socket);
     if (place === undefined) return [notJoined(socket)];
     const target = place.room.members.get(to);
-    return [
-      target === undefined
-        ? { kind: "message", socket, message: { type: "undeliverable", to, session } }
-        : { kind: "message", socket: target, message: { type: "signal", from: place.node, session, payload } },
-    ];
+    if (target === undefined) return [tell(socket, { type: "undeliverable", to, session })];
+    return [tell(target, { type: "signal", from: place.node, session, payload })];
   }
 
   relay(socket: SocketId, to: NodeId, bytes: Uint8Array): RoomSend[] {
@@ -117,11 +113,8 @@ export class Rooms {
     const { room, node: from } = place;
     if (to === room.seed) return [{ kind: "relay-to-seed", cluster: room.cluster, from, bytes }];
     const target = room.members.get(to);
-    return [
-      target === undefined
-        ? { kind: "message", socket, message: { type: "undeliverable", to, session: RELAY_SESSION } }
-        : { kind: "relay", socket: target, from, bytes },
-    ];
+    if (target === undefined) return [tell(socket, { type: "undeliverable", to, session: RELAY_SESSION })];
+    return [{ kind: "relay", socket: target, from, bytes }];
   }
 
   /** The socket has left or is closed. Does nothing if it is in no room. */
@@ -132,11 +125,7 @@ export class Rooms {
     this.#places.delete(socket);
     room.members.delete(node);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
-    const sends: RoomSend[] = this.#others(room, node).map((other) => ({
-      kind: "message",
-      socket: other,
-      message: { type: "absent", node },
-    }));
+    const sends = this.#others(room, node).map((other) => tell(other, { type: "absent", node }));
     if (room.seed !== undefined) sends.push({ kind: "seed-absent", cluster: room.cluster, node });
     return sends;
   }
@@ -168,7 +157,7 @@ export class Rooms {
 
   #joined(room: Room, node: NodeId, socket: SocketId): RoomSend {
     const members = [...room.members.keys()].filter((member) => member !== node);
-    return { kind: "message", socket, message: { type: "joined", node, members, seed: room.seed ?? null } };
+    return tell(socket, { type: "joined", node, members, seed: room.seed ?? null });
   }
 
   #others(room: Room, node: NodeId): SocketId[] {
@@ -176,14 +165,13 @@ export class Rooms {
   }
 }
 
+const tell = (socket: SocketId, message: ServerMessage): RoomSend => ({ kind: "message", socket, message });
+
 function refusal(socket: SocketId, code: SignalingErrorCode, message: string): RoomSend[] {
-  return [
-    { kind: "message", socket, message: { type: "error", code, message } },
-    { kind: "close", socket },
-  ];
+  return [tell(socket, { type: "error", code, message }), { kind: "close", socket }];
 }
 
 function notJoined(socket: SocketId): RoomSend {
   const message = "Join a cluster's room before anything else. The message was dropped.";
-  return { kind: "message", socket, message: { type: "error", code: "not-joined", message } };
+  return tell(socket, { type: "error", code: "not-joined", message });
 }

@@ -14,7 +14,7 @@ import { type IncomingMessage, type Server, createServer } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
-import { type RawData, type WebSocket, WebSocketServer } from "ws";
+import { type WebSocket, WebSocketServer } from "ws";
 import { assert, unreachable } from "../src/base/assert.ts";
 import { TokenBucket } from "../src/base/token-bucket.ts";
 import { TabringError } from "../src/base/errors.ts";
@@ -24,7 +24,6 @@ import {
   encodeRelay,
   formatMessage,
   parseClientMessage,
-  type ServerMessage,
   type SignalingErrorCode,
 } from "../src/wire/signaling.ts";
 import { isLoopback } from "../src/wire/signaling-news.ts";
@@ -291,7 +290,7 @@ class Signaling {
       pauseTimer: undefined,
     };
     this.#connections.set(connection.id, connection);
-    socket.on("message", (data, isBinary) => this.#onMessage(connection, data, isBinary));
+    socket.on("message", (data: Buffer, isBinary) => this.#onMessage(connection, data, isBinary));
     socket.on("pong", () => (connection.pingsUnanswered = 0));
     // The close code tells the other side what was wrong with its frame. Here it is enough to end the connection.
     socket.on("error", () => socket.terminate());
@@ -326,9 +325,8 @@ class Signaling {
     for (const connection of this.#connections.values()) connection.socket.terminate();
   }
 
-  #onMessage(connection: Connection, data: RawData, isBinary: boolean): void {
+  #onMessage(connection: Connection, bytes: Uint8Array, isBinary: boolean): void {
     if (!this.#connections.has(connection.id) || connection.socket.readyState !== connection.socket.OPEN) return;
-    const bytes = bytesOf(data);
     const pauseMs = isBinary
       ? connection.relayed.take(bytes.length, performance.now())
       : connection.texts.take(1, performance.now());
@@ -374,14 +372,12 @@ class Signaling {
     for (const send of sends) {
       switch (send.kind) {
         case "message":
-          this.#tell(this.#connections.get(send.socket), send.message);
+          this.#send(this.#connections.get(send.socket), formatMessage(send.message));
           if (send.message.type === "error" && send.message.code === "not-joined") this.#count(send.socket);
           break;
-        case "relay": {
-          const connection = this.#connections.get(send.socket);
-          if (connection !== undefined) this.#send(connection, encodeRelay(send.from, send.bytes));
+        case "relay":
+          this.#send(this.#connections.get(send.socket), encodeRelay(send.from, send.bytes));
           break;
-        }
         case "relay-to-seed":
           this.#seeds.get(send.cluster)?.relay(send.from, send.bytes);
           break;
@@ -397,13 +393,9 @@ class Signaling {
     }
   }
 
-  #tell(connection: Connection | undefined, message: ServerMessage): void {
-    if (connection !== undefined) this.#send(connection, formatMessage(message));
-  }
-
-  #send(connection: Connection, data: string | Uint8Array, sent: () => void = () => {}): void {
-    const { socket } = connection;
-    if (socket.readyState !== socket.OPEN) return;
+  #send(connection: Connection | undefined, data: string | Uint8Array, sent: () => void = () => {}): void {
+    const socket = connection?.socket;
+    if (socket === undefined || socket.readyState !== socket.OPEN) return;
     if (socket.bufferedAmount > this.#limits.bufferedBytesMax) socket.terminate();
     else
       socket.send(data, (error) => {
@@ -413,7 +405,7 @@ class Signaling {
 
   /** Reports an invalid message to its sender and counts it. After `strikesMax` of them the socket is closed. */
   #strike(connection: Connection, code: SignalingErrorCode, message: string): void {
-    this.#tell(connection, { type: "error", code, message });
+    this.#send(connection, formatMessage({ type: "error", code, message }));
     this.#count(connection.id);
   }
 
@@ -423,7 +415,7 @@ class Signaling {
   }
 
   #refuse(connection: Connection, code: SignalingErrorCode, message: string): void {
-    this.#tell(connection, { type: "error", code, message });
+    this.#send(connection, formatMessage({ type: "error", code, message }));
     connection.socket.close(1008);
     // A paused socket would never read the other side's answer to the close.
     this.#resume(connection);
@@ -458,11 +450,6 @@ class Signaling {
     this.#connections.delete(connection.id);
     this.#perform(this.#rooms.left(connection.id));
   }
-}
-
-function bytesOf(data: RawData): Uint8Array {
-  if (Array.isArray(data)) return Buffer.concat(data);
-  return data instanceof ArrayBuffer ? new Uint8Array(data) : data;
 }
 
 function errorCode(error: TabringError): SignalingErrorCode {

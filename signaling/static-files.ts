@@ -63,26 +63,19 @@ export function isDemo(folder: string): boolean {
  * if the file cannot be read, or if the client disconnects before it has everything; it leaves nothing open.
  */
 export async function serveStatic(site: Site, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  if (request.method !== "GET" && request.method !== "HEAD") {
-    answerText(response, 405, "Only GET and HEAD are answered here.", { Allow: "GET, HEAD" });
-    return;
-  }
+  if (request.method !== "GET" && request.method !== "HEAD")
+    return answerText(response, 405, "Only GET and HEAD are answered here.", { Allow: "GET, HEAD" });
   const path = requestedPath(request.url ?? "/");
-  if (path === undefined) {
-    answerText(response, 400, "This address does not parse.");
-    return;
-  }
+  if (path === undefined) return answerText(response, 400, "This address does not parse.");
   const file = path.endsWith("/")
     ? await fileWithin(site, `${path}index.html`)
     : ((await fileWithin(site, path)) ?? (await fileWithin(site, `${path}.html`)));
   if (file === undefined) {
     if ((await fileWithin(site, `${path}/index.html`)) === undefined)
-      answerText(response, 404, "There is no such file.");
-    else {
-      const query = /\?.*/.exec(request.url ?? "")?.[0] ?? "";
-      answerText(response, 302, "This is a folder.", { Location: `./${encodeURIComponent(basename(path))}/${query}` });
-    }
-    return;
+      return answerText(response, 404, "There is no such file.");
+    const query = /\?.*/.exec(request.url ?? "")?.[0] ?? "";
+    const headers = { Location: `./${encodeURIComponent(basename(path))}/${query}` };
+    return answerText(response, 302, "This is a folder.", headers);
   }
   const { path: place, size } = file;
   const handle = await open(place);
@@ -103,12 +96,7 @@ export async function serveStatic(site: Site, request: IncomingMessage, response
   }
 }
 
-export function answerText(
-  response: ServerResponse,
-  status: number,
-  text: string,
-  headers: Readonly<Record<string, string>> = {},
-): void {
+export function answerText(response: ServerResponse, status: number, text: string, headers: object = {}): void {
   response.writeHead(status, { ...SECURITY_HEADERS, "Content-Type": "text/plain; charset=utf-8", ...headers });
   response.end(`${text}\n`);
 }

@@ -116,11 +116,8 @@ function runTabs(tests: readonly NamedTest[], folder: string): TestResult[] {
   const walk = (suite: PlaywrightSuite, trail: readonly string[]): TestResult[] => [
     ...(suite.specs ?? []).map(({ title, file, ok, tests: runs }): TestResult => {
       const skipped = runs.some(({ status }) => status === "skipped");
-      return {
-        file: `e2e/${file}`,
-        title: [...trail, title].join(" > "),
-        status: skipped ? "skipped" : ok ? "passed" : "failed",
-      };
+      const status = skipped ? "skipped" : ok ? "passed" : "failed";
+      return { file: `e2e/${file}`, title: [...trail, title].join(" > "), status };
     }),
     ...(suite.suites ?? []).flatMap((inner) => walk(inner, [...trail, inner.title])),
   ];
@@ -133,11 +130,8 @@ function check(rows: readonly Row[], tabs: boolean, say: (line: string) => void)
   const faults = faultsOf(all, read, Object.keys(scripts));
   const byName = new Map(rows.flatMap(({ tests }) => tests).map((test) => [nameOf(test), test]));
   const named = [...byName.values()];
-  const [inTabs, others] = [
-    named.filter(({ file }) => runsInTabs(file)),
-    named.filter(({ file }) => !runsInTabs(file)),
-  ];
-  const unit = tabs ? others : others.filter(({ file }) => !needsBrowser(file));
+  const inTabs = named.filter(({ file }) => runsInTabs(file));
+  const unit = named.filter(({ file }) => !(tabs ? runsInTabs(file) : needsBrowser(file)));
   const folder = mkdtempSync(join(tmpdir(), "tabring-paper-"));
   try {
     if (unit.length > 0) faults.push(...faultsOfRun(unit, runVitest(unit, folder)));

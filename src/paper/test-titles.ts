@@ -27,8 +27,11 @@ const SEPARATOR = " > ";
 const DEPTH_MAX = 4;
 
 type Callable = ts.ArrowFunction | ts.FunctionExpression | ts.FunctionDeclaration;
-/** Known names at this point: texts of parameters, and functions that create tests. */
+/** What is known at a point: the titles of the blocks around it, texts of parameters, functions that create tests. */
 interface Scope {
+  readonly path: string;
+  readonly trail: readonly string[];
+  readonly depth: number;
   readonly texts: ReadonlyMap<string, string>;
   readonly functions: ReadonlyMap<string, { readonly declaration: Callable; readonly path: string }>;
   readonly rows: readonly string[];
@@ -38,11 +41,9 @@ type Maker = "test" | "describe" | undefined;
 export function testsIn(path: string, read: ReadText): TaggedTest[] {
   const source = read(path);
   if (source === undefined) return [];
-  const tests: TaggedTest[] = [];
   const file = parse(path, source);
-  const scope = { texts: new Map(), functions: functionsOf(file, path, read), rows: [] };
-  collect(file, [], scope, path, read, tests, 0);
-  return tests;
+  const scope = { path, trail: [], depth: 0, texts: new Map(), functions: functionsOf(file, path, read), rows: [] };
+  return collect(file, scope, read);
 }
 
 /**
@@ -61,15 +62,8 @@ function parse(path: string, text: string): ts.SourceFile {
   return ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
 }
 
-function collect(
-  node: ts.Node,
-  trail: readonly string[],
-  outer: Scope,
-  path: string,
-  read: ReadText,
-  tests: TaggedTest[],
-  depth: number,
-): void {
+function collect(node: ts.Node, outer: Scope, read: ReadText): TaggedTest[] {
+  const { path, trail, depth } = outer;
   let scope = outer;
   if (ts.isCallExpression(node)) {
     scope = { ...outer, rows: [...new Set([...outer.rows, ...rowsAbove(node)])] };
@@ -77,9 +71,8 @@ function collect(
     const [first] = node.arguments;
     if (maker !== undefined && first !== undefined && node.arguments.length > 1) {
       const title = [...trail, textOf(first, scope.texts)];
-      if (maker === "test") tests.push({ title: title.join(SEPARATOR), rows: scope.rows });
-      else for (const argument of node.arguments) collect(argument, title, scope, path, read, tests, depth);
-      return;
+      if (maker === "test") return [{ title: title.join(SEPARATOR), rows: scope.rows }];
+      return node.arguments.flatMap((argument) => collect(argument, { ...scope, trail: title }, read));
     }
     const called = ts.isIdentifier(node.expression) ? scope.functions.get(node.expression.text) : undefined;
     if (called !== undefined && depth < DEPTH_MAX) {
@@ -92,14 +85,15 @@ function collect(
         called.path === path
           ? scope.functions
           : functionsOf(called.declaration.getSourceFile(), called.path, read, depth);
-      const inner = { texts, functions, rows: scope.rows };
-      collect(called.declaration.body!, trail, inner, called.path, read, tests, depth + 1);
-      return;
+      const inner = { ...scope, path: called.path, depth: depth + 1, texts, functions };
+      return collect(called.declaration.body!, inner, read);
     }
   }
   // The body of such a function counts where it is called, not where it is defined.
-  if (isShorthand(node)) return;
-  ts.forEachChild(node, (child) => collect(child, trail, scope, path, read, tests, depth));
+  if (shorthandOf(node) !== undefined) return [];
+  const tests: TaggedTest[] = [];
+  ts.forEachChild(node, (child) => void tests.push(...collect(child, scope, read)));
+  return tests;
 }
 
 /** The rows in the comment above the statement of this call. */
@@ -113,39 +107,25 @@ function rowsAbove(call: ts.CallExpression): readonly string[] {
   });
 }
 
-function isShorthand(node: ts.Node): boolean {
-  if (ts.isFunctionDeclaration(node)) return makesTests(node);
-  return (
-    ts.isVariableDeclaration(node) &&
-    node.initializer !== undefined &&
-    isCallable(node.initializer) &&
-    makesTests(node.initializer)
-  );
+/** The function that this node declares, if it creates tests. */
+function shorthandOf(node: ts.Node): { name: string; declaration: Callable } | undefined {
+  if (!ts.isFunctionDeclaration(node) && !ts.isVariableDeclaration(node)) return undefined;
+  const value = ts.isFunctionDeclaration(node) ? node : node.initializer;
+  if (value === undefined || !ts.isFunctionLike(value) || !makesTests(value)) return undefined;
+  return { name: node.name?.getText() ?? "", declaration: value };
 }
 
-function isCallable(node: ts.Node): node is ts.ArrowFunction | ts.FunctionExpression {
-  return ts.isArrowFunction(node) || ts.isFunctionExpression(node);
-}
-
-function makesTests(callable: Callable): boolean {
-  let found = false;
-  const visit = (node: ts.Node): void => {
-    found ||= ts.isCallExpression(node) && makerOf(node.expression) !== undefined && node.arguments.length > 1;
-    if (!found) ts.forEachChild(node, visit);
-  };
-  if (callable.body !== undefined) visit(callable.body);
-  return found;
+function makesTests(node: ts.Node): boolean {
+  if (ts.isCallExpression(node) && makerOf(node.expression) !== undefined && node.arguments.length > 1) return true;
+  return ts.forEachChild(node, makesTests) === true;
 }
 
 /** All functions that create tests, in this file and among its imports. */
 function functionsOf(file: ts.SourceFile, path: string, read: ReadText, depth = 0): Scope["functions"] {
   const functions = new Map<string, { declaration: Callable; path: string }>();
   const visit = (node: ts.Node): void => {
-    if (ts.isFunctionDeclaration(node) && node.name !== undefined && makesTests(node))
-      functions.set(node.name.text, { declaration: node, path });
-    if (ts.isVariableDeclaration(node) && ts.isIdentifier(node.name) && node.initializer !== undefined)
-      if (isCallable(node.initializer) && makesTests(node.initializer))
-        functions.set(node.name.text, { declaration: node.initializer, path });
+    const shorthand = shorthandOf(node);
+    if (shorthand !== undefined) functions.set(shorthand.name, { declaration: shorthand.declaration, path });
     ts.forEachChild(node, visit);
   };
   visit(file);
@@ -183,11 +163,7 @@ function resolve(path: string, specifier: string): string | undefined {
  */
 function makerOf(callee: ts.Expression): Maker {
   if (ts.isIdentifier(callee))
-    return callee.text === "test" || callee.text === "it"
-      ? "test"
-      : callee.text === "describe"
-        ? "describe"
-        : undefined;
+    return callee.text === "describe" ? "describe" : ["test", "it"].includes(callee.text) ? "test" : undefined;
   if (ts.isCallExpression(callee) || ts.isTaggedTemplateExpression(callee)) {
     const each = ts.isCallExpression(callee) ? callee.expression : callee.tag;
     return ts.isPropertyAccessExpression(each) && each.name.text === "each" ? makerOf(each.expression) : undefined;

@@ -204,41 +204,40 @@ function follow<Held, Context>(schedule: Schedule, method: Method, keeping: Keep
     return done.cut;
   }
 
-  function perform(step: LessonStep, number: number): Pick<Frame, "got" | "cut"> {
+  function merge(node: string, other: Held): readonly ClockEntry[] {
+    const merged = keeping.merge(at(node), other);
+    held.set(node, merged.held);
+    return merged.cut;
+  }
+
+  function perform(step: LessonStep, number: number): { got?: readonly string[]; cut?: readonly ClockEntry[] } {
     switch (step.does) {
       case "get":
-        return { got: get(step.client, step.node), cut: [] };
+        return { got: get(step.client, step.node) };
       case "put":
-        return { got: undefined, cut: put(step.client, step.node, step.write, number).map(shownEntry) };
+        return { cut: put(step.client, step.node, step.write, number) };
       case "reconcile": {
         const got = get(step.client, step.node);
-        const cut = got.length > 1 ? put(step.client, step.node, step.write, number) : [];
-        return { got, cut: cut.map(shownEntry) };
+        return { got, cut: got.length > 1 ? put(step.client, step.node, step.write, number) : [] };
       }
-      case "replicate": {
-        const merged = keeping.merge(at(step.to), at(step.from));
-        held.set(step.to, merged.held);
-        return { got: undefined, cut: merged.cut.map(shownEntry) };
-      }
+      case "replicate":
+        return { cut: merge(step.to, at(step.from)) };
       case "exchange": {
         const [one, other] = step.between;
-        const atOne = keeping.merge(at(one), at(other));
-        const atOther = keeping.merge(at(other), at(one));
-        held.set(one, atOne.held);
-        held.set(other, atOther.held);
-        return { got: undefined, cut: [...atOne.cut, ...atOther.cut].map(shownEntry) };
+        const before = at(one);
+        return { cut: [...merge(one, at(other)), ...merge(other, before)] };
       }
       case "lose-disk":
         held.set(step.node, keeping.empty);
         losses.set(step.node, (losses.get(step.node) ?? 0) + 1);
-        return { got: undefined, cut: [] };
+        return {};
       default:
         return unreachable(step);
     }
   }
 
   schedule.steps.forEach((step, number) => {
-    const done = perform(step, number);
+    const { got, cut = [] } = perform(step, number);
     const before = shown;
     shown = showAll();
     const present = new Set(shown.flatMap(writesOf));
@@ -246,7 +245,8 @@ function follow<Held, Context>(schedule: Schedule, method: Method, keeping: Keep
     frames.push({
       step,
       replicas: shown,
-      ...done,
+      got,
+      cut: shownClock(cut),
       changed: shown.flatMap((replica, i) =>
         JSON.stringify(replica) === JSON.stringify(before[i]) ? [] : [replica.node],
       ),
@@ -285,12 +285,8 @@ function falseIn(
   });
 }
 
-function shownEntry({ node, counter }: ClockEntry): ShownEntry {
-  return { who: node, counter };
-}
-
 function shownClock(clock: VectorClock): readonly ShownEntry[] {
-  return clock.map(shownEntry);
+  return clock.map(({ node, counter }) => ({ who: node, counter }));
 }
 
 // Dots

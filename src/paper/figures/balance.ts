@@ -39,13 +39,9 @@ export interface Spread {
   readonly most: number;
 }
 
-export interface Point {
+export interface Point extends Setting {
   /** The maximum number of entries or bytes. */
   readonly size: number;
-  readonly placement: PlacementStrategy;
-  readonly partitions: number;
-  /** 0 in placement 3. */
-  readonly tokensPerNode: number;
   readonly entries: number;
   /** For the cluster of the first seed. */
   readonly bytes: number;
@@ -127,6 +123,7 @@ function spreadOf(values: readonly number[]): Spread {
 interface Setting {
   readonly placement: PlacementStrategy;
   readonly partitions: number;
+  /** 0 in placement 3. */
   readonly tokensPerNode: number;
 }
 
@@ -199,10 +196,7 @@ const OUT_OF_BALANCE = 0.15;
 /** The placements are compared at this size of metadata. */
 const COMPARED_BYTES = 1_024;
 
-export interface Imbalance {
-  readonly placement: PlacementStrategy;
-  readonly partitions: number;
-  readonly tokensPerNode: number;
+export interface Imbalance extends Setting {
   readonly keys: "uniform" | "zipf";
   /** The share of nodes out of balance, over all periods of a cluster, with its spread over the clusters. */
   readonly low: Spread;
@@ -220,7 +214,8 @@ export function measureImbalance(seeds: number): Imbalance[] {
   return STRATEGIES.flatMap((placement) => {
     const fits = ({ partitions, tokensPerNode }: Setting) =>
       metadataBytes(clusterOf(placement, partitions, tokensPerNode, 1)) <= COMPARED_BYTES;
-    const { partitions, tokensPerNode } = settingsOf(placement).filter(fits).at(-1)!;
+    const setting = settingsOf(placement).filter(fits).at(-1)!;
+    const { partitions, tokensPerNode } = setting;
     const clusters = Array.from({ length: seeds }, (_, i) => clusterOf(placement, partitions, tokensPerNode, i + 1));
     return (["uniform", "zipf"] as const).map((keys): Imbalance => {
       const shares = (requests: number) =>
@@ -240,14 +235,7 @@ export function measureImbalance(seeds: number): Imbalance[] {
             return sum / WINDOWS;
           }),
         );
-      return {
-        placement,
-        partitions,
-        tokensPerNode,
-        keys,
-        low: shares(LOW_REQUESTS),
-        high: shares(PEAK * LOW_REQUESTS),
-      };
+      return { ...setting, keys, low: shares(LOW_REQUESTS), high: shares(PEAK * LOW_REQUESTS) };
     });
   });
 }
@@ -300,11 +288,8 @@ function tableOf(points: readonly Point[]): string[] {
 function verdictLines(unit: string, { sizes, strategy3Best, strategy2Worst }: Verdict): string[] {
   const line = (what: string, where: readonly number[]) => {
     const missing = sizes.filter((size) => !where.includes(size));
-    const came =
-      missing.length === 0
-        ? "yes, at every size"
-        : `at ${where.length} of ${sizes.length} sizes, not at ${missing.join(", ")}`;
-    return `  ${what}: ${came}`;
+    if (missing.length === 0) return `  ${what}: yes, at every size`;
+    return `  ${what}: at ${where.length} of ${sizes.length} sizes, not at ${missing.join(", ")}`;
   };
   return [
     `in ${unit}:`,

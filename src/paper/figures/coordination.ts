@@ -52,15 +52,10 @@ export interface CoordinationFigures {
 }
 
 /** Table 2 of the paper, in milliseconds. */
-export const PAPER_TABLE_2: Readonly<Record<Coordination, { readonly reads: Mechanism; readonly writes: Mechanism }>> =
-  {
-    "server-driven": { reads: { mean: 3.9, p999: 68.9 }, writes: { mean: 4.02, p999: 68.5 } },
-    "client-driven": { reads: { mean: 1.55, p999: 30.4 }, writes: { mean: 1.9, p999: 30.4 } },
-  };
-interface Mechanism {
-  readonly mean: Millis;
-  readonly p999: Millis;
-}
+export const PAPER_TABLE_2: Readonly<Record<Coordination, Record<"reads" | "writes", Omit<Latencies, "median">>>> = {
+  "server-driven": { reads: { mean: 3.9, p999: 68.9 }, writes: { mean: 4.02, p999: 68.5 } },
+  "client-driven": { reads: { mean: 1.55, p999: 30.4 }, writes: { mean: 1.9, p999: 30.4 } },
+};
 
 /**
  * The latency of one message: 0.25 ms x 2^k x u, with u uniform from 1 to 2. k grows by one with probability
@@ -75,107 +70,49 @@ export function drawWay(prng: Prng): Millis {
 
 /** Measures this many requests, half of them reads. The same seed gives the same figures. */
 export function measureCoordination(coordination: Coordination, requests: number, seed: number): CoordinationFigures {
-  return new Measurement(coordination, requests, seed).run();
-}
-
-class Measurement {
-  readonly #coordination: Coordination;
-  readonly #requests: number;
-  readonly #prng: Prng;
-  readonly #simulator: Simulator;
-  readonly #members: NodeId[] = [];
-  readonly #reads: Millis[] = [];
-  readonly #writes: Millis[] = [];
-  #begun = 0;
-  #counting = false;
-  #messages = 0;
-
-  constructor(coordination: Coordination, requests: number, seed: number) {
-    this.#coordination = coordination;
-    this.#requests = requests;
-    this.#prng = Prng.fromNumber(seed);
-    this.#simulator = new Simulator(seed, {
-      makeNode: (options, light) => (light ? new LightClient(options) : new DynamoNode(options)),
-      network: { ...calmNetwork, reordering: true, drawMs: drawWay },
-      storage: { ...calmStorage, commitMs: { min: 0.5, max: 1.5 }, readMs: { min: 0.25, max: 0.75 } },
-      observer: {
-        stepped: (_, __, effects) => {
-          if (!this.#counting) return;
-          for (const effect of effects)
-            if (effect.kind === "send" && /^(replica|coordinate)-/.test(effect.message.kind)) this.#messages++;
-        },
+  const prng = Prng.fromNumber(seed);
+  const [reads, writes]: [Millis[], Millis[]] = [[], []];
+  let [begun, messages] = [0, 0];
+  const simulator = new Simulator(seed, {
+    makeNode: (options, light) => (light ? new LightClient(options) : new DynamoNode(options)),
+    network: { ...calmNetwork, reordering: true, drawMs: drawWay },
+    storage: { ...calmStorage, commitMs: { min: 0.5, max: 1.5 }, readMs: { min: 0.25, max: 0.75 } },
+    observer: {
+      stepped: (_, __, effects) => {
+        for (const effect of effects)
+          if (begun > 0 && effect.kind === "send" && /^(replica|coordinate)-/.test(effect.message.kind)) messages++;
       },
+    },
+  });
+  const { members, lights } = formCluster(simulator, coordination === "client-driven" ? CALLERS : 0);
+
+  function think(light: NodeId | undefined): void {
+    if (begun >= requests) return;
+    begun += 2;
+    simulator.after((prng.below(THINK_MS * 4) + 1) / 4, () => readAndWrite(light));
+  }
+
+  function readAndWrite(light: NodeId | undefined): void {
+    const key = `carts/${prng.below(KEYS)}` as Key;
+    const get: Request = (node, answer) => simulator.get(node, key, {}, answer);
+    ask(light, reads, get, (got) => {
+      if (got.outcome !== "got") throw new Error(`a get of ${key} failed where nothing fails`);
+      const [value, operation] = [utf8Encode(`${begun}`), prng.hex(16) as OperationId];
+      const write = {
+        value,
+        context: got.set.clock,
+        operation,
+        at: simulator.now,
+        w: undefined,
+        policy: "siblings",
+      } as const;
+      const put: Request = (node, answer) => simulator.put(node, key, write, { prefer: got.first }, answer);
+      ask(light, writes, put, () => think(light));
     });
   }
 
-  run(): CoordinationFigures {
-    const simulator = this.#simulator;
-    const config = { ...defaultConfig, capacity: 1 };
-    const found = parametersFrom({ n: 3, r: 2, w: 2, partitions: PARTITIONS });
-    for (let i = 0; i < MEMBERS; i++) {
-      const seeds = this.#members.slice(0, 1);
-      const options = { name: `n${i}`, config: { ...config, zone: `zone-${i}` }, seeds };
-      this.#members.push(simulator.add(i === 0 ? { ...options, found } : options));
-    }
-    simulator.runUntil(SETTLE_MS);
-    const seeds = this.#members.slice(0, 1);
-    const callers = Array.from({ length: this.#coordination === "client-driven" ? CALLERS : 0 }, (_, i) =>
-      simulator.add({ name: `caller${i}`, config, seeds, light: true }),
-    );
-    simulator.runUntil(2 * SETTLE_MS);
-    this.#counting = true;
-    for (let i = 0; i < CALLERS; i++) this.#think(callers[i]);
-    while (this.#reads.length + this.#writes.length < this.#requests) simulator.step();
-    return {
-      coordination: this.#coordination,
-      reads: latenciesOf(this.#reads),
-      writes: latenciesOf(this.#writes),
-      requests: this.#requests,
-      messagesPerRequest: this.#messages / this.#requests,
-    };
-  }
-
-  #think(light: NodeId | undefined): void {
-    if (this.#begun >= this.#requests) return;
-    this.#begun += 2;
-    this.#simulator.after((this.#prng.below(THINK_MS * 4) + 1) / 4, () => this.#readAndWrite(light));
-  }
-
-  #readAndWrite(light: NodeId | undefined): void {
-    const simulator = this.#simulator;
-    const key = `carts/${this.#prng.below(KEYS)}` as Key;
-    this.#ask(
-      light,
-      this.#reads,
-      (node, answer) => simulator.get(node, key, {}, answer),
-      (got) => {
-        if (got.outcome !== "got") throw new Error(`a get of ${key} failed where nothing fails`);
-        const write = {
-          value: utf8Encode(`${this.#begun}`),
-          context: got.set.clock,
-          operation: this.#prng.hex(16) as OperationId,
-          at: simulator.now,
-          w: undefined,
-          policy: "siblings",
-        } as const;
-        this.#ask(
-          light,
-          this.#writes,
-          (node, answer) => simulator.put(node, key, write, { prefer: got.first }, answer),
-          () => this.#think(light),
-        );
-      },
-    );
-  }
-
   /** Asks the light client, or a random member across the network, and records how long the client waited. */
-  #ask(
-    light: NodeId | undefined,
-    waited: Millis[],
-    ask: (node: NodeId, answer: (result: ClientResult | undefined) => void) => void,
-    done: (result: ClientResult) => void,
-  ): void {
-    const simulator = this.#simulator;
+  function ask(light: NodeId | undefined, waited: Millis[], send: Request, done: (result: ClientResult) => void): void {
     const from = simulator.now;
     const answered = (result: ClientResult | undefined): void => {
       if (result === undefined || result.outcome === "failed")
@@ -183,15 +120,34 @@ class Measurement {
       waited.push(simulator.now - from);
       done(result);
     };
-    if (light !== undefined) {
-      ask(light, answered);
-      return;
-    }
-    const member = this.#prng.pick(this.#members)!;
-    simulator.after(drawWay(this.#prng), () =>
-      ask(member, (result) => simulator.after(drawWay(this.#prng), () => answered(result))),
-    );
+    if (light !== undefined) return send(light, answered);
+    const member = prng.pick(members)!;
+    const travel = (arrive: () => void): void => simulator.after(drawWay(prng), arrive);
+    travel(() => send(member, (result) => travel(() => answered(result))));
   }
+
+  for (let i = 0; i < CALLERS; i++) think(lights[i]);
+  while (reads.length + writes.length < requests) simulator.step();
+  const messagesPerRequest = messages / requests;
+  return { coordination, reads: latenciesOf(reads), writes: latenciesOf(writes), requests, messagesPerRequest };
+}
+
+type Request = (node: NodeId, answer: (result: ClientResult | undefined) => void) => void;
+
+function formCluster(simulator: Simulator, lightClients: number): { members: NodeId[]; lights: NodeId[] } {
+  const config = { ...defaultConfig, capacity: 1 };
+  const found = parametersFrom({ n: 3, r: 2, w: 2, partitions: PARTITIONS });
+  const members: NodeId[] = [];
+  for (let i = 0; i < MEMBERS; i++) {
+    const options = { name: `n${i}`, config: { ...config, zone: `zone-${i}` }, seeds: members.slice(0, 1) };
+    members.push(simulator.add(i === 0 ? { ...options, found } : options));
+  }
+  simulator.runUntil(SETTLE_MS);
+  const lights = Array.from({ length: lightClients }, (_, i) =>
+    simulator.add({ name: `caller${i}`, config, seeds: members.slice(0, 1), light: true }),
+  );
+  simulator.runUntil(2 * SETTLE_MS);
+  return { members, lights };
 }
 
 function latenciesOf(waited: readonly Millis[]): Latencies {
@@ -205,23 +161,23 @@ function latenciesOf(waited: readonly Millis[]): Latencies {
 }
 
 export function formatCoordination(figures: readonly CoordinationFigures[]): string {
-  const ms = (value: Millis): string => value.toFixed(2).padStart(11);
-  const lines = figures.map(
-    ({ coordination, reads, writes }) =>
-      `${coordination.padEnd(14)}${[reads.p999, writes.p999, reads.mean, writes.mean, reads.median, writes.median].map(ms).join("")}`,
+  const row = (name: string, cells: readonly (string | Millis)[]): string =>
+    name.padEnd(14) + cells.map((cell) => (typeof cell === "string" ? cell : cell.toFixed(2)).padStart(11)).join("");
+  const lines = figures.map(({ coordination, reads, writes }) =>
+    row(coordination, [reads.p999, writes.p999, reads.mean, writes.mean, reads.median, writes.median]),
   );
   const paper = figures.map(({ coordination }) => {
     const { reads, writes } = PAPER_TABLE_2[coordination];
-    return `${coordination.padEnd(14)}${[reads.p999, writes.p999, reads.mean, writes.mean].map(ms).join("")}`;
+    return row(coordination, [reads.p999, writes.p999, reads.mean, writes.mean]);
   });
-  const head = `${"".padEnd(14)}${["p99.9 get", "p99.9 put", "mean get", "mean put"].map((word) => word.padStart(11)).join("")}`;
+  const head = ["p99.9 get", "p99.9 put", "mean get", "mean put"];
   return [
     `Latency as callers see it, in milliseconds of virtual time: ${MEMBERS} members, N=3 R=2 W=2, ${figures[0]?.requests ?? 0} requests each`,
-    `${head}${["p50 get", "p50 put"].map((word) => word.padStart(11)).join("")}`,
+    row("", [...head, "p50 get", "p50 put"]),
     ...lines,
     "",
     "Table 2 of the paper, for the direction and the ratio; its milliseconds are those of another network",
-    head,
+    row("", head),
     ...paper,
   ].join("\n");
 }

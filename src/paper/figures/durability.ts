@@ -86,13 +86,11 @@ class Cluster {
   reported = 0;
   readonly #prng: Prng;
   readonly #mode: Mode;
-  readonly #onPut: (startedAt: Millis, elapsedMs: Millis | undefined) => void;
   #puts = 0;
 
-  constructor(seed: number, mode: Mode, onPut: (startedAt: Millis, elapsedMs: Millis | undefined) => void) {
+  constructor(seed: number, mode: Mode) {
     this.#prng = Prng.fromNumber(seed);
     this.#mode = mode;
-    this.#onPut = onPut;
     this.simulator = new Simulator(seed, {
       makeNode: (options) => new DynamoNode(options),
       network: { ...calmNetwork, latencyMs: { min: 1, max: 3 } },
@@ -110,12 +108,8 @@ class Cluster {
       peerRequestsPerSecond: Infinity,
       peerBackgroundPerSecond: Infinity,
     };
-    const founder = this.simulator.add({
-      name: "n0",
-      config,
-      found: parametersFrom({ n: 3, r: 2, w: 2, partitions: 16 }),
-      seeds: [],
-    });
+    const found = parametersFrom({ n: 3, r: 2, w: 2, partitions: 16 });
+    const founder = this.simulator.add({ name: "n0", config, found, seeds: [] });
     for (let i = 1; i < NODES; i++) this.simulator.add({ name: `n${i}`, config, seeds: [founder] });
     this.simulator.runUntil(WARM_UP_MS);
     // The first buffered write of a node only stores that it now buffers, so do this before the measurement.
@@ -124,12 +118,12 @@ class Cluster {
   }
 
   /** Sends puts at a constant rate for this long. */
-  load(forMs: Millis): void {
+  load(forMs: Millis, onPut?: (startedAt: Millis, elapsedMs: Millis | undefined) => void): void {
     const until = this.simulator.now + forMs;
     const next = (): void => {
       if (this.simulator.now >= until) return;
       const startedAt = this.simulator.now;
-      this.#put((elapsedMs) => this.#onPut(startedAt, elapsedMs));
+      this.#put((elapsedMs) => onPut?.(startedAt, elapsedMs));
       this.simulator.after(this.#prng.below(PUT_EVERY_MS * 8) / 4, next);
     };
     next();
@@ -141,14 +135,8 @@ class Cluster {
     const key = `k${this.#puts++}` as Key;
     const { dw } = MODE_OF[this.#mode];
     const startedAt = this.simulator.now;
-    const write = {
-      value: utf8Encode(key),
-      context: [],
-      operation: this.#prng.hex(16) as OperationId,
-      at: 0,
-      w: undefined,
-      dw,
-    };
+    const operation = this.#prng.hex(16) as OperationId;
+    const write = { value: utf8Encode(key), context: [], operation, at: 0, w: undefined, dw };
     this.simulator.put(node, key, write, {}, (result) => {
       const isPut = result?.outcome === "put";
       if (isPut) this.acknowledged.push(key);
@@ -176,8 +164,9 @@ export function measureLatency(seed: number, mode: Mode, seconds: number): Laten
   const parts = Array.from({ length: INTERVALS }, () => new Histogram());
   let failed = 0;
   const runMs = seconds * 1_000;
-  let from = 0;
-  const cluster = new Cluster(seed, mode, (startedAt, elapsedMs) => {
+  const cluster = new Cluster(seed, mode);
+  const from = cluster.simulator.now;
+  cluster.load(runMs, (startedAt, elapsedMs) => {
     if (elapsedMs === undefined) {
       failed++;
       return;
@@ -186,19 +175,10 @@ export function measureLatency(seed: number, mode: Mode, seconds: number): Laten
     all.add(micros);
     parts[Math.min(INTERVALS - 1, Math.floor(((startedAt - from) * INTERVALS) / runMs))]!.add(micros);
   });
-  from = cluster.simulator.now;
-  cluster.load(runMs);
   cluster.simulator.runUntil(from + runMs + 6_000);
   const ms = (histogram: Histogram, percent: number): number => Math.round(histogram.percentile(percent) / 100) / 10;
-  return {
-    mode,
-    puts: all.count,
-    failed,
-    p50Ms: ms(all, 50),
-    p99Ms: ms(all, 99),
-    p999Ms: ms(all, 99.9),
-    series: parts.map((part) => ms(part, 99.9)),
-  };
+  const series = parts.map((part) => ms(part, 99.9));
+  return { mode, puts: all.count, failed, p50Ms: ms(all, 50), p99Ms: ms(all, 99), p999Ms: ms(all, 99.9), series };
 }
 
 /** Ends all nodes at the same time under load, once in each of several new clusters. */
@@ -208,7 +188,7 @@ export function measureLoss(seed: number, mode: Mode, fault: Loss["fault"], tria
   let lostMax = 0;
   let reported = 0;
   for (let trial = 0; trial < trials; trial++) {
-    const cluster = new Cluster(seed + trial, mode, () => {});
+    const cluster = new Cluster(seed + trial, mode);
     cluster.load(10_000);
     cluster.simulator.runUntil(cluster.simulator.now + 500 + 37 * trial);
     cluster.end(fault === "power fails");

@@ -235,18 +235,12 @@ class Crowd {
   }
 
   #fail(runMs: Millis): void {
-    switch (this.#population.fails) {
-      case "nothing":
-        return;
-      case "a node, now and then":
-        this.#nowAndThen(CRASH_EVERY_MS, () => this.#crashOne());
-        return;
-      case "the network, now and then":
-        this.#nowAndThen(CUT_EVERY_MS, () => this.#cutSome());
-        return;
-      case "a node once, the network once":
-        this.#shop.simulator.after(runMs / 3, () => this.#crashOne());
-        this.#shop.simulator.after((2 * runMs) / 3, () => this.#cutSome());
+    const { fails } = this.#population;
+    if (fails === "a node, now and then") this.#nowAndThen(CRASH_EVERY_MS, () => this.#crashOne());
+    if (fails === "the network, now and then") this.#nowAndThen(CUT_EVERY_MS, () => this.#cutSome());
+    if (fails === "a node once, the network once") {
+      this.#shop.simulator.after(runMs / 3, () => this.#crashOne());
+      this.#shop.simulator.after((2 * runMs) / 3, () => this.#cutSome());
     }
   }
 
