@@ -15,11 +15,11 @@ export interface Invite {
   /** 32 bytes in base64url. */
   readonly secret: string;
   /** The shared cart that the link opens, if any. */
-  readonly cart?: string;
+  readonly cart?: string | undefined;
   /** This tab can shop, but stores no data for others. */
-  readonly light?: true;
+  readonly light?: boolean;
   /** The cluster has no server. Its tabs find each other within one browser, and the link works only there. */
-  readonly sameBrowser?: true;
+  readonly sameBrowser?: boolean;
   /** The role of this tab in a class that uses the cluster. */
   readonly class?: "pupil" | "teacher";
 }
@@ -42,6 +42,11 @@ export function fragmentOf(invite: Invite): string {
   return `#/shop?cluster=${invite.cluster}&secret=${invite.secret}${cart}${light}${place}${role}`;
 }
 
+/** The whole link, to this page. */
+export function linkOf(invite: Invite): string {
+  return `${location.origin}${location.pathname}${fragmentOf(invite)}`;
+}
+
 /** Finds the invite in a link, a fragment or a text around one; undefined if there is no complete one. */
 export function parseInvite(text: string): Invite | undefined {
   if (text.length > LINK_LENGTH_MAX) return undefined;
@@ -52,15 +57,15 @@ export function parseInvite(text: string): Invite | undefined {
   const secret = fields.get("secret") ?? "";
   const cart = fields.get("cart") ?? undefined;
   if (!CLUSTER.test(cluster) || !SECRET.test(secret)) return undefined;
-  const light = fields.has("light") ? ({ light: true } as const) : {};
-  const place = fields.has("same-browser") ? ({ sameBrowser: true } as const) : {};
-  const role = fields.has("teach")
-    ? ({ class: "teacher" } as const)
-    : fields.has("class")
-      ? ({ class: "pupil" } as const)
-      : {};
-  const shared = cart !== undefined && isCartId(cart) ? { cart } : {};
-  return { cluster, secret, ...shared, ...light, ...place, ...role };
+  return {
+    cluster,
+    secret,
+    ...(cart !== undefined && isCartId(cart) && { cart }),
+    ...(fields.has("light") && { light: true }),
+    ...(fields.has("same-browser") && { sameBrowser: true }),
+    ...(fields.has("class") && { class: "pupil" }),
+    ...(fields.has("teach") && { class: "teacher" }),
+  };
 }
 
 /** Makes an invite to a new cluster with a random name and secret. */

@@ -35,17 +35,8 @@ export class KeptMap<Value> {
 
   async #with<T>(work: (database: IDBPDatabase) => Promise<T>, otherwise: T): Promise<T> {
     try {
-      const store = this.#store;
-      const database = await openDB(this.#database, 1, {
-        upgrade(upgraded) {
-          upgraded.createObjectStore(store);
-        },
-      });
-      try {
-        return await work(database);
-      } finally {
-        database.close();
-      }
+      const database = await openDB(this.#database, 1, { upgrade: (fresh) => fresh.createObjectStore(this.#store) });
+      return await work(database).finally(() => database.close());
     } catch {
       return otherwise; // storage is blocked or full
     }

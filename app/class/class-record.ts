@@ -51,7 +51,8 @@ export type Answer = v.InferOutput<typeof answerSchema>;
 export const NOTHING_ON: ClassNow = { n: 0, frozen: false };
 
 export const nowCodec = jsonOf("class", nowSchema);
-export const answersCodec = jsonOf("list of answers", v.pipe(v.array(answerSchema), v.maxLength(ANSWERS_MAX)));
+const answersSchema = v.pipe(v.array(answerSchema), v.maxLength(ANSWERS_MAX), v.readonly());
+export const answersCodec = jsonOf("list of answers", answersSchema);
 
 /** Checks a message from another page of this browser as strictly as data from the store. */
 export function answerIn(data: unknown): Pick<Answer, "assignment" | "seed" | "answer"> | undefined {
@@ -59,11 +60,13 @@ export function answerIn(data: unknown): Pick<Answer, "assignment" | "seed" | "a
   return checked.success ? checked.output : undefined;
 }
 
-/** The state with the highest number. If two have the same number, every node picks the same one. */
-export const latestNow: Reconcile<ClassNow> = pairwise((a, b) => {
+/** The one with the higher number. If both have the same, every node picks the same one. */
+function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
   if (a.n !== b.n) return a.n > b.n ? a : b;
   return JSON.stringify(a) >= JSON.stringify(b) ? a : b;
-});
+}
+
+export const latestNow: Reconcile<ClassNow> = pairwise(later);
 
 function keyOf({ pupil, assignment, seed }: Answer): string {
   return `${pupil} ${assignment} ${seed}`;
@@ -72,14 +75,7 @@ function keyOf({ pupil, assignment, seed }: Answer): string {
 /** Merges the lists and keeps each pupil's latest answer to each assignment. */
 export const allAnswers: Reconcile<readonly Answer[]> = (lists) => {
   const latest = new Map<string, Answer>();
-  for (const answer of lists.flat()) {
-    const known = latest.get(keyOf(answer));
-    const isLater =
-      known === undefined ||
-      answer.n > known.n ||
-      (answer.n === known.n && JSON.stringify(answer) > JSON.stringify(known));
-    if (isLater) latest.set(keyOf(answer), answer);
-  }
+  for (const answer of lists.flat()) latest.set(keyOf(answer), later(latest.get(keyOf(answer)) ?? answer, answer));
   return [...latest.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)).slice(0, ANSWERS_MAX);
 };
 

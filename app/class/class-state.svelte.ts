@@ -37,10 +37,7 @@ export class ClassState {
   constructor(store: Store, signal: AbortSignal) {
     this.#signal = signal;
     this.#now = store.bucket("class", { codec: nowCodec, reconcile: latestNow });
-    this.#answers = store.bucket("class", {
-      codec: { encode: (answers) => answersCodec.encode([...answers]), decode: (bytes) => answersCodec.decode(bytes) },
-      reconcile: allAnswers,
-    });
+    this.#answers = store.bucket("class", { codec: answersCodec, reconcile: allAnswers });
   }
 
   /**

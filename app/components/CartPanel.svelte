@@ -7,7 +7,7 @@
   import { priceOfCart } from "../state/cart-price.ts";
   import { count, errorCode, errorWords, listed, price, unreadWords } from "../words.ts";
   import { goTo } from "./focus.ts";
-  import { strategyName } from "./strategy-words.ts";
+  import { STRATEGY_NAMES } from "./strategy-words.ts";
 
   let {
     cart,
@@ -63,8 +63,8 @@
     if (of.notice.kind === "checked-out") return `Thank you! ${count(of.notice.copies, "book")} bought.`;
     const { strategy, versions, chosen } = of.notice;
     return chosen
-      ? `${count(versions, "version")} of this cart were merged into one, as you chose: ${strategyName(strategy)}.`
-      : `There ${versions === 1 ? "was" : "were"} ${count(versions, "version")} of this cart. Your change merged them in the default way: ${strategyName(strategy)}.`;
+      ? `${count(versions, "version")} of this cart were merged into one, as you chose: ${STRATEGY_NAMES[strategy]}.`
+      : `There ${versions === 1 ? "was" : "were"} ${count(versions, "version")} of this cart. Your change merged them in the default way: ${STRATEGY_NAMES[strategy]}.`;
   }
 
   function change(event: SubmitEvent): void {

@@ -4,7 +4,7 @@
   import type { Quantities } from "../../src/reconcile/quantities.ts";
   import type { CartState, Version } from "../state/cart.svelte.ts";
   import { count, listed, shortNode, timeOfDay, versionName } from "../words.ts";
-  import { namedAmong, outcomeWords, strategyIdea, strategyName } from "./strategy-words.ts";
+  import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES } from "./strategy-words.ts";
 
   let { cart, self, titleOf }: { cart: CartState; self: string | undefined; titleOf: (id: string) => string } =
     $props();
@@ -134,10 +134,10 @@
         <li class="card stack outcome" data-testid="outcome" data-strategy={outcome.strategy}>
           <div>
             <h3 class="name">
-              {strategyName(outcome.strategy)}
+              {STRATEGY_NAMES[outcome.strategy]}
               {#if outcome.strategy === defaultCartStrategy}<span class="default small">default</span>{/if}
             </h3>
-            <p class="small soft">{strategyIdea(outcome.strategy)}</p>
+            <p class="small soft">{STRATEGY_IDEAS[outcome.strategy]}</p>
           </div>
           {@render items(outcome.quantities)}
           <ul class="small effects" data-testid="outcome-effects">

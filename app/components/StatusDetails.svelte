@@ -1,32 +1,25 @@
 <!-- For the curious: all nodes, the ring, and the latest events at this node. -->
 <script lang="ts">
-  import type { NodeInfo } from "../../src/api.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { noteWords, shortNode, timeOfDay } from "../words.ts";
+  import { shortNode, timeOfDay } from "../words.ts";
   import { nodeMarks } from "./node-marks.ts";
   import NodeMark from "./NodeMark.svelte";
   import RingView from "./RingView.svelte";
+  import { noteWords } from "./note-words.ts";
 
   let { cluster, cartKey }: { cluster: ClusterState; cartKey: string } = $props();
 
   const owners = $derived(cluster.snapshot >= 0 ? (cluster.store?.ring().owners ?? []) : []);
   const marks = $derived(nodeMarks(cluster.nodes.filter((node) => node.capacity > 0).map((node) => node.node)));
 
-  function linkWord(node: NodeInfo): string {
-    if (node.self) return "this tab";
-    switch (node.link) {
-      case "webrtc":
-        return "direct (WebRTC)";
-      case "websocket":
-        return "to the server";
-      case "relayed":
-        return "relayed by the server";
-      case "memory":
-        return "in memory";
-      case undefined:
-        return "none";
-    }
-  }
+  const LINK_WORDS = {
+    webrtc: "direct (WebRTC)",
+    websocket: "to the server",
+    relayed: "relayed by the server",
+    memory: "in memory",
+    none: "none",
+  };
+  const REACH_WORDS = { up: "answers", suspect: "has been silent for a while", down: "is away" };
 </script>
 
 <details class="card" data-testid="details">
@@ -61,13 +54,11 @@
                 <code>{shortNode(node.node)}</code>
               </th>
               <td>
-                {node.reachability === "up"
-                  ? "answers"
-                  : node.reachability === "suspect"
-                    ? "has been silent for a while"
-                    : "is away"}{node.hidden ? ", in the background" : ""}{node.capacity === 0 ? ", keeps no data" : ""}
+                {REACH_WORDS[node.reachability]}{node.hidden ? ", in the background" : ""}{node.capacity === 0
+                  ? ", keeps no data"
+                  : ""}
               </td>
-              <td>{linkWord(node)}</td>
+              <td>{node.self ? "this tab" : LINK_WORDS[node.link ?? "none"]}</td>
               <td class="number">{node.tokens}</td>
               <td class="number">{node.partitionsHeld}</td>
               <td class="number">{node.hintsOwed}</td>

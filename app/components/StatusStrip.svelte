@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { PreferenceEntry } from "../../src/api.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { count, faultWord, isServer, listed, shortNode, statusWord } from "../words.ts";
+  import { count, FAULT_WORDS, isServer, listed, shortNode, statusWord } from "../words.ts";
 
   let { cluster, owners }: { cluster: ClusterState; owners: readonly PreferenceEntry[] } = $props();
 
@@ -46,18 +46,12 @@
     cut === "all" ? "cut off by hand" : cut === "none" ? "" : `cut from ${count(Number(cut), "node")} by hand`,
   );
 
-  function roleWord(entry: PreferenceEntry): string {
-    switch (entry.role) {
-      case "owner":
-        return "owner";
-      case "joining":
-        return "owner, still copying";
-      case "holder":
-        return "former owner, needed until the new one is ready";
-      case "fallback":
-        return "stand-in";
-    }
-  }
+  const ROLE_WORDS: Readonly<Record<PreferenceEntry["role"], string>> = {
+    owner: "owner",
+    joining: "owner, still copying",
+    holder: "former owner, needed until the new one is ready",
+    fallback: "stand-in",
+  };
 </script>
 
 <section class="strip" aria-label="Where this tab stands" data-testid="status">
@@ -90,7 +84,7 @@
         data-tone="bad"
         data-testid="status-faults"
         title="These faults were set on purpose, in the lab or in code. You can end them in the lab."
-        >On purpose: {listed(faults.map(faultWord))}</span
+        >On purpose: {listed(faults.map((fault) => FAULT_WORDS[fault]))}</span
       >{/if}
     {#if sentence !== "" && !isStopped}
       <span
@@ -118,12 +112,12 @@
           data-node={entry.node}
           data-role={entry.role}
           data-reachable={entry.reachable}
-          title={roleWord(entry)}
+          title={ROLE_WORDS[entry.role]}
           >{shortNode(entry.node)}{entry.node === self
             ? " (this tab)"
             : servers.includes(entry.node)
               ? " (server)"
-              : ""}{entry.role === "owner" ? "" : `, ${roleWord(entry)}`}{entry.reachable ? "" : ", away"}</span
+              : ""}{entry.role === "owner" ? "" : `, ${ROLE_WORDS[entry.role]}`}{entry.reachable ? "" : ", away"}</span
         >
       {/each}
     </p>

@@ -3,34 +3,19 @@
 import type { Comparison, Difference, Outcome } from "../../src/reconcile/cart-comparison.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
 import type { CartStrategy } from "../../src/reconcile/cart-names.ts";
-import { unreachable } from "../../src/base/assert.ts";
-import { listed, versionName } from "../words.ts";
+import { listed, versionName, count } from "../words.ts";
 
-export function strategyName(strategy: CartStrategy): string {
-  switch (strategy) {
-    case "union":
-      return "union of all versions";
-    case "observed-remove":
-      return "observed-remove";
-    case "yjs":
-      return "Yjs";
-    default:
-      return unreachable(strategy);
-  }
-}
+export const STRATEGY_NAMES: Readonly<Record<CartStrategy, string>> = {
+  union: "union of all versions",
+  "observed-remove": "observed-remove",
+  yjs: "Yjs",
+};
 
-export function strategyIdea(strategy: CartStrategy): string {
-  switch (strategy) {
-    case "union":
-      return "The paper’s way: every book of every version, in the largest number that any version has.";
-    case "observed-remove":
-      return "Every copy has a tag of its own. A removal deletes only the tags that it saw.";
-    case "yjs":
-      return "A ready-made library for shared documents. The number of copies is one field; the last to set it wins.";
-    default:
-      return unreachable(strategy);
-  }
-}
+export const STRATEGY_IDEAS: Readonly<Record<CartStrategy, string>> = {
+  union: "The paper’s way: every book of every version, in the largest number that any version has.",
+  "observed-remove": "Every copy has a tag of its own. A removal deletes only the tags that it saw.",
+  yjs: "A ready-made library for shared documents. The number of copies is one field; the last to set it wins.",
+};
 
 /**
  * Describes one outcome in at least one sentence, such as "Brings back Walden (removed in version B)."
@@ -46,7 +31,7 @@ export function outcomeWords(
   const who = (difference: Difference): string => listed(difference.versions.map(nameOf));
   /** Names only the book if all its copies come or go, otherwise their number, too. */
   const told = ({ item, copies }: Difference, rest: Quantities | undefined): string =>
-    rest?.has(item) === true ? `${copies === 1 ? "1 copy" : `${copies} copies`} of ${titleOf(item)}` : titleOf(item);
+    rest?.has(item) === true ? `${count(copies, "copy", "copies")} of ${titleOf(item)}` : titleOf(item);
   const sentences = [
     ...outcome.broughtBack.map((back) => `Brings back ${told(back, faithful)} (removed in ${who(back)}).`),
     ...outcome.lost.map((lost) => `Loses ${told(lost, outcome.quantities)} (added in ${who(lost)}).`),

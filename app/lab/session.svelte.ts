@@ -10,10 +10,10 @@
  */
 
 import type { Millis, NodeId, RequestId } from "../../src/core/protocol/identifiers.ts";
-import type { LabAction } from "../../src/lab/worlds/actions.ts";
+import { type LabAction, isRequest } from "../../src/lab/worlds/actions.ts";
 import { defaultLabOptions, type LabOptions } from "../../src/lab/worlds/options.ts";
 import { requestsIn } from "../../src/lab/views/request-waterfall.ts";
-import { type RunLink, decodeRun, encodeRun } from "../../src/lab/time/run-link.ts";
+import { type RunLink, encodeRun } from "../../src/lab/time/run-link.ts";
 import { Timeline } from "../../src/lab/time/timeline.ts";
 import type { LabTime } from "../../src/lab/time/lab-time.ts";
 import { LabError, type Flight, type LabNode, type LabWorld } from "../../src/lab/worlds/world.ts";
@@ -45,7 +45,6 @@ export interface Scene {
   readonly cuts: readonly { readonly from: NodeId; readonly to: NodeId }[];
   /** Actions that are still to come, if this moment is in the past. */
   readonly upcoming: number;
-  readonly acts: number;
 }
 
 export class LabSession {
@@ -95,11 +94,6 @@ export class LabSession {
       );
     }
     this.refresh();
-  }
-
-  /** Throws `LabError` if the text is not a run. */
-  static fromText(text: string): LabSession {
-    return new LabSession(decodeRun(text));
   }
 
   /** Starts at the beginning of a round, after all moves before it. */
@@ -186,45 +180,41 @@ export class LabSession {
    */
   act(act: LabAction): boolean {
     const before = this.live === undefined ? 0 : (requestsIn(this.live.recording.trace).at(-1) ?? 0);
-    try {
-      this.#time.act(act);
-    } catch (error) {
-      if (!(error instanceof LabError)) throw error;
-      this.refusal = error.message;
-      return false;
-    }
-    this.refusal = "";
-    const isRequest = act.do === "put" || act.do === "get" || act.do === "delete";
+    if (!this.#attempt(() => this.#time.act(act))) return false;
     if (this.live !== undefined) {
-      if (isRequest) this.#awaited = { node: act.node, key: act.key, after: before };
+      if (isRequest(act)) this.#awaited = { node: act.node, key: act.key, after: before };
       this.live.time.follow();
       this.start();
       this.refresh();
       return true;
     }
     this.refresh();
-    if (isRequest) this.request = requestsIn(this.scene.world.trace).at(-1);
+    if (isRequest(act)) this.request = requestsIn(this.scene.world.trace).at(-1);
     return true;
   }
 
   /** Replaces this run with a new one; true if it could be made. */
   begin(options: LabOptions): boolean {
     if (this.#run === undefined) return false;
-    try {
-      this.#run = new Timeline({ options, acts: [] });
-    } catch (error) {
-      if (!(error instanceof LabError)) throw error;
-      this.refusal = error.message;
-      return false;
-    }
+    if (!this.#attempt(() => (this.#run = new Timeline({ options, acts: [] })))) return false;
     this.pause();
-    this.refusal = "";
     this.request = undefined;
     this.flight = undefined;
     this.wire = OPEN_FILTER;
     this.node = options.nodes[0]?.name;
     this.refresh();
     return true;
+  }
+
+  #attempt(change: () => unknown): boolean {
+    try {
+      change();
+      this.refusal = "";
+    } catch (error) {
+      if (!(error instanceof LabError)) throw error;
+      this.refusal = error.message;
+    }
+    return this.refusal === "";
   }
 
   /** Performs the moves one after the other, and lets time pass where they wait. */
@@ -262,8 +252,7 @@ export class LabSession {
     const { world, now, beginsAt, endsAt, upcoming } = this.#time;
     const number = ((this.scene as Scene | undefined)?.number ?? 0) + 1;
     const { nodes, cuts } = world;
-    const acts = this.#run?.run.acts.length ?? this.live?.recording.actsDone ?? 0;
-    this.scene = { number, world, now, beginsAt, endsAt, nodes, cuts, upcoming: upcoming.length, acts };
+    this.scene = { number, world, now, beginsAt, endsAt, nodes, cuts, upcoming: upcoming.length };
     this.node ??= nodes[0]?.name;
     this.#find();
     this.#drawFrame();

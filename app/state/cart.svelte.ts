@@ -153,12 +153,7 @@ export class CartState {
   }
 
   add(book: string): Promise<void> {
-    return this.#edit({ book, change: (copies) => Math.min(copies + 1, Math.max(copies, QUANTITY_MAX)) });
-  }
-
-  set(book: string, copies: number): Promise<void> {
-    const wanted = Math.max(0, Math.min(QUANTITY_MAX, Math.trunc(copies)));
-    return this.#edit({ book, change: () => wanted });
+    return this.step(book, 1);
   }
 
   /** Changes the number of copies by `by`, whatever it is by then. */
@@ -167,7 +162,7 @@ export class CartState {
   }
 
   remove(book: string): Promise<void> {
-    return this.set(book, 0);
+    return this.#edit({ book, change: () => 0 });
   }
 
   /** Merges the versions last shown by this strategy, and stores the result. */
@@ -212,10 +207,9 @@ export class CartState {
         if (fault !== undefined) throw fault;
         const merged = this.conflicted;
         const versions = this.versions.length;
-        const base =
-          merged && carts.length > 0
-            ? reconcileCarts(carts, defaultCartStrategy, this.#writer, this.#shopper())
-            : (carts[0] ?? EMPTY_CART);
+        const base = merged
+          ? reconcileCarts(carts, defaultCartStrategy, this.#writer, this.#shopper())
+          : (carts[0] ?? EMPTY_CART);
         const copies = edit.change(base.items.get(edit.book) ?? 0);
         const next = setCopies(base, edit.book, copies, this.#writer, this.#shopper());
         await this.#put(next, edit);
@@ -228,12 +222,8 @@ export class CartState {
 
   /** Runs one piece of work after another. A failure is shown, and the next one still runs. */
   #inTurn(work: () => Promise<void>): Promise<void> {
-    this.#turn = this.#turn.then(async () => {
-      try {
-        await work();
-      } catch (error) {
-        if (!this.#signal.aborted) this.error = error;
-      }
+    this.#turn = this.#turn.then(work).catch((error: unknown) => {
+      if (!this.#signal.aborted) this.error = error;
     });
     return this.#turn;
   }
@@ -277,13 +267,8 @@ export class CartState {
 
   /** Stores what only the page has, if there is anything. */
   async #saveAgain(): Promise<void> {
-    const unsaved = this.#unsaved;
-    if (unsaved === undefined) return;
-    try {
-      await this.#send(unsaved);
-    } catch {
-      // Still only on the page; the next look tries again.
-    }
+    // If this fails, the next look tries again.
+    if (this.#unsaved !== undefined) await this.#send(this.#unsaved).catch(() => undefined);
   }
 
   async #put(cart: Cart, edit?: Edit): Promise<void> {
@@ -307,11 +292,8 @@ export class CartState {
 
   async #send(unsaved: Unsaved, context: Context | undefined = this.#memory.context): Promise<void> {
     const { bytes, operation } = unsaved;
-    const { result, confirmed } = await keptPut(this.#store, this.key, bytes, {
-      context,
-      operation,
-      timeoutMs: WRITE_TIMEOUT_MS,
-    });
+    const options = { context, operation, timeoutMs: WRITE_TIMEOUT_MS };
+    const { result, confirmed } = await keptPut(this.#store, this.key, bytes, options);
     this.#unsaved = undefined;
     this.#memory.wrote(versionOf(unsaved), result.context);
     this.kept = confirmed ? "confirmed" : "one";

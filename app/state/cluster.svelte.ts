@@ -13,9 +13,8 @@ import type { Invite } from "../invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../remembered.ts";
 import { seedAddress } from "../server.ts";
-import { FaultChannel } from "./fault-channel.ts";
+import { FaultChannel, type Sides } from "./fault-channel.ts";
 import { setShopBuckets } from "./shop-buckets.ts";
-import { pause } from "./waiting.ts";
 
 export type OpenStore = (options: OpenStoreOptions) => Promise<Store>;
 
@@ -83,10 +82,9 @@ export class ClusterState {
     await this.store?.close();
     const { cluster, secret, light = false, sameBrowser = false } = this.invite;
     const found = !light && tabFact(cluster, "founding") !== undefined;
-    let store: Store | undefined;
     try {
       const seeds = [sameBrowser ? "same-browser" : seedAddress()];
-      store = await this.#openStore({ cluster, secret, seeds, found, light, removeAfterMs: REMOVE_AFTER_MS });
+      const store = await this.#openStore({ cluster, secret, seeds, found, light, removeAfterMs: REMOVE_AFTER_MS });
       if (stop.signal.aborted) return void (await store.close());
       this.store = store;
       window.tabring = { store };
@@ -131,7 +129,7 @@ export class ClusterState {
   }
 
   /** Cuts all links between the two sides. Every tab of this browser cuts its own. */
-  split(sides: readonly [readonly NodeId[], readonly NodeId[]]): void {
+  split(sides: Sides): void {
     this.#faultChannel.split(sides);
     this.#applySplit(sides);
   }
@@ -142,7 +140,7 @@ export class ClusterState {
     this.#applyHeal();
   }
 
-  #applySplit(sides: readonly [readonly NodeId[], readonly NodeId[]]): void {
+  #applySplit(sides: Sides): void {
     const self = this.status?.node;
     if (self === undefined || this.store === undefined) return;
     const [own, other] = sides[0].includes(self) ? sides : [sides[1], sides[0]];
@@ -161,22 +159,10 @@ export class ClusterState {
     store.on("status", () => this.#take(store), { signal });
     store.on("membership", () => this.#take(store), { signal });
     store.on("trace", ({ note }) => this.#note(note), { signal });
-    store.on(
-      "refused",
-      (refusal) => {
-        if (this.ready) this.refusal = refusal;
-      },
-      { signal },
-    );
+    store.on("refused", (refusal) => (this.refusal = this.ready ? refusal : this.refusal), { signal });
     this.#take(store);
-    void this.#keepFresh(store, signal);
-  }
-
-  async #keepFresh(store: Store, signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      await pause(REFRESH_MS, signal);
-      if (!signal.aborted) this.#take(store);
-    }
+    const timer = setInterval(() => this.#take(store), REFRESH_MS);
+    signal.addEventListener("abort", () => clearInterval(timer));
   }
 
   #refresh(): void {

@@ -5,11 +5,18 @@
  * Each cluster has its own channel. It does not reach tabs of other browsers, but cutting one end of a link is enough.
  */
 
+import * as v from "valibot";
 import { isNodeId, MEMBERS_MAX, type NodeId } from "../../src/core/protocol/identifiers.ts";
 
 export type Sides = readonly [readonly NodeId[], readonly NodeId[]];
 
-type FaultMessage = { readonly kind: "split"; readonly sides: Sides } | { readonly kind: "heal" };
+const node = v.custom<NodeId>((data) => typeof data === "string" && isNodeId(data));
+const side = v.pipe(v.array(node), v.maxLength(MEMBERS_MAX), v.readonly());
+const faultMessage = v.variant("kind", [
+  v.object({ kind: v.literal("split"), sides: v.pipe(v.strictTuple([side, side]), v.readonly()) }),
+  v.object({ kind: v.literal("heal") }),
+]);
+type FaultMessage = v.InferOutput<typeof faultMessage>;
 
 export interface FaultListener {
   split(sides: Sides): void;
@@ -29,35 +36,19 @@ export class FaultChannel {
   }
 
   split(sides: Sides): void {
-    this.#post({ kind: "split", sides });
+    this.#channel.postMessage({ kind: "split", sides } satisfies FaultMessage);
   }
 
   heal(): void {
-    this.#post({ kind: "heal" });
+    this.#channel.postMessage({ kind: "heal" } satisfies FaultMessage);
   }
 
   close(): void {
     this.#channel.close();
   }
-
-  #post(message: FaultMessage): void {
-    this.#channel.postMessage(message);
-  }
 }
 
 /** Parses a message from another tab; undefined if this page does not know it. */
 export function parseFaultMessage(data: unknown): FaultMessage | undefined {
-  if (typeof data !== "object" || data === null || !("kind" in data)) return undefined;
-  if (data.kind === "heal") return { kind: "heal" };
-  if (data.kind !== "split" || !("sides" in data) || !Array.isArray(data.sides)) return undefined;
-  const [one, other, ...more] = (data.sides as unknown[]).map(nodesOf);
-  return one !== undefined && other !== undefined && more.length === 0
-    ? { kind: "split", sides: [one, other] }
-    : undefined;
-}
-
-function nodesOf(list: unknown): readonly NodeId[] | undefined {
-  if (!Array.isArray(list) || list.length > MEMBERS_MAX) return undefined;
-  const nodes = (list as unknown[]).filter((node): node is NodeId => typeof node === "string" && isNodeId(node));
-  return nodes.length === list.length ? nodes : undefined;
+  return v.is(faultMessage, data) ? data : undefined;
 }

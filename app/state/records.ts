@@ -42,18 +42,12 @@ export function jsonOf<T>(name: string, schema: v.GenericSchema<unknown, T>): Co
   return {
     encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
     decode: (bytes) => {
-      let parsed: unknown;
       try {
-        parsed = JSON.parse(new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes));
+        return v.parse(schema, JSON.parse(new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes)));
       } catch {
-        parsed = undefined; // refused below, like anything else of the wrong shape
+        const message = `This ${name} in the store cannot be read. It was left as it is.`;
+        throw new MalformedMessageError(message, "malformed-record");
       }
-      const checked = v.safeParse(schema, parsed);
-      if (checked.success) return checked.output;
-      throw new MalformedMessageError(
-        `This ${name} in the store cannot be read. It was left as it is.`,
-        "malformed-record",
-      );
     },
   };
 }

@@ -19,8 +19,8 @@ import {
   observedQuantities,
   observedRemoveCart,
   setObservedQuantity,
-  type CopyRange,
   type ObservedCart,
+  rangesOf,
 } from "./observed-remove-cart.ts";
 import { NO_QUANTITIES, quantitiesEqual, sortedMap, type Quantities } from "./quantities.ts";
 import { Writer } from "./writer.ts";
@@ -135,24 +135,6 @@ export function encodeCart(cart: Cart): Uint8Array {
   const bytes = encodeJson(toJson(cart));
   if (bytes.length > CART_BYTES_MAX) throw new CartTooLargeError(bytes.length);
   return bytes;
-}
-
-function rangesOf(list: unknown): readonly CopyRange[] | undefined {
-  if (!Array.isArray(list) || list.length === 0) return undefined;
-  const ranges: CopyRange[] = [];
-  for (const entry of list as unknown[]) {
-    if (!Array.isArray(entry) || entry.length !== 3) return undefined;
-    const [writer, from, to] = entry as [unknown, unknown, unknown];
-    const first = positiveOf(from);
-    const last = positiveOf(to);
-    if (typeof writer !== "string" || first === undefined || last === undefined || last < first) return undefined;
-    const before = ranges.at(-1);
-    const ordered =
-      before === undefined || before.writer < writer || (before.writer === writer && before.to + 1 < first);
-    if (!ordered) return undefined;
-    ranges.push({ writer, from: first, to: last });
-  }
-  return ranges;
 }
 
 function wellFormed(cart: Cart): boolean {

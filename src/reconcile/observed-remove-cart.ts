@@ -15,6 +15,7 @@ import { assert } from "../base/assert.ts";
 import { compareText, sortedMap, type Quantities } from "./quantities.ts";
 import { pairwise, type Reconcile } from "./strategy.ts";
 import type { Writer } from "./writer.ts";
+import { positiveOf } from "./canonical-json.ts";
 
 /** The tags (writer, from) to (writer, to), inclusive: copies that one writer added. */
 export interface CopyRange {
@@ -134,3 +135,22 @@ export const observedRemoveCart: Reconcile<ObservedCart> = pairwise((a, b) => {
   }
   return { seen: sortedMap(seen), copies: sortedMap(copies) };
 });
+
+/** The ranges in parsed JSON; undefined if it has another form or they are out of order. */
+export function rangesOf(list: unknown): readonly CopyRange[] | undefined {
+  if (!Array.isArray(list) || list.length === 0) return undefined;
+  const ranges: CopyRange[] = [];
+  for (const entry of list as unknown[]) {
+    if (!Array.isArray(entry) || entry.length !== 3) return undefined;
+    const [writer, from, to] = entry as [unknown, unknown, unknown];
+    const first = positiveOf(from);
+    const last = positiveOf(to);
+    if (typeof writer !== "string" || first === undefined || last === undefined || last < first) return undefined;
+    const before = ranges.at(-1);
+    const ordered =
+      before === undefined || before.writer < writer || (before.writer === writer && before.to + 1 < first);
+    if (!ordered) return undefined;
+    ranges.push({ writer, from: first, to: last });
+  }
+  return ranges;
+}

@@ -94,12 +94,8 @@ export function answerTo({ options, before, task }: Posed): readonly string[] {
 
 export function answerWords({ task }: Posed, answer: readonly string[]): string {
   if (task.by === "doing") return task.words;
-  return (
-    task.choices
-      .filter(({ id }) => answer.includes(id))
-      .map(({ words }) => words)
-      .join(", ") || "none of them"
-  );
+  const chosen = task.choices.filter(({ id }) => answer.includes(id));
+  return chosen.map(({ words }) => words).join(", ") || "none of them";
 }
 
 export function isRight(chosen: readonly string[], answer: readonly string[]): boolean {

@@ -2,19 +2,36 @@
 
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
-import { type Move, answers, holdersOf, lastFound, nodesNamed, optionsWith, wait } from "../lessons/lesson.ts";
+import {
+  type Move,
+  answers,
+  holdersOf,
+  lastFound,
+  nodesNamed,
+  optionsWith,
+  wait,
+  get,
+  put,
+  node,
+} from "../lessons/lesson.ts";
 import { type Assignment, type Posed, Draws, played } from "./assignment.ts";
 
 const SHOPPERS = ["ada", "ben", "chidi", "dora", "emil", "fatma", "goran", "hana", "ines", "jonas"] as const;
 
-function drawnWorld(assignment: string, seed: number) {
-  const draws = new Draws(assignment, seed);
-  const count = 5 + draws.below(3);
-  const options: LabOptions = optionsWith({ seed: draws.below(1_000_000), nodes: nodesNamed(count) });
-  const names = options.nodes.map(({ name }) => name);
-  const key = `carts/${draws.one(SHOPPERS)}`;
-  return { draws, options, names, key };
+type Drawn = Pick<Posed, "options" | "key"> & { readonly draws: Draws; readonly names: readonly string[] };
+type Question = Omit<Posed, "options" | "before" | "key"> & Partial<Posed>;
+
+/** Draws a cluster and a key from the seed. By default the lab shows that key, and nothing has happened before. */
+function assignment(id: string, title: string, ask: (drawn: Drawn) => Question): Assignment {
+  const pose = (seed: number): Posed => {
+    const draws = new Draws(id, seed);
+    const count = 5 + draws.below(3);
+    const options = optionsWith({ seed: draws.below(1_000_000), nodes: nodesNamed(count) });
+    const names = options.nodes.map(({ name }) => name);
+    const key = `carts/${draws.one(SHOPPERS)}`;
+    return { options, key, before: [], ...ask({ draws, options, names, key }) };
+  };
+  return { id, title, pose };
 }
 
 function asChoices(names: readonly string[]): readonly { readonly id: string; readonly words: string }[] {
@@ -36,207 +53,153 @@ function hintKeepers(world: LabWorld, key: string, forName: string): string[] {
     .map(({ name }) => name);
 }
 
-const owners: Assignment = {
-  id: "owners",
-  title: "Whose key is it?",
-  pose(seed): Posed {
-    const { options, names, key } = drawnWorld("owners", seed);
-    return {
-      options,
-      before: [],
-      // Another key than in the question: the pupil looks that one up, or counts along the ring.
-      key: "carts/nobody",
-      panel: "key",
-      question: `Which nodes own ${key}?`,
-      task: {
-        by: "choosing",
-        choices: asChoices(names),
-        several: true,
-        moves: [],
-        read: (world) => walkOf(world, key).owners,
-      },
-      why: "The hash of a key, a number computed from its name, leads to a token on the ring. From there the walk goes clockwise until it has found N different nodes: the owners. Type the key into the Key panel to see it.",
-    };
+const owners = assignment("owners", "Whose key is it?", ({ names, key }) => ({
+  // Another key than in the question: the pupil looks that one up, or counts along the ring.
+  key: "carts/nobody",
+  panel: "key",
+  question: `Which nodes own ${key}?`,
+  task: {
+    by: "choosing",
+    choices: asChoices(names),
+    several: true,
+    moves: [],
+    read: (world) => walkOf(world, key).owners,
   },
-};
+  why: "The hash of a key, a number computed from its name, leads to a token on the ring. From there the walk goes clockwise until it has found N different nodes: the owners. Type the key into the Key panel to see it.",
+}));
 
-const hintKeeper: Assignment = {
-  id: "hint-keeper",
-  title: "Who keeps the hint?",
-  pose(seed): Posed {
-    const { draws, options, names, key } = drawnWorld("hint-keeper", seed);
-    const walk = walkOf(played(options, []), key);
-    const away = draws.one(walk.owners);
-    const caller = draws.one(names.filter((name) => name !== away));
-    return {
-      options,
-      before: [],
-      key,
-      panel: "key",
-      question: `Node ${away} crashes. Fifteen seconds later, when all nodes have noticed, somebody writes ${key} at ${caller}. Which node keeps the hint for ${away}, the write that it misses?`,
-      task: {
-        by: "choosing",
-        choices: [...asChoices(names), { id: "none", words: "none: the write fails" }],
-        several: false,
-        moves: [
-          { do: "crash", node: away },
-          wait(15_000),
-          { do: "put", node: caller, key, value: "one book", context: "none" },
-          wait(3_000),
-        ],
-        read: (world) => {
-          const keepers = hintKeepers(world, key, away);
-          return keepers.length === 0 ? ["none"] : keepers;
-        },
+const hintKeeper = assignment("hint-keeper", "Who keeps the hint?", ({ draws, options, names, key }) => {
+  const walk = walkOf(played(options, []), key);
+  const away = draws.one(walk.owners);
+  const caller = draws.one(names.filter((name) => name !== away));
+  return {
+    panel: "key",
+    question: `Node ${away} crashes. Fifteen seconds later, when all nodes have noticed, somebody writes ${key} at ${caller}. Which node keeps the hint for ${away}, the write that it misses?`,
+    task: {
+      by: "choosing",
+      choices: [...asChoices(names), { id: "none", words: "none: the write fails" }],
+      several: false,
+      moves: [{ do: "crash", node: away }, wait(15_000), put(caller, key, "one book", "none"), wait(3_000)],
+      read: (world) => {
+        const keepers = hintKeepers(world, key, away);
+        return keepers.length === 0 ? ["none"] : keepers;
       },
-      why: "The first node after the owners in the walk replaces the one that is away. It keeps the write with a note for whom it is. It does not matter which node received the request.",
-    };
-  },
-};
+    },
+    why: "The first node after the owners in the walk replaces the one that is away. It keeps the write with a note for whom it is. It does not matter which node received the request.",
+  };
+});
 
-const lacking: Assignment = {
-  id: "lacking-owner",
-  title: "Which owner lacks it?",
-  pose(seed): Posed {
-    const { draws, options, names, key } = drawnWorld("lacking-owner", seed);
-    const walk = walkOf(played(options, []), key);
-    const away = draws.one(walk.owners);
-    const caller = draws.one(names.filter((name) => name !== away));
-    const backFor = draws.one([0, 500, 20_000]);
-    return {
-      options,
-      before: [
-        { do: "put", node: caller, key, value: "first", context: "none" },
-        wait(2_000),
-        { do: "crash", node: away },
-        wait(12_000),
-        { do: "put", node: caller, key, value: "last", context: "own" },
-        wait(2_000),
-        ...(backFor === 0 ? [] : [{ do: "restart", node: away } as const, wait(backFor)]),
+const lacking = assignment("lacking-owner", "Which owner lacks it?", ({ draws, options, names, key }) => {
+  const walk = walkOf(played(options, []), key);
+  const away = draws.one(walk.owners);
+  const caller = draws.one(names.filter((name) => name !== away));
+  const backFor = draws.one([0, 500, 20_000]);
+  return {
+    before: [
+      put(caller, key, "first", "none"),
+      wait(2_000),
+      { do: "crash", node: away },
+      wait(12_000),
+      put(caller, key, "last", "own"),
+      wait(2_000),
+      ...(backFor === 0 ? [] : [{ do: "restart", node: away } as const, wait(backFor)]),
+    ],
+    key: "carts/nobody",
+    panel: "trace",
+    question: `${key} was written, then ${away} crashed, and ${key} was written again${backFor === 0 ? "" : `; ${away} came back ${backFor / 1_000} seconds ago`}. Which owners lack the last write now?`,
+    task: {
+      by: "choosing",
+      choices: [...asChoices(walk.owners), { id: "none", words: "none of them" }],
+      several: true,
+      moves: [],
+      read: (world) => {
+        const lack = walk.owners.filter((name) => !valuesAt(world, node(world, name).id, key).includes("last"));
+        return lack.length === 0 ? ["none"] : lack;
+      },
+    },
+    why: "Another node keeps the missed write as a hint. It delivers the hint when it notices that the owner is back, which takes a moment.",
+  };
+});
+
+const versions = assignment("versions-found", "How many versions?", ({ draws, names, key }) => {
+  const [reader] = draws.some(names, 1);
+  const before: Move[] = [];
+  const told: string[] = [];
+  const writes = 2 + draws.below(3);
+  for (let i = 0; i < writes; i++) {
+    const node = draws.one(names);
+    const value = `V${i + 1}`;
+    const reads = i > 0 && draws.below(2) === 0;
+    if (reads) before.push(get(node, key), wait(1_000));
+    before.push({ do: "put", node, key, value, context: reads ? "seen" : "none" }, wait(1_000));
+    told.push(`${node} ${reads ? "reads, then writes" : "writes without reading first"} ${value}`);
+  }
+  return {
+    panel: "versions",
+    question: `One after the other: ${told.join("; ")}. How many versions of ${key} does a read at ${reader!} then find?`,
+    task: {
+      by: "choosing",
+      choices: Array.from({ length: writes }, (_, i) => ({ id: String(i + 1), words: String(i + 1) })),
+      several: false,
+      moves: [...before, get(reader!, key), wait(1_000)],
+      read: (world) => [String(lastFound(world, key).length)],
+    },
+    why: "A write replaces only the versions that its writer had read. All others stay beside it, however late the write comes.",
+  };
+});
+
+const quorum = assignment("acknowledged", "Is it acknowledged?", ({ draws, names, key }) => {
+  const size = 1 + draws.below(3);
+  const side = draws.some(names, size);
+  const caller = side[0]!;
+  const w = 1 + draws.below(3);
+  return {
+    panel: "request",
+    question: `The network is cut: ${[...side].sort().join(", ")} on one side, all others on the other. When both sides have noticed, somebody writes ${key} at ${caller} and waits for ${w} of N = 3 answers. What happens?`,
+    task: {
+      by: "choosing",
+      choices: [
+        { id: "ok", words: "It is acknowledged" },
+        { id: "failed", words: "It fails: too few nodes answer" },
       ],
-      key: "carts/nobody",
-      panel: "trace",
-      question: `${key} was written, then ${away} crashed, and ${key} was written again${backFor === 0 ? "" : `; ${away} came back ${backFor / 1_000} seconds ago`}. Which owners lack the last write now?`,
-      task: {
-        by: "choosing",
-        choices: [...asChoices(walk.owners), { id: "none", words: "none of them" }],
-        several: true,
-        moves: [],
-        read: (world) => {
-          const lack = walk.owners.filter((name) => {
-            const { id } = world.nodes.find((node) => node.name === name)!;
-            return !valuesAt(world, id, key).includes("last");
-          });
-          return lack.length === 0 ? ["none"] : lack;
-        },
-      },
-      why: "Another node keeps the missed write as a hint. It delivers the hint when it notices that the owner is back, which takes a moment.",
-    };
-  },
-};
+      several: false,
+      moves: [
+        { do: "cut", side, other: names.filter((name) => !side.includes(name)) },
+        wait(15_000),
+        put(caller, key, "one book", "none", { w }),
+        wait(20_000),
+      ],
+      read: (world) => [answers(world, key).at(-1)?.event.outcome === "ok" ? "ok" : "failed"],
+    },
+    why: "A sloppy quorum counts the first reachable nodes of the walk, owners or not. So the write succeeds if this side has enough nodes, whichever they are.",
+  };
+});
 
-const versions: Assignment = {
-  id: "versions-found",
-  title: "How many versions?",
-  pose(seed): Posed {
-    const { draws, options, names, key } = drawnWorld("versions-found", seed);
-    const [reader] = draws.some(names, 1);
-    const before: Move[] = [];
-    const told: string[] = [];
-    const writes = 2 + draws.below(3);
-    for (let i = 0; i < writes; i++) {
-      const node = draws.one(names);
-      const value = `V${i + 1}`;
-      const reads = i > 0 && draws.below(2) === 0;
-      if (reads) before.push({ do: "get", node, key }, wait(1_000));
-      before.push({ do: "put", node, key, value, context: reads ? "seen" : "none" }, wait(1_000));
-      told.push(`${node} ${reads ? "reads, then writes" : "writes without reading first"} ${value}`);
-    }
-    return {
-      options,
-      before: [],
-      key,
-      panel: "versions",
-      question: `One after the other: ${told.join("; ")}. How many versions of ${key} does a read at ${reader!} then find?`,
-      task: {
-        by: "choosing",
-        choices: Array.from({ length: writes }, (_, i) => ({ id: String(i + 1), words: String(i + 1) })),
-        several: false,
-        moves: [...before, { do: "get", node: reader!, key }, wait(1_000)],
-        read: (world) => [String(lastFound(world, key).length)],
+const makeVersions = assignment("make-versions", "Make versions stand side by side", ({ draws, names, key }) => {
+  const wanted = 2 + draws.below(3);
+  return {
+    before: [put(names[0]!, key, "the first", "none"), wait(1_000)],
+    panel: "key",
+    question: `There is one version of ${key}. Make every disk that has the key hold exactly ${wanted} versions, side by side.`,
+    task: {
+      by: "doing",
+      isDone: (world) => {
+        const holders = holdersOf(world, key);
+        return holders.length > 0 && holders.every(({ id }) => valuesAt(world, id, key).length === wanted);
       },
-      why: "A write replaces only the versions that its writer had read. All others stay beside it, however late the write comes.",
-    };
-  },
-};
-
-const quorum: Assignment = {
-  id: "acknowledged",
-  title: "Is it acknowledged?",
-  pose(seed): Posed {
-    const { draws, options, names, key } = drawnWorld("acknowledged", seed);
-    const size = 1 + draws.below(3);
-    const side = draws.some(names, size);
-    const caller = side[0]!;
-    const w = 1 + draws.below(3);
-    return {
-      options,
-      before: [],
-      key,
-      panel: "request",
-      question: `The network is cut: ${[...side].sort().join(", ")} on one side, all others on the other. When both sides have noticed, somebody writes ${key} at ${caller} and waits for ${w} of N = 3 answers. What happens?`,
-      task: {
-        by: "choosing",
-        choices: [
-          { id: "ok", words: "It is acknowledged" },
-          { id: "failed", words: "It fails: too few nodes answer" },
-        ],
-        several: false,
-        moves: [
-          { do: "cut", side, other: names.filter((name) => !side.includes(name)) },
-          wait(15_000),
-          { do: "put", node: caller, key, value: "one book", context: "none", w },
-          wait(20_000),
-        ],
-        read: (world) => [answers(world, key).at(-1)?.event.outcome === "ok" ? "ok" : "failed"],
+      tell: (world) => {
+        const counts = holdersOf(world, key).map(({ id, name }) => `${name} has ${valuesAt(world, id, key).length}`);
+        return `${counts.join(", ")} of ${wanted}.`;
       },
-      why: "A sloppy quorum counts the first reachable nodes of the walk, owners or not. So the write succeeds if this side has enough nodes, whichever they are.",
-    };
-  },
-};
-
-const makeVersions: Assignment = {
-  id: "make-versions",
-  title: "Make versions stand side by side",
-  pose(seed): Posed {
-    const { draws, options, names, key } = drawnWorld("make-versions", seed);
-    const wanted = 2 + draws.below(3);
-    return {
-      options,
-      before: [{ do: "put", node: names[0]!, key, value: "the first", context: "none" }, wait(1_000)],
-      key,
-      panel: "key",
-      question: `There is one version of ${key}. Make every disk that has the key hold exactly ${wanted} versions, side by side.`,
-      task: {
-        by: "doing",
-        isDone: (world) => {
-          const holders = holdersOf(world, key);
-          return holders.length > 0 && holders.every(({ id }) => valuesAt(world, id, key).length === wanted);
-        },
-        tell: (world) => {
-          const counts = holdersOf(world, key).map(({ id, name }) => `${name} has ${valuesAt(world, id, key).length}`);
-          return `${counts.join(", ")} of ${wanted}.`;
-        },
-        moves: Array.from({ length: wanted - 1 }, (_, i): Move[] => [
-          { do: "put", node: names[i + 1]!, key, value: `number ${i + 2}`, context: "none" },
-          wait(2_000),
-        ]).flat(),
-        words: `${wanted - 1} blind ${wanted === 2 ? "write" : "writes"}, with time for each to arrive everywhere`,
-      },
-      why: "A write whose writer has read nothing replaces nothing.",
-    };
-  },
-};
+      moves: Array.from({ length: wanted - 1 }, (_, i): Move[] => [
+        put(names[i + 1]!, key, `number ${i + 2}`, "none"),
+        wait(2_000),
+      ]).flat(),
+      words: `${wanted - 1} blind ${wanted === 2 ? "write" : "writes"}, with time for each to arrive everywhere`,
+    },
+    why: "A write whose writer has read nothing replaces nothing.",
+  };
+});
 
 function valuesAt(world: LabWorld, id: LabWorld["nodes"][number]["id"], key: string): readonly string[] {
   const decoder = new TextDecoder();

@@ -21,6 +21,7 @@
   import type { SeedVisit } from "../seeds/seed-visit.ts";
   import type { TabsVisit } from "../tabs/tabs-visit.ts";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
+  import { decodeRun } from "../../../src/lab/time/run-link.ts";
 
   let {
     run,
@@ -110,7 +111,7 @@
     if (posed !== undefined) return LabSession.forLesson({ ...posed, rounds: [] }, 0);
     if (run === undefined) return new LabSession();
     try {
-      return LabSession.fromText(run);
+      return new LabSession(decodeRun(run));
     } catch (error) {
       if (!(error instanceof LabError)) throw error;
       broken = error.message;

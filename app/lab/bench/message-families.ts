@@ -3,7 +3,6 @@
  */
 
 import type { Flight } from "../../../src/lab/worlds/world.ts";
-import { unreachable } from "../../../src/base/assert.ts";
 
 export type Family = "request" | "write" | "read" | "hint" | "repair" | "tree" | "copy" | "gossip" | "ping";
 
@@ -59,66 +58,37 @@ export const FAMILIES: Readonly<Record<Family, FamilyLook>> = {
   ping: { word: "ping", meaning: "are you there?", outline: "M-1.8 0A1.8 1.8 0 1 1 1.8 0A1.8 1.8 0 1 1 -1.8 0Z" },
 };
 
+/** The first word of a kind of message. */
+type Topic<Kind = Flight["kind"]> = Kind extends `${infer First}-${string}` ? First : Kind;
+
+const BY_TOPIC: Readonly<Record<Topic, Family>> = {
+  coordinate: "request",
+  replica: "read",
+  follow: "read",
+  tree: "tree",
+  leaf: "tree",
+  fetch: "tree",
+  recent: "tree",
+  reap: "tree",
+  transfer: "copy",
+  release: "copy",
+  known: "copy",
+  sizes: "copy",
+  archive: "copy",
+  gossip: "gossip",
+  channel: "gossip",
+  load: "gossip",
+  light: "gossip",
+  view: "gossip",
+  statistics: "gossip",
+  ping: "ping",
+  pong: "ping",
+  probe: "ping",
+};
+
 /** `role` is that of the message within its request, if it belongs to one. */
 export function familyOf(kind: Flight["kind"], role: Flight["role"]): Family {
-  switch (kind) {
-    case "coordinate-get":
-    case "coordinate-put":
-    case "coordinate-reply":
-      return "request";
-    case "replica-put":
-      return role === "hint" || role === "handoff" ? "hint" : role === "repair" ? "repair" : "write";
-    case "replica-put-reply":
-      return "write";
-    case "replica-get":
-    case "replica-get-reply":
-      return "read";
-    case "tree-request":
-    case "tree-reply":
-    case "leaf-request":
-    case "leaf-reply":
-    case "fetch-request":
-    case "fetch-reply":
-    case "recent-request":
-    case "recent-reply":
-    case "reap-watch-request":
-    case "reap-watch-reply":
-    case "reap-proof-request":
-    case "reap-proof-reply":
-    case "reap-drop":
-      return "tree";
-    case "transfer-request":
-    case "transfer-page":
-    case "release-request":
-    case "release-reply":
-    case "known-request":
-    case "known-reply":
-    case "sizes-request":
-    case "sizes-reply":
-    case "archive-request":
-    case "archive-page":
-      return "copy";
-    case "follow-request":
-    case "follow-page":
-    case "follow-news":
-      return "read";
-    case "gossip-digest":
-    case "gossip-versions":
-    case "gossip-news":
-    case "channel-message":
-    case "load-news":
-    case "light-hello":
-    case "view-request":
-    case "view-reply":
-    case "statistics-request":
-    case "statistics-reply":
-      return "gossip";
-    case "ping":
-    case "pong":
-    case "probe":
-    case "probe-reply":
-      return "ping";
-    default:
-      return unreachable(kind);
-  }
+  if (kind === "replica-put")
+    return role === "hint" || role === "handoff" ? "hint" : role === "repair" ? "repair" : "write";
+  return kind === "replica-put-reply" ? "write" : BY_TOPIC[kind.split("-")[0] as Topic];
 }

@@ -25,9 +25,8 @@ import {
   reconciledQuantities,
   setCopies,
 } from "../../../src/reconcile/cart.ts";
-import { lastWriteWins } from "../../../src/reconcile/last-write-wins.ts";
 import type { Quantities } from "../../../src/reconcile/quantities.ts";
-import type { Written } from "./shoppers.ts";
+import { type Written, latest } from "./shoppers.ts";
 
 export const strategies = ["last-write-wins", ...cartStrategies] as const;
 export type Strategy = (typeof strategies)[number];
@@ -64,11 +63,6 @@ export function readCarts(texts: readonly string[], writes: ReadonlyMap<string, 
     return cart === undefined || write === undefined ? [] : [{ text, cart, ...write }];
   });
 }
-
-const latest = lastWriteWins<ReadCart>(
-  ({ at }) => at,
-  ({ operation }) => operation,
-);
 
 /** Needs at least one cart. */
 export function boardOf(read: readonly ReadCart[]): Board {
@@ -113,10 +107,6 @@ function inHand(texts: readonly string[], writer: CartWriter, by: string): Cart 
 }
 
 function merged(read: readonly ReadCart[], strategy: CartStrategy, writer: CartWriter, by: string): Cart {
-  return reconcileCarts(
-    read.map(({ cart }) => cart),
-    strategy,
-    writer,
-    by,
-  );
+  const carts = read.map(({ cart }) => cart);
+  return reconcileCarts(carts, strategy, writer, by);
 }

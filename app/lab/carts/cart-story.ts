@@ -6,7 +6,7 @@
  * without Yjs. The test beside this file creates them again and compares.
  */
 
-import type { Move } from "../lessons/lesson.ts";
+import { type Move, get, put, wait } from "../lessons/lesson.ts";
 
 /** Dune and Emma. */
 export const BOTH_HAVE =
@@ -18,21 +18,11 @@ export const LAPTOP_HAS =
 export const PHONE_HAS =
   '[1,"phone",[["dune",1]],[["aaaaaaaaaaaaaaa0",2]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]]],"0102aad5aad5aad52a002801056974656d730464756e65017d012101056974656d7304656d6d610101aad5aad5aad52a010101"]';
 
-const wait = (forMs: number): Move => ({ do: "wait", forMs });
+/** The nodes of the reader, the phone and the laptop, and the two sides of the cut. */
+type Roles = Record<"reader" | "phone" | "laptop", string> & Record<"side" | "other", readonly string[]>;
 
-/**
- * The two sides of the cut, and the nodes of the phone, the laptop and the reader. Undefined for fewer than
- * three nodes.
- */
-export function rolesAmong(names: readonly string[]):
-  | {
-      readonly reader: string;
-      readonly phone: string;
-      readonly laptop: string;
-      readonly side: readonly string[];
-      readonly other: readonly string[];
-    }
-  | undefined {
+/** Undefined for fewer than three nodes. */
+export function rolesAmong(names: readonly string[]): Roles | undefined {
   const [reader, phone] = names;
   const laptop = names.at(-1);
   if (reader === undefined || phone === undefined || laptop === undefined || names.length < 3) return undefined;
@@ -46,12 +36,12 @@ export function storyBegins(names: readonly string[], key: string): readonly Mov
   if (roles === undefined) return [];
   const { reader, phone, laptop, side, other } = roles;
   return [
-    { do: "get", node: reader, key },
+    get(reader, key),
     wait(500),
-    { do: "put", node: reader, key, value: BOTH_HAVE, context: "seen" },
+    put(reader, key, BOTH_HAVE, "seen"),
     wait(500),
-    { do: "get", node: phone, key },
-    { do: "get", node: laptop, key },
+    get(phone, key),
+    get(laptop, key),
     wait(500),
     { do: "cut", side, other },
     wait(3_000),
@@ -64,13 +54,13 @@ export function storyGoesOn(names: readonly string[], key: string): readonly Mov
   if (roles === undefined) return [];
   const { reader, phone, laptop } = roles;
   return [
-    { do: "put", node: laptop, key, value: LAPTOP_HAS, context: "seen", w: 1 },
+    put(laptop, key, LAPTOP_HAS, "seen", { w: 1 }),
     wait(2_000),
-    { do: "put", node: phone, key, value: PHONE_HAS, context: "seen", w: 1 },
+    put(phone, key, PHONE_HAS, "seen", { w: 1 }),
     wait(2_000),
     { do: "heal" },
     wait(20_000),
-    { do: "get", node: reader, key },
+    get(reader, key),
     wait(1_000),
   ];
 }

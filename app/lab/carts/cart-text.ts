@@ -6,12 +6,12 @@
  * that are not read here are not checked here.
  */
 
-import { pairsOf, positiveOf } from "../../../src/reconcile/canonical-json.ts";
+import { pairsOf, positiveOf, decodeJson } from "../../../src/reconcile/canonical-json.ts";
 import {
-  type CopyRange,
   type ObservedCart,
   observedQuantities,
   observedRemoveCart,
+  rangesOf,
 } from "../../../src/reconcile/observed-remove-cart.ts";
 import { unionCart } from "../../../src/reconcile/cart-union.ts";
 import { NO_QUANTITIES, type Quantities, sortedMap } from "../../../src/reconcile/quantities.ts";
@@ -35,30 +35,13 @@ export function titleOf(id: string): string {
 
 /** Undefined if the text is not a cart. */
 export function plainCart(text: string): PlainCart | undefined {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    return undefined; // any text may be a value
-  }
+  const json = decodeJson(new TextEncoder().encode(text), Infinity);
   if (!Array.isArray(json) || json[0] !== 1 || typeof json[1] !== "string") return undefined;
   const items = pairsOf(json[2], positiveOf);
   const seen = pairsOf(json[3], positiveOf);
   const copies = pairsOf(json[4], rangesOf);
   if (items === undefined || seen === undefined || copies === undefined) return undefined;
   return { by: json[1], items: sortedMap(items), observed: { seen: sortedMap(seen), copies: sortedMap(copies) } };
-}
-
-function rangesOf(list: unknown): readonly CopyRange[] | undefined {
-  if (!Array.isArray(list)) return undefined;
-  const ranges: CopyRange[] = [];
-  for (const entry of list as unknown[]) {
-    const [writer, from, to] = Array.isArray(entry) ? (entry as unknown[]) : [];
-    const [first, last] = [positiveOf(from), positiveOf(to)];
-    if (typeof writer !== "string" || first === undefined || last === undefined) return undefined;
-    ranges.push({ writer, from: first, to: last });
-  }
-  return ranges;
 }
 
 /** The paper's merge of these values: the union. Values that are not carts are left out. */

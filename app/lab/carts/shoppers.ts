@@ -7,7 +7,7 @@
 
 import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/protocol/identifiers.ts";
 import type { PutContext } from "../../../src/lab/worlds/actions.ts";
-import type { LabNode, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import { type LabNode, type TraceRecord, type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
 
 export interface InHand {
   /** Empty if the shopper found nothing or deleted the cart. */
@@ -70,31 +70,20 @@ export function writesOf(trace: readonly TraceRecord[], key: string): ReadonlyMa
   return writes;
 }
 
+/** Needs at least one write. */
+export function latest<Each extends Written>(writes: readonly Each[]): Each {
+  return writes.reduce((a, b) => (b.at > a.at || (b.at === a.at && b.operation > a.operation) ? b : a));
+}
+
 /** The text that "last write wins" keeps; undefined if none of them was stored. */
 export function latestOf(texts: readonly string[], writes: ReadonlyMap<string, Written>): string | undefined {
-  let best: (Written & { readonly text: string }) | undefined;
-  for (const text of texts) {
-    const write = writes.get(text);
-    if (write === undefined) continue;
-    if (best === undefined || write.at > best.at || (write.at === best.at && write.operation > best.operation))
-      best = { ...write, text };
-  }
-  return best?.text;
+  const stored = [...writes].flatMap(([text, write]) => (texts.includes(text) ? [{ ...write, text }] : []));
+  return stored.length === 0 ? undefined : latest(stored).text;
 }
 
 /** How many answers to wait for: the usual number, or fewer if this node reaches fewer nodes, itself included. */
-export function quorumAt(
-  usual: number,
-  node: NodeId,
-  nodes: readonly LabNode[],
-  cuts: readonly { readonly from: NodeId; readonly to: NodeId }[],
-): number {
-  const reached = nodes.filter(
-    ({ id, state, isLight }) =>
-      id === node ||
-      (state === "running" &&
-        !isLight &&
-        !cuts.some(({ from, to }) => (from === id && to === node) || (from === node && to === id))),
-  );
+export function quorumAt(usual: number, node: NodeId, nodes: readonly LabNode[], cuts: LabWorld["cuts"]): number {
+  const cutOff = new Set(cuts.flatMap(({ from, to }) => (from === node ? [to] : to === node ? [from] : [])));
+  const reached = nodes.filter((each) => each.id === node || (isServing(each) && !cutOff.has(each.id)));
   return Math.max(1, Math.min(usual, reached.length));
 }

@@ -12,9 +12,11 @@ import {
   node,
   nodesNamed,
   optionsWith,
-  percentiles,
   round,
   wait,
+  byRead,
+  get,
+  put,
 } from "./lesson.ts";
 
 /** Its owners are c, a and d, in this order. */
@@ -22,13 +24,12 @@ const KEY = "carts/ada";
 const five = optionsWith({ nodes: nodesNamed(5) });
 const strict = optionsWith({ nodes: nodesNamed(3) });
 
-/** How long callers waited for each successful operation of this kind. */
-function waited(world: LabWorld, operation: "get" | "put"): readonly Millis[] {
+/** How long callers waited for each successful put. */
+function putTimes(world: LabWorld): readonly Millis[] {
   return answers(world).flatMap(({ event, request, at }) => {
     const asked = world.trace.find((record) => record.request === request && record.event.what === "asked");
-    return event.outcome === "ok" && asked?.event.what === "asked" && asked.event.operation === operation
-      ? [at - asked.at]
-      : [];
+    const isPut = asked?.event.what === "asked" && asked.event.operation === "put";
+    return event.outcome === "ok" && isPut ? [at - asked.at] : [];
   });
 }
 
@@ -38,9 +39,9 @@ const quorums: Lesson = {
   idea: "A key has N copies. A write waits for W of them and a read for R. If R + W > N, a read finds the last write. But a failed write is not undone.",
   options: strict,
   before: [
-    { do: "put", node: "a", key: KEY, value: "old", context: "none", w: 3 },
+    put("a", KEY, "old", "none", { w: 3 }),
     wait(1_000),
-    { do: "get", node: "a", key: KEY },
+    get("a", KEY),
     wait(500),
     { do: "cut", side: ["a"], other: ["b", "c"] },
     wait(500),
@@ -53,7 +54,7 @@ const quorums: Lesson = {
         "Three nodes, N = 3, R = W = 2. a is cut off from the others, and somebody writes “new” at a. What is the answer?",
       choices: { ok: "It is written", failed: "It failed" },
       action: "We write at a, which no other node hears.",
-      moves: [{ do: "put", node: "a", key: KEY, value: "new", context: "seen" }, wait(8_000)],
+      moves: [put("a", KEY, "new", "seen"), wait(8_000)],
       observe: (world) => {
         const outcome = answers(world, KEY).at(-1)?.event.outcome ?? "none";
         return { answer: outcome === "ok" ? "ok" : "failed", seen: `The answer was: ${outcome}.` };
@@ -64,14 +65,8 @@ const quorums: Lesson = {
       question: "The network heals, and somebody reads at b. What is found?",
       choices: { before: "old: the put had failed", after: "new", both: "Both" },
       action: "We heal the cut, wait, and read.",
-      moves: [{ do: "heal" }, wait(30_000), { do: "get", node: "b", key: KEY }, wait(1_000)],
-      observe: (world) => {
-        const found = lastFound(world, KEY);
-        return {
-          answer: found.length > 1 ? "both" : found[0] === "new" ? "after" : "before",
-          seen: `The read found ${found.join(" and ") || "nothing"}.`,
-        };
-      },
+      moves: [{ do: "heal" }, wait(30_000), get("b", KEY), wait(1_000)],
+      observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "after" : "before")),
       why: "“Failed” only means that too few nodes confirmed the write. But a has it on its disk, and passes it on later. After a failed write, read the key or write it again.",
     }),
   ],
@@ -95,7 +90,7 @@ const hints: Lesson = {
         "The first owner, c, is down. Somebody writes with W = 3, so three nodes must confirm. Does the write succeed?",
       choices: { yes: "Yes", no: "No: an owner is missing" },
       action: "We write at b.",
-      moves: [{ do: "put", node: "b", key: KEY, value: "two books", context: "none", w: 3 }, wait(3_000)],
+      moves: [put("b", KEY, "two books", "none", { w: 3 }), wait(3_000)],
       observe: (world) => {
         const last = answers(world, KEY).at(-1);
         const names = (last?.event.report?.answered ?? []).map(
@@ -136,7 +131,7 @@ const repair: Lesson = {
   idea: "Copies can come to differ. A read notices this and repairs them. Copies that nobody reads are compared by Merkle trees, which are trees of checksums.",
   options: five,
   before: [
-    { do: "put", node: "a", key: KEY, value: "two books", context: "none", w: 3 },
+    put("a", KEY, "two books", "none", { w: 3 }),
     wait(1_000),
     { do: "crash", node: "d" },
     wait(1_000),
@@ -194,26 +189,17 @@ const gossip: Lesson = {
         const joined = world.trace.find(({ event, label }) => event.what === "world" && label.includes("joins"))!;
         const id = node(world, "m").id;
         const heard = new Map<string, Millis>();
-        for (const record of world.trace)
-          if (
-            record.node !== undefined &&
-            record.event.what === "received" &&
-            record.event.kind === "gossip-news" &&
-            !heard.has(record.node)
-          )
-            heard.set(record.node, record.at);
+        for (const { node: by, event, at } of world.trace)
+          if (by !== undefined && event.what === "received" && event.kind === "gossip-news" && !heard.has(by))
+            heard.set(by, at);
         const all = world.nodes.every(
           (each) =>
             each.id === id || world.viewOf(each.id)?.view?.members.some((member) => member.node === id) === true,
         );
         const last = Math.max(...[...heard.values()].map((at) => at - joined.at));
         const answer = !all || last > 30_000 ? "minutes" : last < 300 ? "once" : "seconds";
-        return {
-          answer,
-          seen: all
-            ? `All know about it. The last node heard the first news ${(last / 1_000).toFixed(1)} s after the join.`
-            : "Not all know about it yet.",
-        };
+        const when = `The last node heard the first news ${(last / 1_000).toFixed(1)} s after the join.`;
+        return { answer, seen: all ? `All know about it. ${when}` : "Not all know about it yet." };
       },
       why: "Every node that has the news tells another one each second, so the number of informed nodes doubles each round. Thirteen nodes need about four rounds, a thousand about ten.",
     }),
@@ -229,11 +215,7 @@ const gray: Lesson = {
   title: "It only looks healthy",
   idea: "An overloaded node may still answer pings (“are you there?”) and nothing else. Whoever waits for it is as slow as it is.",
   options: five,
-  before: [
-    { do: "put", node: "a", key: KEY, value: "two books", context: "none", w: 3 },
-    wait(1_000),
-    { do: "gray", node: "d", byMs: undefined },
-  ],
+  before: [put("a", KEY, "two books", "none", { w: 3 }), wait(1_000), { do: "gray", node: "d", byMs: undefined }],
   key: KEY,
   panel: "request",
   rounds: [
@@ -252,13 +234,8 @@ const gray: Lesson = {
         const asked = world.trace.findLast(({ event }) => event.what === "asked");
         const ms = last !== undefined && asked !== undefined && last.at >= asked.at ? last.at - asked.at : Infinity;
         const answer = last?.event.outcome === "ok" && ms < 6_000 ? "stand" : ms < 6_000 ? "error" : "never";
-        return {
-          answer,
-          seen:
-            ms === Infinity
-              ? "No answer came."
-              : `The answer (${last?.event.outcome ?? ""}) came after ${Math.round(ms)} ms.`,
-        };
+        if (ms === Infinity) return { answer, seen: "No answer came." };
+        return { answer, seen: `The answer (${last?.event.outcome ?? ""}) came after ${Math.round(ms)} ms.` };
       },
       why: "A node that answers pings does not count as down. So the coordinator, the node that handles the request, does not wait until it does: when a reply takes longer than usual, it asks the next node along the ring.",
     }),
@@ -275,7 +252,7 @@ const amnesia: Lesson = {
   idea: "A node that has lost its disk must not answer “there is nothing”. It returns as a new node.",
   options: five,
   before: [
-    { do: "put", node: "a", key: KEY, value: "two books", context: "none", w: 3 },
+    put("a", KEY, "two books", "none", { w: 3 }),
     wait(1_000),
     { do: "wipe", node: "c", successor: "x" },
     wait(2_000),
@@ -288,15 +265,13 @@ const amnesia: Lesson = {
         "Somebody clears the browser data of c, the first owner. On that computer a new node, x, starts. Somebody reads at x. What is found?",
       choices: { nothing: "Nothing: its disk is empty", value: "The two books" },
       action: "We read at x.",
-      moves: [{ do: "get", node: "x", key: KEY }, wait(5_000)],
+      moves: [get("x", KEY), wait(5_000)],
       observe: (world) => {
         const found = lastFound(world, KEY);
         const lastAnswer = answers(world, KEY).at(-1);
         const isFound = lastAnswer?.event.outcome === "ok" && lastAnswer.event.values.length > 0;
-        return {
-          answer: isFound ? "value" : "nothing",
-          seen: isFound ? `The read found ${found.join(" and ")}.` : "The read found nothing.",
-        };
+        if (!isFound) return { answer: "nothing", seen: "The read found nothing." };
+        return { answer: "value", seen: `The read found ${found.join(" and ")}.` };
       },
       why: "A node’s identity is stored on its disk. With an empty disk it is a new node: it owns nothing yet, and asks the nodes that have the key. Under the old identity, its “nothing” would count as an answer, and its counters would start again.",
     }),
@@ -308,7 +283,10 @@ const amnesia: Lesson = {
 
 /** Whether the callers of the last twenty puts noticed the slow disk. */
 function lastTwentyPuts(world: LabWorld): Observation<"little" | "much"> {
-  const { median, worst } = percentiles(waited(world, "put").slice(-20));
+  const spans = putTimes(world)
+    .slice(-20)
+    .sort((a, b) => a - b);
+  const [median, worst] = [spans[Math.floor(spans.length / 2)] ?? 0, spans.at(-1) ?? 0];
   return {
     answer: median < 200 ? "little" : "much",
     seen: `Half of the callers waited less than ${Math.round(median)} ms, the slowest ${Math.round(worst)} ms.`,
@@ -329,10 +307,7 @@ const durability: Lesson = {
         "Three nodes, and no other to stand in. The disk of c is 400 times slower than usual. How much longer do writes with W = 2 take?",
       choices: { little: "Hardly", much: "They all wait for c" },
       action: "Twenty puts with W = 2.",
-      moves: Array.from({ length: 20 }, (_, i) => [
-        { do: "put", node: "a", key: KEY, value: `${i}`, context: "own", w: 2 } as const,
-        wait(400),
-      ]).flat(),
+      moves: Array.from({ length: 20 }, (_, i) => [put("a", KEY, `${i}`, "own", { w: 2 }), wait(400)]).flat(),
       observe: lastTwentyPuts,
       why: "Two of three confirmations are enough, and the two fast nodes answer first.",
     }),
@@ -340,10 +315,7 @@ const durability: Lesson = {
       question: "And with W = 3?",
       choices: { little: "Hardly", much: "They all wait for c" },
       action: "Twenty puts with W = 3.",
-      moves: Array.from({ length: 20 }, (_, i) => [
-        { do: "put", node: "a", key: KEY, value: `more ${i}`, context: "own", w: 3 } as const,
-        wait(1_500),
-      ]).flat(),
+      moves: Array.from({ length: 20 }, (_, i) => [put("a", KEY, `more ${i}`, "own", { w: 3 }), wait(1_500)]).flat(),
       observe: lastTwentyPuts,
       why: "All three must have it on disk, so each put is as slow as the slowest of them. With more nodes, a stand-in would soon replace c. Because a few slow requests are easily hidden in an average, Amazon looks at the 99.9th percentile: the time that all but one of a thousand requests meet.",
     }),

@@ -7,7 +7,7 @@
  */
 
 import type { Key, Millis } from "../../../src/core/protocol/identifiers.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
+import type { LabAction, PutContext } from "../../../src/lab/worlds/actions.ts";
 import { defaultLabOptions, type LabOptions } from "../../../src/lab/worlds/options.ts";
 import type { LabNode, LabWorld, TraceRecord } from "../../../src/lab/worlds/world.ts";
 
@@ -69,6 +69,11 @@ export function nodesNamed(
 }
 
 export const wait = (forMs: Millis): Move => ({ do: "wait", forMs });
+export const get = (node: string, key: string): Move => ({ do: "get", node, key });
+
+export function put(node: string, key: string, value: string, context: PutContext, quorum?: { w: number }): Move {
+  return { do: "put", node, key, value, context, ...quorum };
+}
 
 type Answered = TraceRecord & { readonly event: Extract<TraceRecord["event"], { what: "answered" }> };
 
@@ -84,13 +89,19 @@ export function answers(world: LabWorld, key?: string): readonly Answered[] {
  * nothing, failed, or has no answer yet.
  */
 export function lastFound(world: LabWorld, key: string): readonly string[] {
-  const asked = world.trace.findLast((record) => record.key === key && isGet(record));
+  const asked = world.trace.findLast(
+    ({ key: of, event }) => of === key && event.what === "asked" && event.operation === "get",
+  );
   const answer = answers(world, key).find(({ request }) => request === asked?.request);
   return (answer?.event.values ?? []).map((value) => value ?? "a delete").sort();
 }
 
-function isGet({ event }: TraceRecord): boolean {
-  return event.what === "asked" && event.operation === "get";
+/** Observes a round by what the latest get of this key found. */
+export function byRead<const Choice extends string>(key: string, answerOf: (found: readonly string[]) => Choice) {
+  return (world: LabWorld): Observation<Choice> => {
+    const found = lastFound(world, key);
+    return { answer: answerOf(found), seen: `The read found ${found.join(" and ") || "nothing"}.` };
+  };
 }
 
 export function node(world: LabWorld, name: string): LabNode {
@@ -105,10 +116,4 @@ export function holdersOf(world: LabWorld, key: string): readonly LabNode[] {
 /** The number of hints on all nodes. */
 export function hintsKept(world: LabWorld): number {
   return world.nodes.reduce((sum, { id }) => sum + (world.viewOf(id)?.hintsOwed ?? 0), 0);
-}
-
-/** The median and the longest of these times. */
-export function percentiles(spans: readonly Millis[]): { readonly median: Millis; readonly worst: Millis } {
-  const sorted = [...spans].sort((a, b) => a - b);
-  return { median: sorted[Math.floor(sorted.length / 2)] ?? 0, worst: sorted.at(-1) ?? 0 };
 }

@@ -2,7 +2,19 @@
 
 import { SimulatedWorld } from "../../../src/lab/worlds/simulated-world.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import { type Lesson, holdersOf, lastFound, answers, node, nodesNamed, optionsWith, round, wait } from "./lesson.ts";
+import {
+  type Lesson,
+  holdersOf,
+  lastFound,
+  answers,
+  node,
+  nodesNamed,
+  optionsWith,
+  round,
+  wait,
+  get,
+  put,
+} from "./lesson.ts";
 
 const KEY = "carts/ada";
 
@@ -49,11 +61,16 @@ const partitioning: Lesson = {
   file: "src/core/ring/token-claims.ts",
 };
 
+function sixWith(placement: 1 | 2 | 3): Lesson["options"] {
+  const tokensPerNode = placement === 3 ? 0 : 10;
+  return optionsWith({ nodes: nodesNamed(6), parameters: { partitions: 64, placement, tokensPerNode } });
+}
+
 const placements: Lesson = {
   id: "placements",
   title: "Three ways to share out the tokens",
   idea: "A token gives a node a part of the ring. Random tokens leave some nodes with much more than others; equal shares of equal parts do not (figure 8).",
-  options: optionsWith({ nodes: nodesNamed(6), parameters: { partitions: 64, placement: 1, tokensPerNode: 10 } }),
+  options: sixWith(1),
   before: [],
   key: KEY,
   panel: "world",
@@ -68,20 +85,10 @@ const placements: Lesson = {
       action: "We build the same cluster three times, once with each placement, and count.",
       moves: [],
       observe: (world) => {
-        const first = optionsWith({
-          nodes: nodesNamed(6),
-          parameters: { partitions: 64, placement: 2, tokensPerNode: 10 },
-        });
-        const third = optionsWith({
-          nodes: nodesNamed(6),
-          parameters: { partitions: 64, placement: 3, tokensPerNode: 0 },
-        });
-        const shares = [world, new SimulatedWorld(first), new SimulatedWorld(third)].map(unevenness);
+        const shares = [world, new SimulatedWorld(sixWith(2)), new SimulatedWorld(sixWith(3))].map(unevenness);
+        const told = shares.map((share, i) => `${share.toFixed(2)} times its share with placement ${i + 1}`);
         const least = shares.indexOf(Math.min(...shares));
-        return {
-          answer: (["one", "two", "three"] as const)[least]!,
-          seen: `The busiest node has ${shares.map((share, i) => `${share.toFixed(2)} times its share with placement ${i + 1}`).join(", ")}.`,
-        };
+        return { answer: (["one", "two", "three"] as const)[least]!, seen: `The busiest node has ${told.join(", ")}.` };
       },
       why: "Random shares are uneven. Amazon began with random tokens and ended with equal partitions and equal numbers of tokens. That is the most even way, and nodes have the least to remember.",
     }),
@@ -97,7 +104,7 @@ const zones: Lesson = {
   title: "A whole zone loses power",
   idea: "A zone is a group of nodes that may fail together, such as one building. The copies of a key are kept in different zones, so that no single power cut takes all.",
   options: optionsWith({ nodes: nodesNamed(6, (place) => `z${(place % 3) + 1}`) }),
-  before: [{ do: "put", node: "a", key: KEY, value: "two books", context: "none" }, wait(500)],
+  before: [put("a", KEY, "two books", "none"), wait(500)],
   key: KEY,
   panel: "key",
   rounds: [
@@ -121,13 +128,7 @@ const zones: Lesson = {
       question: "Both nodes of zone z1 lose power at once. Can the key still be read with R = 2?",
       choices: { yes: "Yes", no: "No: too few nodes answer" },
       action: "We crash a and d, and read at b.",
-      moves: [
-        { do: "crash", node: "a" },
-        { do: "crash", node: "d" },
-        wait(500),
-        { do: "get", node: "b", key: KEY },
-        wait(3_000),
-      ],
+      moves: [{ do: "crash", node: "a" }, { do: "crash", node: "d" }, wait(500), get("b", KEY), wait(3_000)],
       observe: (world) => {
         const found = lastFound(world, KEY);
         const last = answers(world, KEY).at(-1);
@@ -150,7 +151,7 @@ const leaving: Lesson = {
   title: "A node leaves for good",
   idea: "Leaving is not crashing: the node first hands its data to others, and only then goes.",
   options: optionsWith({ nodes: nodesNamed(5) }),
-  before: [{ do: "put", node: "a", key: KEY, value: "two books", context: "none" }, wait(500)],
+  before: [put("a", KEY, "two books", "none"), wait(500)],
   key: KEY,
   panel: "plan",
   rounds: [

@@ -5,9 +5,10 @@ import { NO_QUANTITIES } from "../../../src/reconcile/quantities.ts";
 import { PHONE_HAS, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
 import { observedOf, plainCart, quantitiesWords, unionOf } from "../carts/cart-text.ts";
 import { latestOf, writesOf } from "../carts/shoppers.ts";
-import { type Lesson, lastFound, nodesNamed, optionsWith, round, wait } from "./lesson.ts";
+import { type Lesson, lastFound, nodesNamed, optionsWith, round, wait, byRead, get, put } from "./lesson.ts";
 
 const KEY = "carts/ada";
+const SESSION = "sessions/ada";
 const five = optionsWith({ nodes: nodesNamed(5) });
 
 const clocks: Lesson = {
@@ -15,14 +16,7 @@ const clocks: Lesson = {
   title: "Who had seen what",
   idea: "Each version records which versions its writer had seen. This tells which ones it replaces, and which ones stay beside it (figure 3).",
   options: five,
-  before: [
-    { do: "put", node: "a", key: KEY, value: "D1", context: "none" },
-    wait(500),
-    { do: "get", node: "a", key: KEY },
-    wait(500),
-    { do: "put", node: "a", key: KEY, value: "D2", context: "seen" },
-    wait(500),
-  ],
+  before: [put("a", KEY, "D1", "none"), wait(500), get("a", KEY), wait(500), put("a", KEY, "D2", "seen"), wait(500)],
   key: KEY,
   panel: "versions",
   rounds: [
@@ -32,41 +26,24 @@ const clocks: Lesson = {
       choices: { last: "The one that was written last", both: "Both, D3 and D4", d2: "D2: neither was accepted" },
       action: "Both read, both write, then somebody reads.",
       moves: [
-        { do: "get", node: "c", key: KEY },
-        { do: "get", node: "d", key: KEY },
+        get("c", KEY),
+        get("d", KEY),
         wait(500),
-        { do: "put", node: "c", key: KEY, value: "D3", context: "seen" },
-        { do: "put", node: "d", key: KEY, value: "D4", context: "seen" },
+        put("c", KEY, "D3", "seen"),
+        put("d", KEY, "D4", "seen"),
         wait(1_000),
-        { do: "get", node: "a", key: KEY },
+        get("a", KEY),
         wait(500),
       ],
-      observe: (world) => {
-        const found = lastFound(world, KEY);
-        return {
-          answer: found.length > 1 ? "both" : found[0] === "D2" ? "d2" : "last",
-          seen: `The read found ${found.join(" and ") || "nothing"}.`,
-        };
-      },
+      observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "D2" ? "d2" : "last")),
       why: "Neither writer had seen the other’s version, so neither replaces the other. The store keeps both and returns both, because only the shop knows how to merge them.",
     }),
     round({
       question: "The reader, who has seen both, writes D5. What is there now?",
       choices: { three: "D3, D4 and D5", one: "D5 alone", two: "D5 and one of the others" },
       action: "The same reader writes, and reads again.",
-      moves: [
-        { do: "put", node: "a", key: KEY, value: "D5", context: "seen" },
-        wait(1_000),
-        { do: "get", node: "b", key: KEY },
-        wait(500),
-      ],
-      observe: (world) => {
-        const found = lastFound(world, KEY);
-        return {
-          answer: (["one", "two", "three"] as const)[found.length - 1] ?? "one",
-          seen: `The read found ${found.join(" and ") || "nothing"}.`,
-        };
-      },
+      moves: [put("a", KEY, "D5", "seen"), wait(1_000), get("b", KEY), wait(500)],
+      observe: byRead(KEY, (found) => (["one", "two", "three"] as const)[found.length - 1] ?? "one"),
       why: "A read also returns a context: a note of what it saw. The next write hands it back, and replaces exactly those versions. Here the context covers both.",
     }),
   ],
@@ -90,20 +67,14 @@ const dots: Lesson = {
       choices: { second: "The second: its counter is higher, so it replaces the first", both: "Both" },
       action: "Two blind writes at c, then a read.",
       moves: [
-        { do: "put", node: "c", key: KEY, value: "of Ada", context: "none" },
+        put("c", KEY, "of Ada", "none"),
         wait(500),
-        { do: "put", node: "c", key: KEY, value: "of Ben", context: "none" },
+        put("c", KEY, "of Ben", "none"),
         wait(500),
-        { do: "get", node: "a", key: KEY },
+        get("a", KEY),
         wait(500),
       ],
-      observe: (world) => {
-        const found = lastFound(world, KEY);
-        return {
-          answer: found.length === 2 ? "both" : "second",
-          seen: `The read found ${found.join(" and ") || "nothing"}.`,
-        };
-      },
+      observe: byRead(KEY, (found) => (found.length === 2 ? "both" : "second")),
       why: "With the paper’s clocks, Ben’s version [c:2] would replace Ada’s [c:1]. A confirmed write would be lost, though nobody had seen it. A dot says which write a version is, and the clock says what its writer had seen. Ben had seen nothing.",
     }),
   ],
@@ -206,7 +177,7 @@ const lastWrite: Lesson = {
     wait(5_000),
     { do: "skew", node: "b", byMs: 5_000 },
   ],
-  key: "sessions/ada",
+  key: SESSION,
   panel: "versions",
   rounds: [
     round({
@@ -215,20 +186,14 @@ const lastWrite: Lesson = {
       choices: { fresh: "new: it was written last", stale: "old", both: "Both" },
       action: "Both write blindly, and somebody reads.",
       moves: [
-        { do: "put", node: "b", key: "sessions/ada", value: "old", context: "none" },
+        put("b", SESSION, "old", "none"),
         wait(2_000),
-        { do: "put", node: "d", key: "sessions/ada", value: "new", context: "none" },
+        put("d", SESSION, "new", "none"),
         wait(1_000),
-        { do: "get", node: "a", key: "sessions/ada" },
+        get("a", SESSION),
         wait(1_000),
       ],
-      observe: (world) => {
-        const found = lastFound(world, "sessions/ada");
-        return {
-          answer: found.length > 1 ? "both" : found[0] === "new" ? "fresh" : "stale",
-          seen: `The read found ${found.join(" and ") || "nothing"}.`,
-        };
-      },
+      observe: byRead(SESSION, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "fresh" : "stale")),
       why: "Both writes were confirmed. One is gone without notice, and no log shows it. That is why “last write wins” is off by default here.",
     }),
   ],

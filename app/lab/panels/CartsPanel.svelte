@@ -10,7 +10,7 @@
   import { versionGraph } from "../../../src/lab/views/version-graph.ts";
   import { CartWriter } from "../../../src/reconcile/cart.ts";
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
-  import { outcomeWords, strategyIdea, strategyName } from "../../components/strategy-words.ts";
+  import { outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES } from "../../components/strategy-words.ts";
   import { randomHex } from "../../state/hash.ts";
   import { count, versionName } from "../../words.ts";
   import { type Strategy, boardOf, chosen, edited, readCarts, reconciled, shown } from "../carts/cart-board.ts";
@@ -117,12 +117,12 @@
   }
 
   function nameOf(strategy: Strategy): string {
-    return strategy === "last-write-wins" ? "last write wins" : strategyName(strategy);
+    return strategy === "last-write-wins" ? "last write wins" : STRATEGY_NAMES[strategy];
   }
   function ideaOf(strategy: Strategy): string {
     return strategy === "last-write-wins"
       ? "The version with the latest time stays, whatever the others have."
-      : strategyIdea(strategy);
+      : STRATEGY_IDEAS[strategy];
   }
   function versionWords(index: number): string {
     return `version ${versionName(index)}, by ${read[index]?.cart.by ?? "nobody"}`;

@@ -36,15 +36,10 @@ export function yOf(value: number, { least, most, isLogarithmic }: Axis): number
 
 /** The line as an SVG path, with a gap where a value is missing. */
 export function lineOf({ values }: Series, axis: Axis): string {
-  let pen = "M";
-  let path = "";
-  values.forEach((value, place) => {
-    if (value === undefined) {
-      pen = "M";
-      return;
-    }
-    path += `${pen}${xOf(place, values.length).toFixed(1)} ${yOf(value, axis).toFixed(1)}`;
-    pen = "L";
+  const steps = values.map((value, place) => {
+    if (value === undefined) return "";
+    const pen = values[place - 1] === undefined ? "M" : "L";
+    return `${pen}${xOf(place, values.length).toFixed(1)} ${yOf(value, axis).toFixed(1)}`;
   });
-  return path;
+  return steps.join("");
 }

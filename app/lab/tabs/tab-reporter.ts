@@ -70,17 +70,9 @@ export class TabReporter {
   hear(data: unknown): void {
     const call = parseCall(data);
     if (call === undefined) return;
-    switch (call.kind) {
-      case "listening":
-        this.#listen(call.lab);
-        break;
-      case "look":
-        void this.#look(call.key);
-        break;
-      case "do":
-        if (call.node === this.#observed?.node) void this.#do(call);
-        break;
-    }
+    if (call.kind === "listening") this.#listen(call.lab);
+    else if (call.kind === "look") void this.#look(call.key);
+    else if (call.node === this.#observed?.node) void this.#do(call);
   }
 
   /** Called when the page closes. */
@@ -115,17 +107,8 @@ export class TabReporter {
         if (!this.#isAlone()) this.#writer.stored(kind, address, record);
       },
     });
-    const observed: Observed = {
-      store,
-      node,
-      isLight: role === "light",
-      departed: false,
-      stop: () => {
-        unobserve();
-        offDeparted();
-        offCaught();
-      },
-    };
+    const stop = (): void => [unobserve, offDeparted, offCaught].forEach((off) => off());
+    const observed: Observed = { store, node, isLight: role === "light", departed: false, stop };
     const offDeparted = store.on("departed", () => (observed.departed = true));
     const offCaught = store.on("caught", ({ fault, message }) => {
       const { kind } = fault;
@@ -201,16 +184,12 @@ export class TabReporter {
     if (store === undefined) return;
     const { faults } = store;
     switch (act.do) {
-      case "put": {
-        const context = this.#contextOf(act.context, act.key);
-        const { w, key } = act;
-        const put = await store.put(key, new TextEncoder().encode(act.value), { context, ...(w && { w }) });
-        this.#put.set(key, put.context);
-        return;
-      }
+      case "put":
       case "delete": {
         const { w, key } = act;
-        const put = await store.delete(key, { context: this.#contextOf(act.context, key), ...(w && { w }) });
+        const options = { context: this.#contextOf(act.context, key), ...(w && { w }) };
+        const value = act.do === "put" ? new TextEncoder().encode(act.value) : undefined;
+        const put = await (value === undefined ? store.delete(key, options) : store.put(key, value, options));
         this.#put.set(key, put.context);
         return;
       }

@@ -11,22 +11,16 @@
  * RECORDED_MS_MAX of views, FLIGHTS_MAX messages, STATES_MAX keys of nodes with STATES_PER_KEY_MAX changes each.
  */
 
-import { utf8Decode } from "../../base/bytes.ts";
-import { unreachable } from "../../base/assert.ts";
 import { keyOfRecord, parseHintAddress } from "../../core/ring/address.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import { isGone } from "../../core/membership/membership.ts";
 import type { ClientResult, Message } from "../../core/protocol/message.ts";
-import { type Names, formatMessage } from "../../sim/transcript.ts";
-import { type LabAction, actFault, describeAct } from "../worlds/actions.ts";
-import { boundedNames } from "../trace/actor-names.ts";
+import { type LabAction, actFault, describeAct, isRequest } from "../worlds/actions.ts";
 import { LatestMap } from "../trace/bounded-map.ts";
-import { type Moment, addMoment, forgetBefore, momentAt } from "../time/value-history.ts";
+import { type Moment, forgetBefore, momentAt } from "../time/value-history.ts";
 import { type KeyState, type KnownTab, RecordedWorld, type Recording } from "../worlds/recorded-world.ts";
-import { RequestTracing } from "../trace/request-tracing.ts";
 import { listIn } from "../worlds/rings.ts";
 import {
   type Happening,
@@ -36,17 +30,9 @@ import {
   type TabFaults,
   type TabSpeech,
 } from "./tab-reports.ts";
-import {
-  roleOf,
-  entryOfAnswer,
-  entryOfAsked,
-  entryOfNote,
-  entryOfReceived,
-  entryOfSent,
-  entryOfStored,
-} from "../trace/trace-entries.ts";
+import { Tracer, type UnderWay, askedIn } from "../trace/tracer.ts";
 import { TraceRecorder } from "../trace/trace-recorder.ts";
-import { type Flight, LabError, type TraceRecord } from "../worlds/world.ts";
+import { type Flight, type TraceRecord, refusal } from "../worlds/world.ts";
 
 export const HOLD_MS: Millis = 1_500;
 export const LOST_MS: Millis = 5_000;
@@ -109,7 +95,7 @@ interface Reporter {
   toldTo: Millis;
   untold: number;
   /** Each node numbers its requests separately, so the recording gives them numbers of its own. */
-  readonly requests: LatestMap<RequestId, { readonly number: RequestId; readonly key: Key }>;
+  readonly requests: LatestMap<RequestId, UnderWay>;
 }
 
 export class TabRecording implements Recording {
@@ -117,8 +103,7 @@ export class TabRecording implements Recording {
   readonly #port: TabsPort;
   readonly #startedAt: Millis;
   readonly #recorder: TraceRecorder;
-  readonly #threads = new RequestTracing();
-  readonly #names: Names;
+  readonly #tracer: Tracer;
   readonly #tabs = new Map<NodeId, KnownTab>();
   readonly #reporters = new Map<NodeId, Reporter>();
   /** By node and key, separated by a space. */
@@ -150,7 +135,7 @@ export class TabRecording implements Recording {
     this.#port = port;
     this.#recorder = new TraceRecorder(() => this.#at, FLIGHTS_MAX);
     this.#recorder.begin(0);
-    this.#names = boundedNames((node) => this.nameOf(node));
+    this.#tracer = new Tracer(this.#recorder, (node) => this.nameOf(node));
   }
 
   /** The end of the recording. */
@@ -169,10 +154,6 @@ export class TabRecording implements Recording {
   /** Changes whenever there is more data. */
   get version(): number {
     return this.#version;
-  }
-
-  get actsDone(): number {
-    return this.#actsDone;
   }
 
   /**
@@ -214,31 +195,20 @@ export class TabRecording implements Recording {
   // Input
 
   take(speech: TabSpeech | { readonly kind: "strange" } | undefined, now: Millis): void {
-    if (speech === undefined) return;
-    switch (speech.kind) {
-      case "strange":
-        this.#strange++;
-        this.#version++;
-        return;
-      case "report":
-        this.#report(speech, now);
-        return;
-      case "has": {
-        const { node, at, answer } = speech;
-        this.#reporters.get(node)?.queue.push({ what: "heard", at, apply: () => this.#answered(node, answer) });
-        return;
-      }
-      case "done": {
-        const act = this.#acts.get(speech.number);
-        if (act === undefined || speech.fault === undefined) return;
-        const message = `${describeAct(act)}: ${speech.fault.message}`;
-        // The outcome of a request is reported as its answer.
-        if (act.do !== "put" && act.do !== "get" && act.do !== "delete") this.#tellWorld(message);
-        this.#port.refused(message);
-        return;
-      }
-      default:
-        unreachable(speech);
+    if (speech?.kind === "report") this.#report(speech, now);
+    else if (speech?.kind === "strange") {
+      this.#strange++;
+      this.#version++;
+    } else if (speech?.kind === "has") {
+      const { node, at, answer } = speech;
+      this.#reporters.get(node)?.queue.push({ what: "heard", at, apply: () => this.#answered(node, answer) });
+    } else if (speech?.kind === "done") {
+      const act = this.#acts.get(speech.number);
+      if (act === undefined || speech.fault === undefined) return;
+      const message = `${describeAct(act)}: ${speech.fault.message}`;
+      // The outcome of a request is reported as its answer.
+      if (!isRequest(act)) this.#tellWorld(message);
+      this.#port.refused(message);
     }
   }
 
@@ -246,8 +216,7 @@ export class TabRecording implements Recording {
     const { node, at, phase, happenings, snapshot, faults, untold } = report;
     let reporter = this.#reporters.get(node);
     if (reporter === undefined) {
-      const requests = new LatestMap<RequestId, { number: RequestId; key: Key }>(REQUESTS_MAX);
-      reporter = { queue: [], heardAt: now, toldTo: at, untold: 0, requests };
+      reporter = { queue: [], heardAt: now, toldTo: at, untold: 0, requests: new LatestMap(REQUESTS_MAX) };
       this.#reporters.set(node, reporter);
     }
     this.#meet(node).isLight = report.isLight;
@@ -262,10 +231,11 @@ export class TabRecording implements Recording {
         const tab = this.#meet(node);
         const before = tab.phases.at(-1)?.what;
         // A node that left the cluster returns as a new node.
-        if (before !== phase && before !== "gone") addMoment(tab.phases, this.#at, phase);
-        if (!sameFaults(tab.faults.at(-1)?.what, faults)) addMoment(tab.faults, this.#at, faults);
+        if (before !== phase && before !== "gone") tab.phases.push({ at: this.#at, what: phase });
+        if (JSON.stringify(tab.faults.at(-1)?.what) !== JSON.stringify(faults))
+          tab.faults.push({ at: this.#at, what: faults });
         if (snapshot === undefined) return;
-        addMoment(tab.snapshots, this.#at, snapshot);
+        tab.snapshots.push({ at: this.#at, what: snapshot });
         forgetBefore(tab.snapshots, this.#at - RECORDED_MS_MAX);
         for (const member of snapshot.view.view?.members ?? []) if (!isGone(member)) this.#meet(member.node);
       },
@@ -276,7 +246,7 @@ export class TabRecording implements Recording {
   pump(now: Millis): void {
     for (const [node, reporter] of this.#reporters) {
       const tab = this.#meet(node);
-      if (now - reporter.heardAt > SILENT_MS && this.reports(node)) addMoment(tab.phases, this.#at, "silent");
+      if (now - reporter.heardAt > SILENT_MS && this.reports(node)) tab.phases.push({ at: this.#at, what: "silent" });
     }
     const told = [...this.#reporters].flatMap(([node, { toldTo }]) => (this.reports(node) ? [toldTo] : []));
     const upTo = Math.max(now - HOLD_MS, Math.min(...told, now));
@@ -294,7 +264,7 @@ export class TabRecording implements Recording {
     }
     this.#reach(upTo);
     this.#giveUp();
-    for (const [key, askedAt] of this.#wanted.entries())
+    for (const [key, askedAt] of [...this.#wanted])
       if (now - askedAt >= LOOK_AGAIN_MS) {
         this.#wanted.set(key, now);
         this.#port.look(key);
@@ -351,22 +321,16 @@ export class TabRecording implements Recording {
 
   #step(node: NodeId, reporter: Reporter, { event: told, sum, sent, effects }: Happening & { what: "step" }): void {
     const event = this.#numbered(node, reporter, told);
-    const sends = sent.map(({ to, message: carried, sum: sentSum }) => {
-      const message = this.#asOne(carried);
-      return {
-        to,
-        sum: sentSum,
-        message,
-        effect: { kind: "send", to, epoch: 0, lane: "foreground", message } as const,
-      };
-    });
-    this.#threads.stepped(node, event, [...effects, ...sends.map(({ effect }) => effect)]);
+    const sends = sent.map(
+      (each) => ({ ...each, kind: "send", epoch: 0, lane: "foreground", message: this.#asOne(each.message) }) as const,
+    );
+    this.#tracer.threads.stepped(node, event, [...effects, ...sends]);
     if (event.kind === "message-received" && sum !== undefined) this.#received(node, event.from, event.message, sum);
     for (const effect of effects) {
-      if (effect.kind === "departed") addMoment(this.#meet(node).phases, this.#at, "gone");
+      if (effect.kind === "departed") this.#meet(node).phases.push({ at: this.#at, what: "gone" });
       else if (effect.kind === "answer" && effect.what.kind === "reply")
-        this.#answer(node, reporter, effect.request, effect.what.result);
-      else if (effect.kind === "note") this.#note(node, event, effect.note);
+        this.#answer(reporter, effect.request, effect.what.result);
+      else if (effect.kind === "note") this.#tracer.noted(node, event, effect.note);
     }
     for (const { to, message, sum: sentSum } of sends) this.#sent(node, to, message, sentSum);
   }
@@ -374,54 +338,29 @@ export class TabRecording implements Recording {
   /** Gives a client's request its number in the recording. */
   #numbered(node: NodeId, reporter: Reporter, event: NodeEvent): NodeEvent {
     if (event.kind !== "client-get" && event.kind !== "client-put") return event;
-    const number = ++this.#requests;
-    const { key } = event;
-    reporter.requests.set(event.request, { number, key });
-    const write =
-      event.kind === "client-get"
-        ? undefined
-        : {
-            value:
-              event.write.value === null
-                ? undefined
-                : (utf8Decode(event.write.value) ?? `${event.write.value.length} bytes`),
-            context: event.write.context,
-            operation: event.write.operation,
-          };
-    const operation = write === undefined ? "get" : "put";
-    this.#threads.began(number, node, operation, key, write?.operation);
-    this.#recorder.record(node, entryOfAsked(key, number, operation, write));
-    return { ...event, request: number };
+    const underWay = { node, request: ++this.#requests, key: event.key, by: "" };
+    reporter.requests.set(event.request, underWay);
+    this.#tracer.asked(underWay, askedIn(event));
+    return { ...event, request: underWay.request };
   }
 
-  #answer(node: NodeId, reporter: Reporter, request: RequestId, result: ClientResult): void {
+  #answer(reporter: Reporter, request: RequestId, result: ClientResult): void {
     const asked = reporter.requests.get(request);
     if (asked === undefined) return;
     reporter.requests.delete(request);
-    this.#threads.answered(asked.number);
-    this.#recorder.record(node, entryOfAnswer(asked.key, asked.number, result, this.#names));
-  }
-
-  #note(node: NodeId, event: NodeEvent, note: Note): void {
-    this.#recorder.record(node, entryOfNote(note, this.#threads.ofNote(node, event, note), this.#names));
+    this.#tracer.answered(asked, result);
   }
 
   #sent(from: NodeId, to: NodeId, message: Message, sum: string): void {
     this.#meet(to);
     const flight = ++this.#flights;
-    const request = this.#threads.ofSent(message);
     const view = this.#tabs.get(from)?.snapshots.at(-1)?.what.view.view;
-    const role = request === undefined ? undefined : roleOf(message, to, (key) => listIn(view, key));
-    const label = formatMessage(message, this.#names);
-    const entry = entryOfSent({ to, flight, message, request, role, label }, this.#names);
-    this.#recorder.sent(flight, from, to, { kind: message.kind, letter: undefined, label, role }, Infinity, entry);
+    this.#tracer.sent({ id: flight, from, to, arrivesAt: Infinity }, message, (key) => listIn(view, key));
     this.#carry(flight, `${from} ${to} ${sum}`);
   }
 
   #carry(flight: number, place: string): void {
-    const waiting = this.#carried.get(place);
-    if (waiting === undefined) this.#carried.set(place, [flight]);
-    else waiting.push(flight);
+    this.#carried.set(place, [...(this.#carried.get(place) ?? []), flight]);
     this.#carriedAt.set(flight, place);
   }
 
@@ -454,15 +393,8 @@ export class TabRecording implements Recording {
     if (flight !== undefined) {
       this.#uncarry(flight);
       this.#recorder.arrived(flight, this.#delayed.get(flight) !== undefined);
-      this.#recorder.received(node, (kept) => entryOfReceived(from, message, kept, this.#names));
-      return;
-    }
-    const label = formatMessage(message, this.#names);
-    const facts = { kind: message.kind, letter: undefined, label, role: undefined };
-    this.#recorder.heard(++this.#flights, from, node, facts, (kept) => ({
-      ...entryOfReceived(from, message, kept, this.#names),
-      key: "key" in message ? message.key : undefined,
-    }));
+    } else this.#tracer.appeared({ id: ++this.#flights, from, to: node, arrivesAt: this.#at }, message);
+    this.#tracer.received(node, from, message);
   }
 
   #stored(node: NodeId, { store, address, set }: Happening & { what: "stored" }): void {
@@ -471,7 +403,7 @@ export class TabRecording implements Recording {
     const { moments } = this.#stateOf(node, key);
     const before = moments.at(-1)?.what ?? { record: undefined, damaged: false, hints: new Map<NodeId, DvvSet>() };
     const was = hint === undefined ? before.record : before.hints.get(hint.target);
-    this.#recorder.record(node, entryOfStored(store, address, set, this.#threads.ofStored(was, set), this.#names));
+    this.#tracer.stored(node, store, address, was, set);
     if (hint === undefined) return this.#keep(moments, { ...before, record: set, damaged: false });
     const hints = new Map(before.hints);
     if (set === undefined) hints.delete(hint.target);
@@ -489,7 +421,7 @@ export class TabRecording implements Recording {
   }
 
   #keep(moments: Moment<KeyState>[], what: KeyState): void {
-    addMoment(moments, this.#at, what);
+    moments.push({ at: this.#at, what });
     if (moments.length > STATES_PER_KEY_MAX) moments.shift();
   }
 
@@ -583,10 +515,9 @@ export class TabRecording implements Recording {
 
   act(act: LabAction): void {
     const fault = actFault(act);
-    if (fault !== undefined) throw new LabError("invalid", `This cannot be done: ${fault}. Nothing was done.`);
-    if (!this.abilities.has(act.do)) throw new LabError("not-able", `${whyNot(act.do)}. Nothing was done.`);
+    if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
     const asked = this.#asked(act);
-    if (act.do !== "put" && act.do !== "get" && act.do !== "delete") this.#tellWorld(describeAct(act));
+    if (!isRequest(act)) this.#tellWorld(describeAct(act));
     for (const [node, what] of asked) {
       this.#acts.set(++this.#actsDone, act);
       this.#port.ask(node, this.#actsDone, what);
@@ -595,30 +526,28 @@ export class TabRecording implements Recording {
 
   /** Which tabs must do what. Throws if the action is impossible, as far as this side knows. */
   #asked(act: LabAction): readonly (readonly [node: NodeId, act: TabAct])[] {
+    const toAll = (what: TabAct) => this.#atLeastOne([...this.#reporters.keys()].map((node) => [node, what]));
     switch (act.do) {
-      case "put": {
-        const { key, value, context, w } = act;
-        return [[this.#open(act.node), { do: "put", key, value, context, w }]];
-      }
+      case "put":
       case "delete":
-        return [[this.#open(act.node), { do: "delete", key: act.key, context: act.context, w: act.w }]];
       case "get":
-        return [[this.#open(act.node), { do: "get", key: act.key, r: act.r }]];
-      case "bucket": {
-        const { bucket, policy, r, w } = act;
-        return [[this.#open(act.node), { do: "bucket", bucket, policy, r, w }]];
-      }
+      case "bucket":
       case "leave":
-        return [[this.#open(act.node), { do: "leave", planned: act.planned }]];
+      case "close":
+      case "freeze":
+      case "disk-full":
+      case "skew": {
+        const { node, ...what } = act;
+        return [[this.#open(node), what]];
+      }
       case "remove": {
         const { force, planned } = act;
         return [[this.#open(act.node), { do: "remove", target: this.#named(act.target), force, planned }]];
       }
-      case "close":
-        return [[this.#open(act.node), { do: "close" }]];
       case "restart": {
         const node = this.#reporting(act.node);
-        if (this.#tabs.get(node)?.phases.at(-1)?.what !== "closed") throw notSo(act.node, "is not closed");
+        if (this.#tabs.get(node)?.phases.at(-1)?.what !== "closed")
+          throw refusal("not-so", `${act.node} is not closed`);
         return [[node, { do: "restart" }]];
       }
       case "cut": {
@@ -633,36 +562,23 @@ export class TabRecording implements Recording {
         return act.from.map((name) => [this.#reporting(name), { do: "mute", nodes: to }] as const);
       }
       case "heal":
-        return this.#atLeastOne([...this.#reporters.keys()].map((node) => [node, { do: "heal" }] as const));
+      case "server":
+        return toAll(act);
       case "loss":
-        return this.#atLeastOne(
-          [...this.#reporters.keys()].map((node) => [node, { do: "lose", perMille: act.perMille }] as const),
-        );
-      case "freeze":
-        return [[this.#open(act.node), { do: "freeze", forMs: act.forMs }]];
+        return toAll({ do: "lose", perMille: act.perMille });
       case "thaw": {
         const node = this.#open(act.node);
-        if (!this.#faultsAt(node, this.#at).frozen) throw notSo(act.node, "is not frozen");
+        if (!this.#faultsAt(node, this.#at).frozen) throw refusal("not-so", `${act.node} is not frozen`);
         return [[node, { do: "thaw" }]];
       }
       case "catch": {
         const { kind, how, byMs } = act;
         return [[this.#open(act.from), { do: "catch", to: this.#named(act.to), kind, how, byMs }]];
       }
-      case "server":
-        return this.#atLeastOne(
-          [...this.#reporters.keys()].map((node) => [node, { do: "server", down: act.down }] as const),
-        );
-      case "disk-full":
-        return [[this.#open(act.node), { do: "disk-full", full: act.full }]];
-      case "skew":
-        return [[this.#open(act.node), { do: "skew", byMs: act.byMs }]];
       case "latency":
-        return this.#atLeastOne(
-          act.nodes.map((name) => [this.#named(name), { do: "latency", byMs: act.byMs }] as const),
-        );
+        return this.#atLeastOne(act.nodes.map((name) => [this.#named(name), { do: "latency", byMs: act.byMs }]));
       default:
-        throw new LabError("not-able", `${whyNot(act.do)}. Nothing was done.`);
+        throw refusal("not-able", CANNOT[act.do] ?? "This can be done to simulated nodes, not to real tabs");
     }
   }
 
@@ -670,23 +586,24 @@ export class TabRecording implements Recording {
   #atLeastOne(asked: readonly (readonly [NodeId, TabAct])[]): readonly (readonly [NodeId, TabAct])[] {
     const heard = asked.filter(([node]) => this.reports(node));
     if (heard.length > 0) return heard;
-    throw new LabError("not-so", "No tab of this browser that this concerns reports. Nothing was done.");
+    throw refusal("not-so", "No tab of this browser that this concerns reports");
   }
 
   #named(name: string): NodeId {
     for (const tab of this.#tabs.values()) if (tab.name === name) return tab.id;
-    throw new LabError("unknown-node", `There is no node ${name}. Nothing was done.`);
+    throw refusal("unknown-node", `There is no node ${name}`);
   }
 
   #reporting(name: string): NodeId {
     const node = this.#named(name);
-    if (!this.reports(node)) throw notSo(name, "is in no tab of this browser that reports: nobody here can ask it");
+    if (!this.reports(node))
+      throw refusal("not-so", `${name} is in no tab of this browser that reports: nobody here can ask it`);
     return node;
   }
 
   #open(name: string): NodeId {
     const node = this.#reporting(name);
-    if (this.#tabs.get(node)?.phases.at(-1)?.what !== "open") throw notSo(name, "is closed");
+    if (this.#tabs.get(node)?.phases.at(-1)?.what !== "open") throw refusal("not-so", `${name} is closed`);
     return node;
   }
 
@@ -694,16 +611,4 @@ export class TabRecording implements Recording {
     this.#recorder.record(undefined, { label, key: undefined, request: undefined, event: { what: "world" } });
     this.#version++;
   }
-}
-
-function whyNot(what: LabAction["do"]): string {
-  return CANNOT[what] ?? "This can be done to simulated nodes, not to real tabs";
-}
-
-function notSo(name: string, why: string): LabError {
-  return new LabError("not-so", `${name} ${why}. Nothing was done.`);
-}
-
-function sameFaults(a: TabFaults | undefined, b: TabFaults): boolean {
-  return a !== undefined && JSON.stringify(a) === JSON.stringify(b);
 }

@@ -32,7 +32,7 @@ import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../wire/record.ts";
 import { CATCHABLE_KINDS, CATCHES, type PutContext } from "../worlds/actions.ts";
-import { isTraced } from "../trace/trace-entries.ts";
+import { isTraced } from "../trace/tracer.ts";
 
 export const REPORT_FORMAT = 2;
 export const HAPPENINGS_MAX = 4_000;
@@ -185,6 +185,8 @@ export interface KeyAnswer {
   readonly hints: readonly { readonly target: NodeId; readonly set: DvvSet }[];
 }
 
+type ActFault = { readonly code: string; readonly message: string };
+
 export type TabSpeech =
   | {
       readonly kind: "report";
@@ -207,7 +209,7 @@ export type TabSpeech =
       readonly lab: string;
       readonly number: number;
       /** Undefined if the action succeeded. */
-      readonly fault: { readonly code: string; readonly message: string } | undefined;
+      readonly fault: ActFault | undefined;
     };
 
 /** A message of another format, or a damaged one. */
@@ -322,16 +324,7 @@ export function snapshotForm(
   return { view: bytes, rest, statistics };
 }
 
-export function sealReport(report: {
-  readonly node: NodeId;
-  readonly at: Millis;
-  readonly phase: TabPhase;
-  readonly isLight: boolean;
-  readonly faults: TabFaults;
-  readonly happenings: readonly unknown[];
-  readonly untold: number;
-  readonly snapshot: unknown;
-}): unknown {
+export function sealReport(report: v.InferOutput<typeof tabReport> & { readonly node: NodeId }): unknown {
   return { format: REPORT_FORMAT, kind: "report", ...report };
 }
 
@@ -350,12 +343,7 @@ export function sealAnswer(
   return { format: REPORT_FORMAT, kind: "has", node, at, key, record, damaged: disk.damaged, hints };
 }
 
-export function sealDone(
-  node: NodeId,
-  lab: string,
-  number: number,
-  fault: { readonly code: string; readonly message: string } | undefined,
-): unknown {
+export function sealDone(node: NodeId, lab: string, number: number, fault: ActFault | undefined): unknown {
   return { format: REPORT_FORMAT, kind: "done", node, lab, number, fault };
 }
 
@@ -364,7 +352,7 @@ const tabReport = v.object({
   phase: tabPhase,
   isLight: v.boolean(),
   faults: tabFaults,
-  happenings: v.pipe(v.array(v.unknown()), v.maxLength(HAPPENINGS_MAX)),
+  happenings: v.pipe(v.array(v.unknown()), v.maxLength(HAPPENINGS_MAX), v.readonly()),
   untold: count,
   snapshot: v.optional(v.unknown()),
 });
@@ -408,14 +396,8 @@ export class SpeechReader {
     if (report === undefined) return undefined;
     const happenings = report.happenings.flatMap((happening) => readable(happening) ?? []);
     const untold = report.untold + report.happenings.length - happenings.length;
-    return {
-      ...report,
-      kind: "report",
-      node: from,
-      happenings,
-      untold,
-      snapshot: this.#snapshot(from, data["snapshot"]),
-    };
+    const snapshot = this.#snapshot(from, report.snapshot);
+    return { ...report, kind: "report", node: from, happenings, untold, snapshot };
   }
 
   #snapshot(from: NodeId, data: unknown): Snapshot | undefined {

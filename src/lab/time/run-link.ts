@@ -26,12 +26,10 @@ import {
 } from "../../wire/fields.ts";
 import {
   type Decoder,
-  type Encoder,
   finishDecoding,
   finishEncoding,
   readBoolean,
   readByte,
-  readCount,
   readText,
   readUint,
   readUint32,
@@ -39,7 +37,6 @@ import {
   startEncoding,
   writeBoolean,
   writeByte,
-  writeCount,
   writeRaw,
   writeText,
   writeUint,
@@ -47,7 +44,7 @@ import {
 } from "../../wire/primitives.ts";
 import { type LabAction, type PutContext, SWAPS_MAX, actFault } from "../worlds/actions.ts";
 import { type LabOptions, type StartingNode, optionsFault } from "../worlds/options.ts";
-import { ACTS_MAX, type DoneAct, RUN_MS_MAX, type Run, TICKS_PER_MS, tickAt } from "./timeline.ts";
+import { ACTS_MAX, RUN_MS_MAX, type Run, TICKS_PER_MS, tickAt } from "./timeline.ts";
 import { LabError } from "../worlds/world.ts";
 
 const VERSION = "1";
@@ -133,17 +130,9 @@ const KINDS = new Map(Object.entries(FORMS).map(([kind, [byte]]) => [byte, kind 
 export function encodeRun({ run, position }: RunLink): string {
   const fault = runFault(run, position);
   if (fault !== undefined) throw badRun(fault);
+  const acts = run.acts.map(({ at, act }, i) => ({ ticks: (at - (run.acts[i - 1]?.at ?? 0)) * TICKS_PER_MS, act }));
   const encoder = startEncoding();
-  options.write(encoder, run.options, FORM, undefined);
-  writeCount(encoder, run.acts.length);
-  let before = 0;
-  for (const { at, act } of run.acts) {
-    const ticks = at * TICKS_PER_MS;
-    writeUint(encoder, ticks - before);
-    before = ticks;
-    writeAct(encoder, act);
-  }
-  writeUint(encoder, Math.floor(position * TICKS_PER_MS));
+  content.write(encoder, { options: run.options, acts, ticks: Math.floor(position * TICKS_PER_MS) }, FORM, undefined);
   const body = finishEncoding(encoder);
   const sealed = startEncoding();
   writeRaw(sealed, body);
@@ -173,20 +162,13 @@ export function decodeRun(link: string): RunLink {
 }
 
 function readLink(decoder: Decoder): RunLink {
-  const world = options.read(decoder, FORM, undefined);
-  const count = readCount(decoder, "acts", ACTS_MAX, 2);
-  const acts: DoneAct[] = [];
-  let ticks = 0;
-  for (let i = 0; i < count; i++) {
-    ticks += readUint(decoder, "a time", 0, RUN_MS_MAX * TICKS_PER_MS);
-    acts.push({ at: ticks / TICKS_PER_MS, act: readAct(decoder) });
-  }
-  const position = readUint(decoder, "the position") / TICKS_PER_MS;
+  const { options, acts, ticks } = content.read(decoder, FORM, undefined);
   finishDecoding(decoder);
-  const run = { options: world, acts };
-  const fault = runFault(run, position);
+  let at = 0;
+  const run = { options, acts: acts.map((each) => ({ at: (at += each.ticks / TICKS_PER_MS), act: each.act })) };
+  const fault = runFault(run, ticks / TICKS_PER_MS);
   if (fault !== undefined) throw badRun(fault);
-  return { run, position };
+  return { run, position: ticks / TICKS_PER_MS };
 }
 
 function runFault({ options, acts }: Run, position: Millis): string | undefined {
@@ -200,19 +182,6 @@ function runFault({ options, acts }: Run, position: Millis): string | undefined 
     if (fault !== undefined) return fault;
   }
   return optionsFault(options);
-}
-
-function writeAct(encoder: Encoder, act: LabAction): void {
-  const [byte, fields] = FORMS[act.do];
-  writeByte(encoder, byte);
-  struct<object>(fields).write(encoder, act, FORM, undefined);
-}
-
-function readAct(decoder: Decoder): LabAction {
-  const byte = readByte(decoder, "a kind of act");
-  const kind = KINDS.get(byte);
-  if (kind === undefined) throw badRun(`it has an act of kind ${byte}, which this build does not know`);
-  return { do: kind, ...struct<object>(FORMS[kind][1]).read(decoder, FORM, undefined) } as LabAction;
 }
 
 /** Usually each node is a zone of its own, which is written as an empty text. */
@@ -239,6 +208,26 @@ const options = struct<LabOptions>({
   jitterMs: whole,
   removeAfterMs: maybe,
   reapAfterMs: maybe,
+});
+
+const act: PlainField<LabAction> = {
+  write(encoder, given) {
+    const [byte, fields] = FORMS[given.do];
+    writeByte(encoder, byte);
+    struct<object>(fields).write(encoder, given, FORM, undefined);
+  },
+  read(decoder) {
+    const byte = readByte(decoder, "a kind of act");
+    const kind = KINDS.get(byte);
+    if (kind === undefined) throw badRun(`it has an act of kind ${byte}, which this build does not know`);
+    return { do: kind, ...struct<object>(FORMS[kind][1]).read(decoder, FORM, undefined) } as LabAction;
+  },
+};
+type TimedAct = { ticks: number; act: LabAction };
+const content = struct<{ options: LabOptions; acts: readonly TimedAct[]; ticks: number }>({
+  options,
+  acts: list("acts", ACTS_MAX, 2, struct<TimedAct>({ ticks: uint("a time", 0, RUN_MS_MAX * TICKS_PER_MS), act })),
+  ticks: uint("the position"),
 });
 
 function badRun(fault: string): LabError {

@@ -7,11 +7,6 @@ export interface Moment<Value> {
   readonly what: Value;
 }
 
-/** `at` must not be earlier than that of the last value. */
-export function addMoment<Value>(moments: Moment<Value>[], at: Millis, what: Value): void {
-  moments.push({ at, what });
-}
-
 /** The value at this time; undefined before the first one. */
 export function momentAt<Value>(moments: readonly Moment<Value>[], at: Millis): Value | undefined {
   const count = countUpTo(moments, at);

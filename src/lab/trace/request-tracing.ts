@@ -20,6 +20,9 @@ import { LatestMap } from "./bounded-map.ts";
 export const THREADS_MAX = 1_000;
 export const EXCHANGES_MAX = 20_000;
 
+/** The dots that a step has minted. */
+type Minted = readonly (Dot & { readonly key: Key })[];
+
 interface Thread {
   readonly request: RequestId;
   readonly what: "get" | "put";
@@ -58,8 +61,12 @@ export class RequestTracing {
     );
     for (const effect of effects) {
       if (effect.kind !== "send") continue;
-      const request = this.#requestOf(node, cause, effect.to, effect.message, minted);
-      if (request !== undefined) this.#messages.set(effect.message, request);
+      const { to, message } = effect;
+      const answers = answerTo(message);
+      const thread = this.#threadOf(node, cause, to, message, minted);
+      if (thread !== undefined) this.#remember(thread, node, to, message);
+      const request = answers === undefined ? thread?.request : this.#exchanges.get(`${to} ${answers}`);
+      if (request !== undefined) this.#messages.set(message, request);
     }
   }
 
@@ -121,17 +128,7 @@ export class RequestTracing {
     return cause !== undefined && this.#threads.get(cause)?.key === key ? cause : undefined;
   }
 
-  #requestOf(
-    node: NodeId,
-    cause: RequestId | undefined,
-    to: NodeId,
-    message: Message,
-    minted: readonly { readonly key: Key; readonly actor: Dot["actor"]; readonly counter: number }[],
-  ): RequestId | undefined {
-    const answers = answerTo(message);
-    if (answers !== undefined) return this.#exchanges.get(`${to} ${answers}`);
-    const thread = this.#threadOf(node, cause, to, message, minted);
-    if (thread === undefined) return undefined;
+  #remember(thread: Thread, node: NodeId, to: NodeId, message: Message): void {
     const { request } = thread;
     const asked = questionOf(message);
     if (asked !== undefined) this.#exchanges.set(`${node} ${asked}`, request);
@@ -139,7 +136,6 @@ export class RequestTracing {
       thread.asked.add(`${message.kind} ${node} ${to}`);
     if (message.kind === "replica-put" && message.hintFor !== undefined)
       this.#hints.set(`${to} ${message.key} ${message.hintFor}`, request);
-    return request;
   }
 
   #threadOf(
@@ -147,7 +143,7 @@ export class RequestTracing {
     cause: RequestId | undefined,
     to: NodeId,
     message: Message,
-    minted: readonly { readonly key: Key; readonly actor: Dot["actor"]; readonly counter: number }[],
+    minted: Minted,
   ): Thread | undefined {
     const of = (request: RequestId | undefined): Thread | undefined =>
       request === undefined ? undefined : this.#threads.get(request);
@@ -168,11 +164,8 @@ export class RequestTracing {
           );
         if (message.purpose === "hint") return of(this.#hints.get(`${node} ${message.key} ${to}`));
         if (message.purpose !== "write") return undefined;
-        let request = this.#sets.get(message.set);
-        if (request === undefined) {
-          request = this.#writerOf(message.set, message.key, minted);
-          if (request !== undefined) this.#sets.set(message.set, request);
-        }
+        const request = this.#sets.get(message.set) ?? this.#writerOf(message.set, message.key, minted);
+        if (request !== undefined) this.#sets.set(message.set, request);
         return of(request);
       }
       default:
@@ -183,11 +176,7 @@ export class RequestTracing {
   /**
    * The put that created this record: by the dot that was minted in this step, otherwise the latest put in the record.
    */
-  #writerOf(
-    set: DvvSet,
-    key: Key,
-    minted: readonly { readonly key: Key; readonly actor: Dot["actor"]; readonly counter: number }[],
-  ): RequestId | undefined {
+  #writerOf(set: DvvSet, key: Key, minted: Minted): RequestId | undefined {
     // If a step mints several dots, each covers the earlier ones.
     for (const dot of [...minted].reverse()) {
       if (dot.key !== key || !covers(set.clock, dot)) continue;
@@ -221,25 +210,15 @@ export class RequestTracing {
 
 /** The number that its sender gave a request. */
 export function questionOf(message: Message): RequestId | undefined {
-  switch (message.kind) {
-    case "coordinate-get":
-    case "coordinate-put":
-    case "replica-get":
-    case "replica-put":
-      return message.request;
-    default:
-      return undefined;
-  }
+  const { kind } = message;
+  const asks =
+    kind === "coordinate-get" || kind === "coordinate-put" || kind === "replica-get" || kind === "replica-put";
+  return asks ? message.request : undefined;
 }
 
 /** The number of the request that this message answers. */
 export function answerTo(message: Message): RequestId | undefined {
-  switch (message.kind) {
-    case "coordinate-reply":
-    case "replica-get-reply":
-    case "replica-put-reply":
-      return message.request;
-    default:
-      return undefined;
-  }
+  const { kind } = message;
+  const answers = kind === "coordinate-reply" || kind === "replica-get-reply" || kind === "replica-put-reply";
+  return answers ? message.request : undefined;
 }

@@ -43,16 +43,10 @@ export function toShiViz(records: readonly TraceRecord[], nameOf: (node: NodeId)
     if (node === undefined || found === undefined) continue;
     hosts[found.place] ??= nameOf(node);
     const counts = found.clock.flatMap((count, place) => (count > 0 ? [[hosts[place]!, count] as const] : []));
-    lines.push(
-      `${at.toFixed(3)} ms ${oneLine(label)}`,
-      `${nameOf(node)} ${JSON.stringify(Object.fromEntries(counts))}`,
-    );
+    lines.push(`${at.toFixed(3)} ms ${label.replace(/\s+/g, " ")}`);
+    lines.push(`${nameOf(node)} ${JSON.stringify(Object.fromEntries(counts))}`);
   }
   return `${lines.join("\n")}\n`;
-}
-
-function oneLine(label: string): string {
-  return label.replace(/\s+/g, " ");
 }
 
 interface ChromeEvent {
@@ -103,56 +97,22 @@ export function toChromeTrace(records: readonly TraceRecord[], nameOf: (node: No
       continue;
     }
     const pid = processOf(node);
-    const args = {
-      record: number,
-      ...(key === undefined ? {} : { key }),
-      ...(request === undefined ? {} : { request }),
-    };
-    switch (event.what) {
-      case "sent":
-        events.push({ name: label, ph: "X", pid, tid: MESSAGES, ts, dur: SLICE_US, cat: event.kind, args });
-        if (flows.has(number))
-          events.push({ name: event.kind, ph: "s", pid, tid: MESSAGES, ts, cat: "message", id: String(number) });
-        break;
-      case "received":
-        events.push({ name: label, ph: "X", pid, tid: MESSAGES, ts, dur: SLICE_US, cat: event.kind, args });
-        // A message that arrived twice has one flow, to its first arrival.
-        if (flows.delete(event.sentRecord))
-          events.push({
-            name: event.kind,
-            ph: "f",
-            bp: "e",
-            pid,
-            tid: MESSAGES,
-            ts,
-            cat: "message",
-            id: String(event.sentRecord),
-          });
-        break;
-      case "asked":
-        begun.add(request!);
-        events.push({ name: label, ph: "b", pid, tid: EVENTS, ts, cat: "request", id: String(request), args });
-        break;
-      case "answered":
-        if (!begun.delete(request!)) break;
-        events.push({
-          name: "answered",
-          ph: "e",
-          pid,
-          tid: EVENTS,
-          ts,
-          cat: "request",
-          id: String(request),
-          args: { ...args, outcome: event.outcome },
-        });
-        break;
-      case "note":
-      case "stored":
-      case "lost":
-      case "world":
-        events.push({ name: label, ph: "X", pid, tid: EVENTS, ts, dur: SLICE_US, cat: event.what, args });
-        break;
-    }
+    const args = { record: number, key, request };
+    const span = { pid, tid: EVENTS, ts, cat: "request", id: String(request) };
+    if (event.what === "sent" || event.what === "received") {
+      const flow = { name: event.kind, pid, tid: MESSAGES, ts, cat: "message" };
+      events.push({ name: label, ph: "X", pid, tid: MESSAGES, ts, dur: SLICE_US, cat: event.kind, args });
+      if (flows.has(number)) events.push({ ...flow, ph: "s", id: String(number) });
+      // A message that arrived twice has one flow, to its first arrival.
+      if (event.what === "received" && flows.delete(event.sentRecord))
+        events.push({ ...flow, ph: "f", bp: "e", id: String(event.sentRecord) });
+    } else if (event.what === "asked") {
+      begun.add(request!);
+      events.push({ ...span, name: label, ph: "b", args });
+    } else if (event.what === "answered") {
+      if (begun.delete(request!))
+        events.push({ ...span, name: "answered", ph: "e", args: { ...args, outcome: event.outcome } });
+    } else events.push({ name: label, ph: "X", pid, tid: EVENTS, ts, dur: SLICE_US, cat: event.what, args });
   }
   return JSON.stringify({ displayTimeUnit: "ms", traceEvents: events });
 }

@@ -12,8 +12,7 @@
  */
 
 import { hash52 } from "../../base/hash52.ts";
-import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { LatestMap } from "./bounded-map.ts";
 import { type CausalClock, tick } from "./causal-clock.ts";
 import {
@@ -22,9 +21,7 @@ import {
   type Flight,
   LABEL_LENGTH_MAX,
   type Letter,
-  type Role,
   TRACE_RECORDS_MAX,
-  type TraceEvent,
   type TraceRecord,
 } from "../worlds/world.ts";
 
@@ -35,8 +32,9 @@ type KeptFlight = { -readonly [Name in keyof Flight]: Flight[Name] } & {
   /** The clock of the record of its sending. */
   clock: CausalClock;
   late: boolean;
-  readonly letter: Letter | undefined;
+  readonly letter?: Letter;
 };
+type NewFlight = Omit<KeptFlight, keyof typeof NEW_FLIGHT | "sentAt" | "sentRecord" | "clock">;
 const NEW_FLIGHT = {
   fate: "under-way",
   endedAt: undefined,
@@ -46,20 +44,7 @@ const NEW_FLIGHT = {
 } as const;
 
 /** What a trace record says, without its time, node and clock. */
-export interface TraceEntry {
-  readonly label: string;
-  readonly key: Key | undefined;
-  readonly request: RequestId | undefined;
-  readonly event: TraceEvent;
-}
-
-interface MessageFacts {
-  readonly kind: Message["kind"];
-  /** Undefined if only its label is known. */
-  readonly letter: Letter | undefined;
-  readonly label: string;
-  readonly role: Role | undefined;
-}
+type TraceEntry = Pick<TraceRecord, "label" | "key" | "request" | "event">;
 
 export class TraceRecorder {
   readonly #now: () => Millis;
@@ -137,37 +122,25 @@ export class TraceRecorder {
     return record;
   }
 
-  sent(flight: number, from: NodeId, to: NodeId, message: MessageFacts, arrivesAt: Millis, entry: TraceEntry): void {
-    const record = this.record(from, entry);
-    this.#underWay.set(flight, {
+  /** `record`: that of its sending, if the trace has one. */
+  sent(flight: NewFlight, record: TraceRecord | undefined): void {
+    this.#underWay.set(flight.id, {
       ...NEW_FLIGHT,
-      id: flight,
-      from,
-      to,
-      kind: message.kind,
-      key: entry.key,
-      label: shortened(message.label),
-      role: message.role,
+      ...flight,
+      label: shortened(flight.label),
       sentAt: this.#now(),
-      arrivesAt: arrivesAt === Infinity ? undefined : arrivesAt,
-      request: entry.request,
+      arrivesAt: flight.arrivesAt === Infinity ? undefined : flight.arrivesAt,
       sentRecord: record?.number ?? 0,
       clock: record?.clock ?? [],
-      letter: message.letter,
     });
   }
 
   /** The network has duplicated a message; neither end knows. */
-  doubled(flight: number, copyOf: number, arrivesAt: Millis): void {
+  doubled(flight: number, copyOf: number, at: Millis): void {
     const original = this.#underWay.get(copyOf) ?? this.#ended.get(copyOf);
     if (original === undefined) return;
-    this.#underWay.set(flight, {
-      ...original,
-      ...NEW_FLIGHT,
-      id: flight,
-      copyOf,
-      arrivesAt: arrivesAt === Infinity ? undefined : arrivesAt,
-    });
+    const arrivesAt = at === Infinity ? undefined : at;
+    this.#underWay.set(flight, { ...original, ...NEW_FLIGHT, id: flight, copyOf, arrivesAt });
   }
 
   waits(flight: number): void {
@@ -202,37 +175,6 @@ export class TraceRecorder {
     if (kept === undefined) return;
     if (this.#on) this.record(node, tell(kept), kept.clock);
     this.#end(kept, kept.late ? "late" : "arrived");
-  }
-
-  /** The node takes a message whose sending was not reported. */
-  heard(
-    flight: number,
-    from: NodeId,
-    to: NodeId,
-    { kind, letter, label, role }: MessageFacts,
-    tell: (flight: Flight) => TraceEntry,
-  ): void {
-    const now = this.#now();
-    const kept: KeptFlight = {
-      ...NEW_FLIGHT,
-      id: flight,
-      from,
-      to,
-      kind,
-      key: undefined,
-      label: shortened(label),
-      role,
-      sentAt: now,
-      arrivesAt: now,
-      request: undefined,
-      sentRecord: 0,
-      clock: [],
-      letter,
-    };
-    const entry = tell(kept);
-    this.#underWay.set(flight, { ...kept, key: entry.key, request: entry.request });
-    this.arrived(flight, false);
-    this.received(to, () => entry);
   }
 
   /** The receiver does not report, so the fate of the message is unknown. */

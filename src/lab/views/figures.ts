@@ -14,7 +14,6 @@ import {
   type Balance,
   NO_STATISTICS,
   type StatisticsFigures,
-  type StatisticsSnapshot,
   balanceOf,
   figuresOf,
   mergeStatistics,
@@ -50,10 +49,7 @@ export function liveFigures(world: LabWorld, node: NodeId | undefined): LiveFigu
     return statistics === undefined ? [] : [{ id, statistics }];
   });
   if (found.length === 0) return undefined;
-  const merged = found.reduce<StatisticsSnapshot>(
-    (sum, { statistics }) => mergeStatistics(sum, statistics),
-    NO_STATISTICS,
-  );
+  const merged = found.reduce((sum, { statistics }) => mergeStatistics(sum, statistics), NO_STATISTICS);
   return {
     nodes: found.map(({ id }) => id),
     figures: figuresOf(merged),

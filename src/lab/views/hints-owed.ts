@@ -22,14 +22,9 @@ export interface OwedHint {
   readonly triedAt: Millis | undefined;
 }
 
-interface Kept extends OwedHint {
-  tries: number;
-  triedAt: Millis | undefined;
-}
-
 /** In the order in which they were stored. `nodes` shows which disks are gone, with their hints. */
 export function hintsOwed(trace: readonly TraceRecord[], nodes: readonly LabNode[]): readonly OwedHint[] {
-  const owed = new Map<string, Kept>();
+  const owed = new Map<string, OwedHint>();
   for (const { at, node, key, event } of trace) {
     if (node === undefined || key === undefined) continue;
     if (event.what === "stored" && event.store === "hints" && event.target !== undefined) {
@@ -38,10 +33,9 @@ export function hintsOwed(trace: readonly TraceRecord[], nodes: readonly LabNode
       else if (!owed.has(place))
         owed.set(place, { keeper: node, target: event.target, key, keptAt: at, tries: 0, triedAt: undefined });
     } else if (event.what === "sent" && event.role === "handoff") {
-      const hint = owed.get(`${node} ${event.peer} ${key}`);
-      if (hint === undefined) continue;
-      hint.tries++;
-      hint.triedAt = at;
+      const place = `${node} ${event.peer} ${key}`;
+      const hint = owed.get(place);
+      if (hint !== undefined) owed.set(place, { ...hint, tries: hint.tries + 1, triedAt: at });
     }
   }
   const lost = new Set(nodes.flatMap(({ id, state }) => (state === "wiped" || state === "gone" ? [id] : [])));

@@ -111,10 +111,8 @@ export function parametersWith({ parameters, members }: View, placement: Placeme
 
 /** This many keys of this size, distributed over the ring like any keys. */
 export function evenKeys(count: number, bytes: number): StoredKey[] {
-  return Array.from({ length: Math.min(EVEN_KEYS_MAX, Math.max(0, count)) }, (_, i) => ({
-    key: `keys/${i}` as Key,
-    bytes,
-  }));
+  const length = Math.min(EVEN_KEYS_MAX, count);
+  return Array.from({ length }, (_, i) => ({ key: `keys/${i}` as Key, bytes }));
 }
 
 /** The keys of several disks, each once, with its largest size on any of them. */
@@ -192,7 +190,5 @@ function timesOf(nodes: readonly NodeId[]): Map<NodeId, number> {
 
 /** The next power of two, at most SLOTS_MAX. */
 function powerOfTwo(atLeast: number): number {
-  let power = 1;
-  while (power < atLeast && power < SLOTS_MAX) power *= 2;
-  return power;
+  return Math.min(SLOTS_MAX, 2 ** Math.ceil(Math.log2(Math.max(1, atLeast))));
 }

@@ -19,16 +19,16 @@ export interface RequestLeg {
   readonly hintFor: NodeId | undefined;
   readonly flight: number;
   readonly sentAt: Millis;
-  readonly arrivedAt: Millis | undefined;
+  readonly arrivedAt?: Millis;
   /** When the write was on the receiver's disk. */
-  readonly storedAt: Millis | undefined;
-  readonly replySentAt: Millis | undefined;
-  readonly repliedAt: Millis | undefined;
+  readonly storedAt?: Millis;
+  readonly replySentAt?: Millis;
+  readonly repliedAt?: Millis;
   /** The result in the reply: "stored", "found", "missing", ... */
-  readonly outcome: string | undefined;
+  readonly outcome?: string | undefined;
   /** Why the message, or its reply, was lost. */
-  readonly lostBy: string | undefined;
-  readonly replyLostBy: string | undefined;
+  readonly lostBy?: string;
+  readonly replyLostBy?: string;
   /** A replica's reply that came after its coordinator had answered. */
   readonly isLate: boolean;
 }
@@ -93,16 +93,12 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
   const legs = new Map<string, Draft>();
   const byFlight = new Map<number, Draft>();
   const replies = new Map<number, Draft>();
-  const coordinators: NodeId[] = [];
+  const coordinators = new Set<NodeId>();
   const ownCopies: { node: NodeId; storedAt: Millis; hintFor: NodeId | undefined }[] = [];
   const hints: { keeper: NodeId; target: NodeId; keptAt: Millis; deliveredAt: Millis | undefined }[] = [];
   const notes: { at: Millis; node: NodeId; label: string }[] = [];
   const handedBack = new Map<NodeId, Millis>();
   let answered: TraceRecord | undefined;
-
-  const isCoordinator = (node: NodeId): void => {
-    if (!coordinators.includes(node)) coordinators.push(node);
-  };
 
   for (const record of records) {
     const { event, at, node } = record;
@@ -118,23 +114,9 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
           if (event.kind === "coordinate-reply" && event.outcome !== "failed") handedBack.set(node, at);
           break;
         }
-        const leg: Draft = {
-          from: node,
-          to: event.peer,
-          role: event.role,
-          hintFor: event.hintFor,
-          flight: event.flight,
-          sentAt: at,
-          arrivedAt: undefined,
-          storedAt: undefined,
-          replySentAt: undefined,
-          repliedAt: undefined,
-          outcome: undefined,
-          lostBy: undefined,
-          replyLostBy: undefined,
-          isLate: false,
-        };
-        if (isReplicaRole(event.role)) isCoordinator(node);
+        const { peer, role, hintFor, flight } = event;
+        const leg: Draft = { from: node, to: peer, role, hintFor, flight, sentAt: at, isLate: false };
+        if (isReplicaRole(event.role)) coordinators.add(node);
         legs.set(`${node} ${event.peer} ${event.exchange ?? ""}`, leg);
         byFlight.set(event.flight, leg);
         break;
@@ -172,13 +154,13 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
             storedAt === undefined,
         );
         if (leg !== undefined) leg.storedAt = at;
-        else if (coordinators.includes(node)) ownCopies.push({ node, storedAt: at, hintFor: event.target });
+        else if (coordinators.has(node)) ownCopies.push({ node, storedAt: at, hintFor: event.target });
         break;
       }
       case "note": {
         if (node === undefined) break;
         notes.push({ at, node, label: record.label });
-        if (event.note === "minted") isCoordinator(node);
+        if (event.note === "minted") coordinators.add(node);
         if (event.peer === undefined) break;
         if (event.note === "hint-kept")
           hints.push({ keeper: node, target: event.peer, keptAt: at, deliveredAt: undefined });
@@ -207,7 +189,7 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
     outcome: answer?.outcome,
     values: answer?.values ?? [],
     report: answer?.report,
-    coordinators,
+    coordinators: [...coordinators],
     quorumAt:
       answer?.outcome !== "ok" || by === undefined ? undefined : by === asked.node ? answered?.at : handedBack.get(by),
     ownCopies,

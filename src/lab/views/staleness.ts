@@ -25,10 +25,7 @@ export interface Environment {
   readonly slowness: readonly number[];
 }
 
-export interface Prediction {
-  readonly trials: number;
-  readonly stale: number;
-}
+type Trials = Readonly<{ waitMs: Millis; trials: number; seed: number; coordinators: "apart" | "owners" }>;
 
 /**
  * `waitMs`: the time from the acknowledgement of the write to the read.
@@ -40,18 +37,8 @@ export interface Prediction {
 export function predict(
   { n, r, w }: QuorumChoice,
   { latencyMs, jitterMs, slowness }: Environment,
-  {
-    waitMs,
-    trials,
-    seed,
-    coordinators,
-  }: {
-    readonly waitMs: Millis;
-    readonly trials: number;
-    readonly seed: number;
-    readonly coordinators: "apart" | "owners";
-  },
-): Prediction {
+  { waitMs, trials, seed, coordinators }: Trials,
+): Pick<Measured, "trials" | "stale"> {
   const random = Prng.fromNumber(seed);
   const copies = Math.min(n, slowness.length);
   const [reads, writes] = [Math.min(r, copies), Math.min(w, copies)];
@@ -83,10 +70,8 @@ export function predict(
     // The dot is minted before anything is sent.
     const sent = toPut + (coordinators === "apart" ? 0 : readMs);
     const stored = owners.map((owner) => sent + way(put, owner) + (owner === put ? 0 : readMs) + commitMs);
-    const acknowledged = nth(
-      owners.map((owner, i) => stored[i]! + way(owner, put)),
-      writes,
-    );
+    const replied = owners.map((owner, i) => stored[i]! + way(owner, put));
+    const acknowledged = nth(replied, writes);
     const begins = acknowledged + (coordinators === "apart" ? 0 : way(put, writer)) + waitMs;
     const asked = begins + (coordinators === "apart" ? 0 : way(reader, get));
     const looked = owners.map((owner) => asked + way(get, owner) + readMs);

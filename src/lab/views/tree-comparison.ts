@@ -26,10 +26,10 @@ import {
   subtractDigests,
 } from "../../core/repair/merkle-forest.ts";
 import type { Message, PutPurpose } from "../../core/protocol/message.ts";
-import { Ring } from "../../core/ring/ring.ts";
+import { Ring, type PreferenceList } from "../../core/ring/ring.ts";
 import type { Completion, Environment } from "../../core/protocol/environment.ts";
 import { TimerTable } from "../../core/protocol/timers.ts";
-import { type Direction, TreeExchange } from "../../core/repair/tree-exchange.ts";
+import { TreeExchange } from "../../core/repair/tree-exchange.ts";
 import { TreeExchangeServer } from "../../core/repair/tree-exchange-server.ts";
 import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
 import { encodeMessage } from "../../wire/codec.ts";
@@ -138,9 +138,7 @@ function byLeaf({ records, partitions }: PartitionTree): ReadonlyMap<Leaf, LeafR
   const leaves = new Map<Leaf, Map<Key, DvvSet | undefined>>();
   for (const { key, set } of records) {
     const leaf = leafOf(positionOf(key), partitions);
-    let found = leaves.get(leaf);
-    if (found === undefined) leaves.set(leaf, (found = new Map<Key, DvvSet | undefined>()));
-    found.set(key, set);
+    leaves.set(leaf, (leaves.get(leaf) ?? new Map<Key, DvvSet | undefined>()).set(key, set));
   }
   return leaves;
 }
@@ -193,26 +191,19 @@ const EPOCH = 1;
 /** Far more than one partition needs. An exchange that does not end is reported as unfinished. */
 const STEPS_MAX = 1_000_000;
 
-type Part = "walking" | "listing" | "moving";
-function partOf(kind: Message["kind"]): Part {
-  if (kind === "tree-request" || kind === "tree-reply") return "walking";
-  return kind === "leaf-request" || kind === "leaf-reply" ? "listing" : "moving";
-}
-
 /** The cost of giving both sides everything that either has, started by the left one. */
 export function costsOf(left: PartitionTree, right: PartitionTree): ExchangeCosts {
-  const spent = {
-    walking: { messages: 0, bytes: 0 },
-    listing: { messages: 0, bytes: 0 },
-    moving: { messages: 0, bytes: 0 },
+  const { sent, outcome, evened } = rehearse(left, right);
+  const costOfKinds = (kinds: RegExp): Cost => costOf(sent.filter(({ kind }) => kinds.test(kind)));
+  return {
+    walking: costOfKinds(/^tree-/),
+    listing: costOfKinds(/^leaf-/),
+    moving: costOfKinds(/^(fetch|replica)-/),
+    listingAll: costOfListing(left, right),
+    sendingAll: costOf([left, right].flatMap(pagesOf)),
+    outcome,
+    evened,
   };
-  const rehearsal = new Rehearsal(left, right, (message) => {
-    const part = spent[partOf(message.kind)];
-    part.messages++;
-    part.bytes += encodeMessage(message, EPOCH).length;
-  });
-  const { outcome, evened } = rehearsal.run("both");
-  return { ...spent, listingAll: costOfListing(left, right), sendingAll: costOfSending(left, right), outcome, evened };
 }
 
 function costOf(messages: readonly Message[]): Cost {
@@ -237,11 +228,7 @@ function costOfListing(left: PartitionTree, right: PartitionTree): Cost {
   );
 }
 
-/** All records in both directions, page by page, like a transfer. */
-function costOfSending(left: PartitionTree, right: PartitionTree): Cost {
-  return costOf([left, right].flatMap(pagesOf));
-}
-
+/** All records of one side, page by page, like a transfer. */
 function pagesOf({ partition, records }: PartitionTree): Message[] {
   const bytesMax = defaultConfig.transferPageBytesMax;
   const sound = records.flatMap(({ key, set }) => (set === undefined ? [] : [{ key, set }]));
@@ -271,6 +258,12 @@ function digestOf(key: Key, set: DvvSet | undefined): Digest {
 
 // The rehearsal
 
+/** What both sides share. Messages and disk operations run one after the other, in the order of `queue`. */
+interface Stage {
+  readonly queue: (() => void)[];
+  deliver(message: Message): void;
+}
+
 /** One side: the parts of a node that an exchange needs, with a copy of its disk. */
 class Side implements Environment {
   readonly self: NodeId;
@@ -286,23 +279,15 @@ class Side implements Environment {
   outcome: "settled" | "failed" | "unfinished" = "unfinished";
   readonly #tree: PartitionTree;
   readonly #forest: MerkleForest;
-  readonly #later: (run: () => void) => void;
-  readonly #deliver: (message: Message) => void;
+  readonly #stage: Stage;
   #requests = 0;
   #tickets = 0;
 
-  constructor(
-    self: NodeId,
-    tree: PartitionTree,
-    ring: Ring,
-    later: (run: () => void) => void,
-    deliver: (message: Message) => void,
-  ) {
+  constructor(self: NodeId, tree: PartitionTree, ring: Ring, stage: Stage) {
     this.self = self;
     this.ring = ring;
     this.#tree = tree;
-    this.#later = later;
-    this.#deliver = deliver;
+    this.#stage = stage;
     this.#forest = forestOf(tree);
     this.records = new Map(tree.records.map(({ key, set }) => [key, set]));
     const replica = {
@@ -335,7 +320,7 @@ class Side implements Environment {
   }
 
   complete(completion: Completion): void {
-    this.#later(() => {
+    this.#stage.queue.push(() => {
       if (completion.origin.kind === "fetch") this.source.onCompletion(completion);
       else this.exchange.onCompletion(completion);
     });
@@ -343,7 +328,7 @@ class Side implements Environment {
 
   emit(effect: Effect): void {
     if (effect.kind !== "scan") return;
-    this.#later(() => {
+    this.#stage.queue.push(() => {
       const found = [...this.records]
         .map(([key, set]) => ({ address: recordAddress(key, positionOf(key)), set }))
         .filter(({ address }) => address > effect.after && address < effect.before)
@@ -355,120 +340,63 @@ class Side implements Environment {
   }
 
   send(_: NodeId, message: Message): boolean {
-    this.#later(() => this.#deliver(message));
+    this.#stage.queue.push(() => this.#stage.deliver(message));
     return true;
   }
 
-  nextRequest(): RequestId {
-    return ++this.#requests;
-  }
-  nextTicket(): number {
-    return ++this.#tickets;
-  }
-  epochOf(): number {
-    return EPOCH;
-  }
-  mayWork(): boolean {
-    return true;
-  }
-  reachable(): boolean {
-    return true;
-  }
-  slow(): boolean {
-    return false;
-  }
-  reads(): boolean {
-    return true;
-  }
-  mayStore(): boolean {
-    return true;
-  }
-  mayAnswer(): boolean {
-    return true;
-  }
-  listOf(key: Key): ReturnType<Ring["preferenceList"]> {
-    return this.ring.preferenceList(partitionOfKey(key, this.#tree.partitions));
-  }
-  store(): void {
-    // The sums of leaves are not stored here.
-  }
-  note(): void {
-    // Notes are not needed here.
-  }
+  readonly nextRequest = (): RequestId => ++this.#requests;
+  readonly nextTicket = (): number => ++this.#tickets;
+  readonly listOf = (key: Key): PreferenceList => this.ring.listOf(key);
+  // Nothing hinders a rehearsal, and it keeps neither notes nor the sums of leaves.
+  readonly epochOf = (): number => EPOCH;
+  readonly mayWork = (): boolean => true;
+  readonly reachable = (): boolean => true;
+  readonly slow = (): boolean => false;
+  readonly reads = (): boolean => true;
+  readonly mayStore = (): boolean => true;
+  readonly mayAnswer = (): boolean => true;
+  readonly store = (): void => {};
+  readonly note = (): void => {};
 }
 
 function readOf(set: DvvSet | undefined): ReadRecord {
   return set === undefined ? "damaged" : { set, minted: undefined };
 }
 
-/**
- * An exchange of one partition between two otherwise idle nodes. Messages and disk operations run one after
- * the other, in order.
- */
-class Rehearsal {
-  readonly #asker: Side;
-  readonly #answerer: Side;
-  readonly #partition: Partition;
-  readonly #queue: (() => void)[] = [];
+type Rehearsed = Pick<ExchangeCosts, "outcome" | "evened"> & { readonly sent: readonly Message[] };
 
-  constructor(left: PartitionTree, right: PartitionTree, heard: (message: Message) => void) {
-    this.#partition = left.partition;
-    const parameters = parametersFrom({ n: 2, r: 1, w: 1, partitions: left.partitions });
-    const members = [ASKER, ANSWERER].map((node) => ({ node, capacity: 1, zone: node }));
-    const ring = new Ring(standingView(parameters, members, Prng.fromNumber(1)));
-    const later = (run: () => void): void => void this.#queue.push(run);
-    this.#asker = new Side(ASKER, left, ring, later, (message) => {
-      heard(message);
-      this.#atAnswerer(message);
-    });
-    this.#answerer = new Side(ANSWERER, right, ring, later, (message) => {
-      heard(message);
-      this.#atAsker(message);
-    });
-  }
+/** An exchange of one partition between two otherwise idle nodes. */
+function rehearse(left: PartitionTree, right: PartitionTree): Rehearsed {
+  const parameters = parametersFrom({ n: 2, r: 1, w: 1, partitions: left.partitions });
+  const members = [ASKER, ANSWERER].map((node) => ({ node, capacity: 1, zone: node }));
+  const ring = new Ring(standingView(parameters, members, Prng.fromNumber(1)));
+  const stage: Stage = { queue: [], deliver };
+  const [asker, answerer] = [new Side(ASKER, left, ring, stage), new Side(ANSWERER, right, ring, stage)];
+  const sent: Message[] = [];
 
-  run(direction: Direction): { readonly outcome: Side["outcome"]; readonly evened: boolean } {
-    this.#asker.exchange.start(ANSWERER, [this.#partition], direction, { kind: "anti-entropy" });
-    let at = 0;
-    for (; at < this.#queue.length && at < STEPS_MAX; at++) this.#queue[at]!();
-    const [here, there] = [this.#asker.records, this.#answerer.records];
-    const evened =
-      here.size === there.size &&
-      [...here].every(([key, set]) => {
-        const other = there.get(key);
-        return set !== undefined && other !== undefined && equal(set, other);
-      });
-    return { outcome: this.#asker.outcome, evened };
-  }
-
-  #atAnswerer(message: Message): void {
-    const { source } = this.#answerer;
-    if (message.kind === "tree-request") source.onTreeRequest(ASKER, message);
-    else if (message.kind === "leaf-request") source.onLeafRequest(ASKER, message);
-    else if (message.kind === "fetch-request") source.onFetchRequest(ASKER, message);
+  function deliver(message: Message): void {
+    sent.push(message);
+    if (message.kind === "tree-request") answerer.source.onTreeRequest(ASKER, message);
+    else if (message.kind === "tree-reply") asker.exchange.onTreeReply(ANSWERER, message);
+    else if (message.kind === "leaf-request") answerer.source.onLeafRequest(ASKER, message);
+    else if (message.kind === "leaf-reply") asker.exchange.onLeafReply(ANSWERER, message);
+    else if (message.kind === "fetch-request") answerer.source.onFetchRequest(ASKER, message);
+    else if (message.kind === "fetch-reply") asker.exchange.onFetchReply(ANSWERER, message);
+    else if (message.kind === "replica-put-reply") asker.exchange.onReply(ANSWERER, message.request, "stored");
     else if (message.kind === "replica-put") {
-      const { request, key, set, ring } = message;
-      this.#answerer.merge(key, set);
-      const outcome = "stored";
-      this.#answerer.send(ASKER, {
-        kind: "replica-put-reply",
-        request,
-        ring,
-        outcome,
-        owner: true,
-        durability: "strict",
-        counted: [],
-      });
+      answerer.merge(message.key, message.set);
+      const stored = { outcome: "stored", owner: true, durability: "strict", counted: [] } as const;
+      answerer.send(ASKER, { kind: "replica-put-reply", request: message.request, ring: message.ring, ...stored });
     }
   }
 
-  #atAsker(message: Message): void {
-    const { exchange } = this.#asker;
-    if (message.kind === "tree-reply") exchange.onTreeReply(ANSWERER, message);
-    else if (message.kind === "leaf-reply") exchange.onLeafReply(ANSWERER, message);
-    else if (message.kind === "fetch-reply") exchange.onFetchReply(ANSWERER, message);
-    else if (message.kind === "replica-put-reply") exchange.onReply(ANSWERER, message.request, "stored");
-  }
+  asker.exchange.start(ANSWERER, [left.partition], "both", { kind: "anti-entropy" });
+  for (let at = 0; at < stage.queue.length && at < STEPS_MAX; at++) stage.queue[at]!();
+  const allEqual = [...asker.records].every(([key, set]) => {
+    const other = answerer.records.get(key);
+    return set !== undefined && other !== undefined && equal(set, other);
+  });
+  return { sent, outcome: asker.outcome, evened: allEqual && asker.records.size === answerer.records.size };
 }
 
 // Real messages
@@ -488,16 +416,7 @@ export interface Talk {
 }
 
 const TALK_PAUSE_MS: Millis = 1_000;
-const ABOUT_TREES: ReadonlySet<Message["kind"]> = new Set([
-  "tree-request",
-  "tree-reply",
-  "leaf-request",
-  "leaf-reply",
-  "fetch-request",
-  "fetch-reply",
-  "recent-request",
-  "recent-reply",
-]);
+const ABOUT_TREES = /^(tree|leaf|fetch|recent)-(request|reply)$/;
 
 /**
  * Tree exchanges and catch-ups from the log of recent writes, with the records that they transferred. The
@@ -541,7 +460,7 @@ export function talksBetween(world: LabWorld, one: NodeId, other: NodeId): Talk[
 
 /** `pushed`: the sender and request of each record that an exchange sent, to recognize the replies. */
 function belongs(flight: Flight, message: Message | undefined, pushed: Set<string>): boolean {
-  if (ABOUT_TREES.has(flight.kind)) return true;
+  if (ABOUT_TREES.test(flight.kind)) return true;
   // Messages for a client's request are not part of an exchange.
   if (flight.request !== undefined) return false;
   if (message?.kind === "replica-put" && (message.purpose === "repair" || message.purpose === "transfer")) {

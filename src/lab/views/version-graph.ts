@@ -8,7 +8,6 @@
  * latest VERSIONS_MAX.
  */
 
-import { utf8Decode } from "../../base/bytes.ts";
 import {
   type Clock,
   type Dot,
@@ -20,7 +19,8 @@ import {
   sync,
 } from "../../core/replica/dvvset.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { TraceRecord } from "../worlds/world.ts";
+import type { TraceRecord, LabWorld } from "../worlds/world.ts";
+import { textOf } from "../trace/tracer.ts";
 
 export const VERSIONS_MAX = 200;
 
@@ -55,6 +55,14 @@ interface Draft {
   askedAt: Millis | undefined;
   context: Clock | undefined;
   readonly replaces: Set<OperationId>;
+}
+
+export function versionsIn(world: LabWorld, key: Key): VersionGraph {
+  const sets = world.nodes.flatMap(({ id }) => {
+    const { record, hints } = world.recordsOf(id, key);
+    return [...(record === undefined ? [] : [record]), ...hints.map(({ set }) => set)];
+  });
+  return versionGraph(world.trace, key, sets);
 }
 
 /** `sets`: all current records and hints of the key. */
@@ -123,7 +131,7 @@ export function versionGraph(trace: readonly TraceRecord[], key: Key, sets: read
       operation,
       dots,
       writer: dots[0]!.actor.slice(0, 32) as NodeId,
-      value: value === null ? undefined : (utf8Decode(value) ?? `${value.length} bytes`),
+      value: textOf(value),
       askedAt,
       clock: context === undefined ? undefined : dots.reduce<Clock>((clock, dot) => joinClocks(clock, [dot]), context),
       isSibling: now.has(operation),

@@ -129,6 +129,10 @@ const FLIGHT_MAX = 2 ** 50;
 const DIGEST_MAX = 2 ** 32 - 1;
 const LOAD_SEED_MAX = 2 ** 32 - 1;
 
+export function isRequest(act: LabAction): act is Extract<LabAction, { do: "put" | "get" | "delete" }> {
+  return act.do === "put" || act.do === "get" || act.do === "delete";
+}
+
 /** The short name of a node: a lower-case letter, then letters and digits. */
 export function isNodeName(text: string): boolean {
   return text.length <= NAME_LENGTH_MAX && /^[a-z][a-z0-9]*$/.test(text);
@@ -137,7 +141,7 @@ export function isNodeName(text: string): boolean {
 /** What is wrong with an action in any world, in words; undefined if nothing is. */
 export function actFault(act: LabAction): string | undefined {
   for (const name of namesIn(act)) if (!isNodeName(name)) return nameFault(name);
-  return (FAULTS[act.do] as (act: LabAction) => string | undefined)(act);
+  return (FAULTS[act.do] as ((act: LabAction) => string | undefined) | undefined)?.(act);
 }
 
 /** The names of all nodes in the action. */
@@ -154,9 +158,8 @@ export function namesIn(act: LabAction): readonly string[] {
   return names;
 }
 
-const noFault = (): undefined => undefined;
 /** What else may be wrong with the fields of each kind. */
-const FAULTS: ForEachKind<string | undefined> = {
+const FAULTS: Partial<ForEachKind<string | undefined>> = {
   put: ({ key, value, w }) =>
     keyFault(key) ?? textFault("the value", value, 0, VALUE_LENGTH_MAX) ?? quorumFault("w", w),
   delete: ({ key, w }) => keyFault(key) ?? quorumFault("w", w),
@@ -171,26 +174,17 @@ const FAULTS: ForEachKind<string | undefined> = {
     numberFault("capacity", capacity, 0, CAPACITY_MAX) ?? textFault("the zone", zone, 1, ZONE_LENGTH_MAX),
   leave: ({ planned = 0 }) => numberFault("the plan", planned, 0, DIGEST_MAX),
   remove: ({ planned = 0 }) => numberFault("the plan", planned, 0, DIGEST_MAX),
-  crash: noFault,
-  close: noFault,
-  restart: noFault,
   freeze: ({ forMs }) => numberFault("the time", forMs, 1, DURATION_MS_MAX),
-  thaw: noFault,
-  wipe: noFault,
   cut: ({ side, other }) => sideFault(side) ?? sideFault(other) ?? overlapFault(side, other),
   "cut-one-way": ({ from, to }) => sideFault(from) ?? sideFault(to) ?? overlapFault(from, to),
-  heal: noFault,
-  server: noFault,
   slow: ({ factor }) => numberFault("the factor", factor, 1, FACTOR_MAX),
   latency: ({ nodes, byMs }) => sideFault(nodes) ?? numberFault("the added latency", byMs, 0, ADDED_LATENCY_MS_MAX),
   gray: ({ byMs = 0 }) => numberFault("the time", byMs, 0, DURATION_MS_MAX),
   loss: ({ perMille }) => numberFault("the loss per thousand", perMille, 0, 1_000),
   skew: ({ byMs }) => numberFault("the skew", byMs, -DURATION_MS_MAX, DURATION_MS_MAX),
-  "disk-full": noFault,
   "flip-bit": ({ key }) => keyFault(key),
   "disk-slow": ({ factor }) => numberFault("the factor", factor, 1, FACTOR_MAX),
   hide: ({ throttleMs }) => numberFault("the time between timers", throttleMs, 1, DURATION_MS_MAX),
-  unhide: noFault,
   drop: ({ flight }) => numberFault("the flight", flight, 1, FLIGHT_MAX),
   delay: ({ flight, byMs }) =>
     numberFault("the flight", flight, 1, FLIGHT_MAX) ?? numberFault("the time", byMs, 1, DURATION_MS_MAX),
@@ -244,11 +238,8 @@ function sideFault(side: readonly string[]): string | undefined {
 
 function swapsFault(swaps: readonly TokenSwap[]): string | undefined {
   if (swaps.length < 1 || swaps.length > SWAPS_MAX) return `a plan must swap 1 to ${SWAPS_MAX} pairs of tokens`;
-  for (const token of swaps.flat()) {
-    const fault = numberFault("a token", token, 0, PARTITIONS_MAX - 1);
-    if (fault !== undefined) return fault;
-  }
-  return undefined;
+  const faults = swaps.flat().map((token) => numberFault("a token", token, 0, PARTITIONS_MAX - 1));
+  return faults.find((fault) => fault !== undefined);
 }
 
 function overlapFault(side: readonly string[], other: readonly string[]): string | undefined {

@@ -17,6 +17,7 @@ import { keyChooser } from "../../paper/figures/popular-keys.ts";
 import type { LabAction } from "./actions.ts";
 
 export type Load = Extract<LabAction, { do: "load" }>;
+export type Answer = (result: ClientResult | undefined) => void;
 
 const TICKS_PER_MS = 16;
 
@@ -25,16 +26,10 @@ export interface LoadEnvironment {
   after(delayMs: Millis, run: () => void): void;
   /** The nodes that can be asked. */
   callers(): readonly NodeId[];
-  get(node: NodeId, key: Key, answer: (result: ClientResult | undefined) => void): void;
-  put(node: NodeId, key: Key, value: string, context: Clock, answer: (result: ClientResult | undefined) => void): void;
+  get(node: NodeId, key: Key, answer: Answer): void;
+  put(node: NodeId, key: Key, value: string, context: Clock, answer: Answer): void;
   /** Called when the time is over. */
   over(): void;
-}
-
-export interface LoadCounts {
-  readonly asked: number;
-  readonly answered: number;
-  readonly failed: number;
 }
 
 export class LoadGenerator {
@@ -48,9 +43,7 @@ export class LoadGenerator {
   readonly #unread = new Set<Key>();
   #passedMs: Millis = 0;
   #stopped = false;
-  #asked = 0;
-  #answered = 0;
-  #failed = 0;
+  readonly counts = { asked: 0, answered: 0, failed: 0 };
 
   /** The first request comes after a pause. */
   constructor(load: Load, env: LoadEnvironment) {
@@ -59,10 +52,6 @@ export class LoadGenerator {
     this.#random = Prng.fromNumber(load.seed);
     this.#choose = keyChooser(load.zipf ? "zipf" : "uniform", load.keys, this.#random.fork());
     this.#next();
-  }
-
-  get counts(): LoadCounts {
-    return { asked: this.#asked, answered: this.#answered, failed: this.#failed };
   }
 
   /** Stops new requests; running ones continue. */
@@ -96,19 +85,19 @@ export class LoadGenerator {
     const key = `${this.load.bucket}/${this.#choose()}` as Key;
     const reads = this.#random.below(100) < this.load.readsPercent || this.#unread.has(key);
     if (node === undefined) return;
-    this.#asked++;
+    this.counts.asked++;
     const answer = (result: ClientResult | undefined): void => this.#learn(key, result);
     if (reads) this.#env.get(node, key, answer);
-    else this.#env.put(node, key, `${this.#asked}`, this.#contexts.get(key) ?? [], answer);
+    else this.#env.put(node, key, `${this.counts.asked}`, this.#contexts.get(key) ?? [], answer);
   }
 
   #learn(key: Key, result: ClientResult | undefined): void {
     const learnt = result?.outcome === "got" ? result.set.clock : result?.outcome === "put" ? result.clock : undefined;
     if (learnt === undefined) {
-      this.#failed++;
+      this.counts.failed++;
       return;
     }
-    this.#answered++;
+    this.counts.answered++;
     if (result?.outcome === "got") this.#unread.delete(key);
     else if (result?.outcome === "put" && result.siblings > 1) this.#unread.add(key);
     this.#contexts.set(key, joinClocks(this.#contexts.get(key) ?? [], learnt));

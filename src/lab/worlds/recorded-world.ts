@@ -50,6 +50,7 @@ export interface Recording {
 export class RecordedWorld implements LabWorld {
   readonly kind = "tabs";
   readonly now: Millis;
+  readonly abilities: ReadonlySet<LabAction["do"]>;
   readonly #recording: Recording;
   readonly #tabs: ReadonlyMap<NodeId, KnownTab>;
   #nodes: readonly LabNode[] | undefined;
@@ -59,16 +60,13 @@ export class RecordedWorld implements LabWorld {
   constructor(recording: Recording, at: Millis) {
     this.#recording = recording;
     this.now = at;
+    this.abilities = recording.abilities;
     this.#tabs = new Map(recording.tabs.filter(({ metAt }) => metAt <= at).map((tab) => [tab.id, tab]));
   }
 
   get nodes(): readonly LabNode[] {
     this.#nodes ??= [...this.#tabs.values()].map((tab) => this.#nodeOf(tab));
     return this.#nodes;
-  }
-
-  get abilities(): ReadonlySet<LabAction["do"]> {
-    return this.#recording.abilities;
   }
 
   get cuts(): readonly { readonly from: NodeId; readonly to: NodeId }[] {
@@ -121,11 +119,7 @@ export class RecordedWorld implements LabWorld {
     const tab = this.#tabs.get(node);
     if (state === undefined || tab === undefined || this.#stateOf(tab) === "gone")
       return { record: undefined, damaged: false, hints: [], isUnknown: !this.reports(node) };
-    return {
-      record: state.record,
-      damaged: state.damaged,
-      hints: [...state.hints].map(([target, set]) => ({ target, set })),
-    };
+    return { ...state, hints: [...state.hints].map(([target, set]) => ({ target, set })) };
   }
 
   /** Tabs do not report their whole disk. */
@@ -184,19 +178,9 @@ export class RecordedWorld implements LabWorld {
 
   /** The newest member entry for this tab, in its own view or in the others'. */
   #entryOf(tab: KnownTab): Member | undefined {
-    let newest: Member | undefined;
-    for (const other of [tab, ...this.#tabs.values()]) {
-      const view = momentAt(other.snapshots, this.now)?.view.view;
-      const member = view === undefined ? undefined : memberOf(view, tab.id);
-      if (member === undefined) continue;
-      if (
-        newest === undefined ||
-        member.incarnation > newest.incarnation ||
-        (member.incarnation === newest.incarnation && member.version > newest.version)
-      )
-        newest = member;
-    }
-    return newest;
+    const views = [tab, ...this.#tabs.values()].flatMap((each) => momentAt(each.snapshots, this.now)?.view.view ?? []);
+    const entries = views.flatMap((view) => memberOf(view, tab.id) ?? []);
+    return entries.sort((a, b) => b.incarnation - a.incarnation || b.version - a.version)[0];
   }
 
   #stateOf(tab: KnownTab): NodeState {

@@ -23,18 +23,18 @@ import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/ident
 import { LightClient } from "../../core/light-client.ts";
 import type { View } from "../../core/membership/membership.ts";
 import { DynamoNode } from "../../core/node.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
 import { Simulator } from "../../sim/world/simulator.ts";
 import { type NetworkProfile, calmNetwork } from "../../sim/world/virtual-network.ts";
 import { calmStorage } from "../../sim/world/virtual-storage.ts";
-import { ACTION_KINDS, type LabAction, type PutContext, actFault, describeAct } from "./actions.ts";
+import { ACTION_KINDS, type LabAction, type PutContext, actFault, describeAct, isRequest } from "./actions.ts";
 import { LatestMap } from "../trace/bounded-map.ts";
-import { LoadGenerator, type LoadEnvironment } from "./load-generator.ts";
+import { LoadGenerator, type LoadEnvironment, type Answer } from "./load-generator.ts";
 import { type LabOptions, type StartingNode, optionsFault } from "./options.ts";
 import { SimulationObserver } from "./simulation-observer.ts";
 import { standingView } from "./preformed-view.ts";
 import { WatchedWorld } from "./watched-world.ts";
-import { LOAD_LABEL, LabError, type LoadStatus } from "./world.ts";
+import { LOAD_LABEL, LabError, type LoadStatus, refusal } from "./world.ts";
+import type { MembershipChange } from "../../core/membership/membership-change.ts";
 
 export const NODES_EVER_MAX = 512;
 const FORMING_MS_MAX: Millis = 600_000;
@@ -120,7 +120,7 @@ export class SimulatedWorld extends WatchedWorld {
   /** The id of the node with this short name. */
   idOf(name: string): NodeId {
     const node = this.#nodes.get(name);
-    if (node === undefined) throw new LabError("unknown-node", `There is no node ${name}. Nothing was done.`);
+    if (node === undefined) throw refusal("unknown-node", `There is no node ${name}`);
     return node;
   }
 
@@ -140,9 +140,9 @@ export class SimulatedWorld extends WatchedWorld {
 
   act(act: LabAction): void {
     const fault = actFault(act);
-    if (fault !== undefined) throw new LabError("invalid", `This cannot be done: ${fault}. Nothing was done.`);
+    if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
     const perform = this.#prepared(act);
-    if (act.do !== "put" && act.do !== "get" && act.do !== "delete") this.watch.tellWorld(describeAct(act));
+    if (!isRequest(act)) this.watch.tellWorld(describeAct(act));
     this.#acting = true;
     try {
       perform();
@@ -161,7 +161,7 @@ export class SimulatedWorld extends WatchedWorld {
     nodes.forEach(({ name, capacity, zone }, i) => {
       const seeds = ids.slice(0, 3).filter((id) => id !== ids[i]);
       const config = { ...this.#config, capacity, zone };
-      this.#add(name, config, seeds.slice(0, 2), false, i === 0 ? parameters : undefined, view);
+      this.#add({ name, config, seeds: seeds.slice(0, 2), found: i === 0 ? parameters : undefined }, view);
       if (!isLarge) this.#settle(REST_MS);
     });
     if (isLarge) this.#settle(REST_AT_START_MS);
@@ -184,21 +184,14 @@ export class SimulatedWorld extends WatchedWorld {
     }
   }
 
-  #add(
-    name: string,
-    config: Config,
-    seeds: readonly NodeId[],
-    light: boolean,
-    found?: LabOptions["parameters"],
-    view?: View,
-  ): void {
+  #add(node: Omit<Parameters<Simulator["add"]>[0], "id" | "disk">, view?: View): void {
     // The node must be known before its first step is reported.
-    const id = nodeIdOf(name);
-    this.#nodes.set(name, id);
+    const id = nodeIdOf(node.name);
+    this.#nodes.set(node.name, id);
     this.watch.recorder.added(id);
     const shelves = { records: [], hints: [], history: [] };
     const disk = view && { meta: { incarnation: 1, view, unopened: [] }, shelves, leaves: [] };
-    this.#simulator.add({ name, id, config, found, seeds, light, disk });
+    this.#simulator.add({ ...node, id, disk });
   }
 
   // Actions
@@ -223,8 +216,8 @@ export class SimulatedWorld extends WatchedWorld {
         const { bucket, policy, r, w } = act;
         const properties = { policy, r, w, pr: undefined, pw: undefined, dw: undefined, buffered: false };
         return () =>
-          simulator.setBucket(node, bucket, properties, (refusal) => {
-            const fault = refusal?.code === "invalid" ? refusal.fault : refusal?.code;
+          simulator.setBucket(node, bucket, properties, (refused) => {
+            const fault = refused?.code === "invalid" ? refused.fault : refused?.code;
             this.watch.tellWorld(`bucket ${bucket} ${fault === undefined ? "is set" : `is not set: ${fault}`}`);
           });
       }
@@ -232,38 +225,27 @@ export class SimulatedWorld extends WatchedWorld {
         const via = this.idOf(act.via);
         this.#demandNew(act.name);
         const { name, capacity, zone, light } = act;
-        return () => this.#add(name, { ...this.#config, capacity, zone }, [via], light);
+        return () => this.#add({ name, config: { ...this.#config, capacity, zone }, seeds: [via], light });
       }
       case "leave": {
-        const node = this.#member(act.node);
-        return () =>
-          simulator.changeMembership(node, { kind: "leave", planned: act.planned }, (refusal) =>
-            this.watch.tellWorld(`${act.node} ${refusal === undefined ? "leaves" : `does not leave: ${refusal.code}`}`),
-          );
+        const change = { kind: "leave", planned: act.planned } as const;
+        return this.#changing(this.#member(act.node), change, `${act.node} leaves`, `${act.node} does not leave`);
       }
       case "remove": {
         const node = this.#member(act.node);
         const change = { kind: "remove", node: this.idOf(act.target), force: act.force, planned: act.planned } as const;
-        return () =>
-          simulator.changeMembership(node, change, (refusal) =>
-            this.watch.tellWorld(
-              `${act.target} ${refusal === undefined ? "is removed" : `is not removed: ${refusal.code}`}`,
-            ),
-          );
+        return this.#changing(node, change, `${act.target} is removed`, `${act.target} is not removed`);
       }
       case "crash":
       case "close": {
         const node = this.#alive(act.node);
-        return () => {
-          if (act.do === "crash") simulator.crash(node);
-          else simulator.close(node);
-        };
+        return () => simulator[act.do](node);
       }
       case "restart": {
         const node = this.idOf(act.node);
         const state = this.watch.stateOf(node);
         if (state !== "down" || this.#simulator.isLight(node))
-          throw notSo(act.node, "is not down, or cannot come back");
+          throw refusal("not-so", `${act.node} is not down, or cannot come back`);
         return () => simulator.restart(node);
       }
       case "freeze": {
@@ -272,14 +254,14 @@ export class SimulatedWorld extends WatchedWorld {
       }
       case "thaw": {
         const node = this.idOf(act.node);
-        if (this.watch.stateOf(node) !== "frozen") throw notSo(act.node, "is not frozen");
+        if (this.watch.stateOf(node) !== "frozen") throw refusal("not-so", `${act.node} is not frozen`);
         return () => simulator.thaw(node);
       }
       case "wipe": {
         const node = this.idOf(act.node);
         const state = this.watch.stateOf(node);
         if (state === "wiped" || state === "gone" || this.#simulator.isLight(node))
-          throw notSo(act.node, "has no disk");
+          throw refusal("not-so", `${act.node} has no disk`);
         this.#demandNew(act.successor);
         const id = nodeIdOf(act.successor);
         return () => {
@@ -303,14 +285,12 @@ export class SimulatedWorld extends WatchedWorld {
         const wanted = this.#servers.filter((node) => (act.down ? isUp(node) : this.watch.stateOf(node) === "down"));
         if (this.#servers.length === 0)
           throw new LabError("not-able", "This world has no server. Nothing was done. Begin one with a server.");
-        if (wanted.length === 0) throw notSo("the server", act.down ? "is down" : "is up");
+        if (wanted.length === 0) throw refusal("not-so", `the server is ${act.down ? "down" : "up"}`);
         return () => wanted.forEach((node) => (act.down ? simulator.crash(node) : simulator.restart(node)));
       }
       case "slow": {
         const node = this.idOf(act.node);
-        return () => {
-          network.slow(node, act.factor);
-        };
+        return () => network.slow(node, act.factor);
       }
       case "latency": {
         const nodes = this.#several(act.nodes);
@@ -318,10 +298,7 @@ export class SimulatedWorld extends WatchedWorld {
       }
       case "gray": {
         const node = this.idOf(act.node);
-        const grayMs = act.byMs ?? Infinity;
-        return () => {
-          network.makeGray(node, grayMs);
-        };
+        return () => network.makeGray(node, act.byMs ?? Infinity);
       }
       case "loss":
         return () => {
@@ -330,73 +307,58 @@ export class SimulatedWorld extends WatchedWorld {
         };
       case "skew": {
         const node = this.idOf(act.node);
-        return () => {
-          simulator.jumpWallClock(node, act.byMs - simulator.wallSkewOf(node));
-        };
+        return () => simulator.jumpWallClock(node, act.byMs - simulator.wallSkewOf(node));
       }
       case "disk-full": {
-        const node = this.idOf(act.node);
-        return () => {
-          simulator.diskOf(node).full = act.full;
-        };
+        const disk = simulator.diskOf(this.idOf(act.node));
+        return () => (disk.full = act.full);
       }
       case "flip-bit": {
         const node = this.idOf(act.node);
         const address = recordAddress(act.key as Key, positionOf(act.key as Key));
         if (simulator.diskOf(node).get("records", address) === undefined)
-          throw notSo(act.node, `has no sound record of ${act.key}`);
+          throw refusal("not-so", `${act.node} has no sound record of ${act.key}`);
         return () => simulator.diskOf(node).damage("records", address);
       }
       case "disk-slow": {
-        const node = this.idOf(act.node);
-        return () => {
-          const disk = simulator.diskOf(node);
-          if (act.factor === 1) disk.recover();
-          else disk.slow(act.factor);
-        };
+        const disk = simulator.diskOf(this.idOf(act.node));
+        return () => (act.factor === 1 ? disk.recover() : disk.slow(act.factor));
       }
       case "hide":
       case "unhide": {
         const node = this.#alive(act.node);
-        return () => {
-          simulator.setVisibility(node, act.do === "hide", act.do === "hide" ? act.throttleMs : 1);
-        };
+        return () => simulator.setVisibility(node, act.do === "hide", act.do === "hide" ? act.throttleMs : 1);
       }
-      case "drop": {
+      case "drop":
         this.#underWay(act.flight);
         return () => network.dropFlight(act.flight);
-      }
-      case "delay": {
+      case "delay":
         this.#underWay(act.flight, true);
         return () => network.delayFlight(act.flight, act.byMs);
-      }
-      case "duplicate": {
+      case "duplicate":
         this.#underWay(act.flight, true);
         return () => network.duplicateFlight(act.flight);
-      }
       case "catch":
-        throw new LabError(
-          "not-able",
-          "In this world a message can be touched on its way: choose it. Nothing was done.",
-        );
+        throw refusal("not-able", "In this world a message can be touched on its way: choose it");
       case "load":
         return () => {
           this.#load?.stop();
           this.#load = act.perSecond === 0 ? undefined : new LoadGenerator(act, this.#loadEnvironment());
         };
       case "move": {
-        const node = this.#member(act.node);
-        const { swaps, planned } = act;
-        return () =>
-          simulator.changeMembership(node, { kind: "move", swaps, planned }, (refusal) =>
-            this.watch.tellWorld(
-              `tokens ${refusal === undefined ? "change owners" : `stay where they are: ${refusal.code}`}`,
-            ),
-          );
+        const change = { kind: "move", swaps: act.swaps, planned: act.planned } as const;
+        return this.#changing(this.#member(act.node), change, "tokens change owners", "tokens stay where they are");
       }
       default:
         return unreachable(act);
     }
+  }
+
+  #changing(node: NodeId, change: MembershipChange, done: string, notDone: string): () => void {
+    return () =>
+      this.#simulator.changeMembership(node, change, (refused) =>
+        this.watch.tellWorld(refused === undefined ? done : `${notDone}: ${refused.code}`),
+      );
   }
 
   #loadEnvironment(): LoadEnvironment {
@@ -423,33 +385,30 @@ export class SimulatedWorld extends WatchedWorld {
   #alive(name: string): NodeId {
     const node = this.idOf(name);
     const state = this.watch.stateOf(node);
-    if (state !== "running" && state !== "frozen") throw notSo(name, `is ${state}`);
+    if (state !== "running" && state !== "frozen") throw refusal("not-so", `${name} is ${state}`);
     return node;
   }
 
   #member(name: string): NodeId {
     const node = this.#alive(name);
-    if (this.#simulator.isLight(node)) throw notSo(name, "is a light client");
+    if (this.#simulator.isLight(node)) throw refusal("not-so", `${name} is a light client`);
     return node;
   }
 
   #demandNew(name: string): void {
-    if (this.#nodes.has(name)) throw new LabError("invalid", `There is a node ${name} already. Nothing was done.`);
+    if (this.#nodes.has(name)) throw refusal("invalid", `There is a node ${name} already`);
     if (this.#nodes.size >= NODES_EVER_MAX)
-      throw new LabError(
-        "too-many",
-        `A world has ${NODES_EVER_MAX} nodes at most, over all its time. Nothing was done.`,
-      );
+      throw refusal("too-many", `A world has ${NODES_EVER_MAX} nodes at most, over all its time`);
   }
 
   /** `moving`: refuse messages that are held back, too. */
   #underWay(flight: number, moving = false): void {
     const found = this.watch.recorder.flight(flight);
     if (found === undefined || found.endedAt !== undefined)
-      throw new LabError("unknown-flight", `Message ${flight} is not on its way, or not any more. Nothing was done.`);
+      throw refusal("unknown-flight", `Message ${flight} is not on its way, or not any more`);
     const isThere = found.fate === "held" && found.arrivesAt !== undefined;
     if (isThere || (moving && found.fate === "held"))
-      throw new LabError("not-so", `Message ${flight} is kept back, or waits at its receiver. Nothing was done.`);
+      throw refusal("not-so", `Message ${flight} is kept back, or waits at its receiver`);
   }
 
   // Clients
@@ -468,13 +427,7 @@ export class SimulatedWorld extends WatchedWorld {
     });
   }
 
-  #askToGet(
-    node: NodeId,
-    key: Key,
-    r: number | undefined,
-    by: string,
-    answer: (result: ClientResult | undefined) => void,
-  ): void {
+  #askToGet(node: NodeId, key: Key, r: number | undefined, by: string, answer: Answer): void {
     // Record this first: the node may answer within the call below.
     this.watch.tellAsked(node, this.#simulator.nextRequest, key, { operation: "get", write: undefined }, by);
     this.#simulator.get(node, key, { r }, answer);
@@ -487,7 +440,7 @@ export class SimulatedWorld extends WatchedWorld {
     seen: Seen | undefined,
     w: number | undefined,
     by: string,
-    answer: (result: ClientResult | undefined) => void,
+    answer: Answer,
   ): void {
     const operation = this.#operations.hex(16) as OperationId;
     const write = {
@@ -511,8 +464,4 @@ function isServer({ capacity }: StartingNode): boolean {
 /** The name in hexadecimal. So nodes are ordered by name, and the ring does not depend on random numbers. */
 export function nodeIdOf(name: string): NodeId {
   return toHex(utf8Encode(name)).padEnd(32, "0") as NodeId;
-}
-
-function notSo(name: string, why: string): LabError {
-  return new LabError("not-so", `${name} ${why}. Nothing was done.`);
 }

@@ -7,56 +7,34 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import type { Effect, RecordStore, StoredRecord } from "../../core/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult } from "../../core/protocol/message.ts";
 import type { Observer } from "../../sim/world/simulator-options.ts";
 import type { Simulator } from "../../sim/world/simulator.ts";
-import { type Names, formatMessage } from "../../sim/transcript.ts";
-import { boundedNames } from "../trace/actor-names.ts";
 import { LatestMap } from "../trace/bounded-map.ts";
-import { RequestTracing } from "../trace/request-tracing.ts";
 import { listIn } from "./rings.ts";
-import {
-  isTraced,
-  roleOf,
-  entryOfAnswer,
-  entryOfAsked,
-  entryOfNote,
-  entryOfReceived,
-  entryOfSent,
-  entryOfStored,
-  textOf,
-} from "../trace/trace-entries.ts";
-import { type TraceEntry, TraceRecorder } from "../trace/trace-recorder.ts";
-import type { Letter, NodeState, TraceRecord } from "./world.ts";
+import { isTraced, type Asked, Tracer, type UnderWay, askedIn } from "../trace/tracer.ts";
+import { TraceRecorder } from "../trace/trace-recorder.ts";
+import type { NodeState } from "./world.ts";
 
 /** The number of running client requests that are remembered. */
 const REQUESTS_MAX = 10_000;
 
-/** A running request of a client. */
-interface UnderWay {
-  readonly node: NodeId;
-  readonly key: Key;
-  /** The prefix of its labels. */
-  readonly by: string;
-}
-
-type Asked = Omit<Extract<TraceRecord["event"], { what: "asked" }>, "what">;
-
 export class SimulationObserver {
   readonly observer: Observer = {
     stepped: (node, event, effects) => this.#stepped(node, event, effects),
-    applied: (node, store, address, before, after) => this.#applied(node, store, address, before, after),
+    applied: (node, store, address, before, after) => {
+      if (store !== "history" && this.recorder.isOn) this.#tracer.stored(node, store, address, before?.set, after?.set);
+    },
     ended: (node) => this.#ended(node),
     told: (what) => this.tellWorld(what),
   };
   readonly recorder: TraceRecorder;
   readonly #findsRequests: boolean;
-  readonly #threads = new RequestTracing();
   readonly #nameOf = (node: NodeId): string => this.simulator.nameOf(node);
-  readonly #names: Names;
+  readonly #tracer: Tracer;
   readonly #gone = new Set<NodeId>();
   /** Running requests of clients. */
   readonly #asked = new LatestMap<RequestId, UnderWay>(REQUESTS_MAX);
@@ -70,7 +48,7 @@ export class SimulationObserver {
   constructor(findsRequests: boolean) {
     this.#findsRequests = findsRequests;
     this.recorder = new TraceRecorder(() => this.now);
-    this.#names = boundedNames(this.#nameOf);
+    this.#tracer = new Tracer(this.recorder, this.#nameOf);
   }
 
   /** Must be called before any message is sent. */
@@ -79,8 +57,9 @@ export class SimulationObserver {
     simulator.network.watch({
       sent: (flight, from, to, message, arrivesAt, copyOf, epoch, protocol) => {
         const at = arrivesAt - this.#beganAt;
-        if (copyOf === undefined) this.#tellSent(from, to, flight, { message, epoch, protocol }, at);
-        else this.recorder.doubled(flight, copyOf, at);
+        if (copyOf !== undefined) return this.recorder.doubled(flight, copyOf, at);
+        const sending = { id: flight, from, to, arrivesAt: at, letter: { message, epoch, protocol } };
+        this.#tracer.sent(sending, message, (key) => listIn(simulator.viewOf(from), key));
       },
       waits: (flight) => this.recorder.waits(flight),
       goesOn: (flight, arrivesAt) => this.recorder.goesOn(flight, arrivesAt - this.#beganAt),
@@ -125,23 +104,20 @@ export class SimulationObserver {
   }
 
   /** Call this before the node gets the request: it may answer within the same call. */
-  tellAsked(node: NodeId, request: RequestId, key: Key, { operation, write }: Asked, by = ""): void {
-    this.#threads.began(request, node, operation, key, write?.operation);
-    this.#asked.set(request, { node, key, by });
-    this.recorder.record(node, said(by, entryOfAsked(key, request, operation, write)));
+  tellAsked(node: NodeId, request: RequestId, key: Key, asked: Asked, by = ""): void {
+    const underWay = { node, request, key, by };
+    this.#asked.set(request, underWay);
+    this.#tracer.asked(underWay, asked);
   }
 
   /**
-   * Does nothing if the request has been answered. `result` is undefined if there will be no answer; `why`
-   * says the reason.
+   * Does nothing if the request has been answered.
    */
   #tellAnswer(request: RequestId, result: ClientResult | undefined, why?: string): void {
     const asked = this.#asked.get(request);
     if (asked === undefined) return;
     this.#asked.delete(request);
-    this.#threads.answered(request);
-    const { node, key, by } = asked;
-    this.recorder.record(node, said(by, entryOfAnswer(key, request, result, this.#names, why)));
+    this.#tracer.answered(asked, result, why);
   }
 
   #ended(node: NodeId): void {
@@ -152,53 +128,15 @@ export class SimulationObserver {
   #stepped(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (this.#findsRequests && (event.kind === "client-get" || event.kind === "client-put"))
       this.tellAsked(node, event.request, event.key, askedIn(event));
-    this.#threads.stepped(node, event, effects);
+    this.#tracer.threads.stepped(node, event, effects);
     if (event.kind === "client-abandoned") this.#tellAnswer(event.request, undefined, "the caller waits no more");
-    if (event.kind === "message-received") {
-      const { message, from } = event;
-      this.recorder.received(node, (flight) => entryOfReceived(from, message, flight, this.#names));
-    }
+    if (event.kind === "message-received") this.#tracer.received(node, event.from, event.message);
     for (const effect of effects) {
       if (effect.kind === "departed") this.#gone.add(node);
       else if (effect.kind === "answer" && effect.what.kind === "reply")
         this.#tellAnswer(effect.request, effect.what.result);
       else if (effect.kind === "note" && this.recorder.isOn && isTraced(effect.note))
-        this.recorder.record(
-          node,
-          entryOfNote(effect.note, this.#threads.ofNote(node, event, effect.note), this.#names),
-        );
+        this.#tracer.noted(node, event, effect.note);
     }
   }
-
-  #tellSent(from: NodeId, to: NodeId, flight: number, letter: Letter, arrivesAt: Millis): void {
-    const { message } = letter;
-    const request = this.#threads.ofSent(message);
-    const role =
-      request === undefined ? undefined : roleOf(message, to, (key) => listIn(this.simulator.viewOf(from), key));
-    const label = this.recorder.isOn ? formatMessage(message, this.#names) : "";
-    const entry = entryOfSent({ to, flight, message, request, role, label }, this.#names);
-    this.recorder.sent(flight, from, to, { kind: message.kind, letter, label, role }, arrivesAt, entry);
-  }
-
-  #applied(
-    node: NodeId,
-    store: RecordStore,
-    address: string,
-    before: StoredRecord | null,
-    after: StoredRecord | null,
-  ): void {
-    if (store === "history" || !this.recorder.isOn) return;
-    const request = this.#threads.ofStored(before?.set, after?.set);
-    this.recorder.record(node, entryOfStored(store, address, after?.set, request, this.#names));
-  }
-}
-
-function said(by: string, entry: TraceEntry): TraceEntry {
-  return by === "" ? entry : { ...entry, label: `${by}${entry.label}` };
-}
-
-function askedIn(event: Extract<NodeEvent, { kind: "client-get" | "client-put" }>): Asked {
-  if (event.kind === "client-get") return { operation: "get", write: undefined };
-  const { value, context, operation } = event.write;
-  return { operation: "put", write: { value: textOf(value), context, operation } };
 }

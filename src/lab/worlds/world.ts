@@ -96,6 +96,10 @@ export interface LabNode {
   readonly grayMs: Millis;
 }
 
+/** It has not ended, though it may be frozen. */
+export const isUp = ({ state }: LabNode): boolean => state === "running" || state === "frozen";
+export const isServing = ({ state, isLight }: LabNode): boolean => state === "running" && !isLight;
+
 export interface RecordsOfKey {
   readonly record: DvvSet | undefined;
   /** The node does not report to the lab, so it may have the key all the same. */
@@ -266,4 +270,8 @@ export class LabError extends TabringError {
     super(code, message);
     this.code = code;
   }
+}
+
+export function refusal(code: LabErrorCode, why: string): LabError {
+  return new LabError(code, `${why}. Nothing was done.`);
 }
