@@ -3,12 +3,11 @@
   import { fragmentOf, parseInvite, type Invite } from "./invite.ts";
   import { fragmentOfPlace, labPlaceIn } from "./lab/place.ts";
   import type { OpenStore } from "./state/cluster.svelte.ts";
+  import Loaded from "./components/Loaded.svelte";
 
   let { openStore }: { openStore: OpenStore } = $props();
 
-  const start = () => import("./Start.svelte");
-  const shop = () => import("./Shop.svelte");
-  const lab = () => import("./lab/Lab.svelte");
+  const failed = "A part of this page could not be loaded. Your data is safe in this browser.";
 
   let invite = $state.raw(parseInvite(location.hash));
   let labPlace = $state.raw(labPlaceIn(location.hash));
@@ -34,43 +33,14 @@
 
 <svelte:window onhashchange={follow} />
 
-{#snippet failed()}
-  <p class="opening" role="alert">
-    A part of this page could not be loaded. Your data is safe in this browser. Reload the page when the server is back.
-  </p>
-{/snippet}
-
 {#if labPlace !== undefined}
   {#key fragmentOfPlace(labPlace)}
-    {#await lab()}
-      <p class="opening" role="status">Opening the lab…</p>
-    {:then { default: Lab }}
-      <Lab place={labPlace} />
-    {:catch}
-      {@render failed()}
-    {/await}
+    <Loaded code={import("./lab/Lab.svelte")} props={{ place: labPlace }} waiting="Opening the lab…" {failed} />
   {/key}
 {:else if invite === undefined}
-  {#await start() then { default: Start }}
-    <Start {open} {broken} />
-  {:catch}
-    {@render failed()}
-  {/await}
+  <Loaded code={import("./Start.svelte")} props={{ open, broken }} {failed} />
 {:else}
   {#key `${invite.cluster} ${invite.secret}`}
-    {#await shop()}
-      <p class="opening" role="status">Opening the shop…</p>
-    {:then { default: Shop }}
-      <Shop {openStore} {invite} />
-    {:catch}
-      {@render failed()}
-    {/await}
+    <Loaded code={import("./Shop.svelte")} props={{ openStore, invite }} waiting="Opening the shop…" {failed} />
   {/key}
 {/if}
-
-<style>
-  .opening {
-    padding: var(--gap-l) var(--gap);
-    text-align: center;
-  }
-</style>

@@ -129,11 +129,11 @@
 </svelte:head>
 
 <header class="top">
-  <div class="inner">
-    <a class="brand" href="#/" data-testid="home">Tabring Books</a>
-    <span class="small soft cluster" data-testid="cluster-id">{name}</span>
+  <div class="inner row">
+    <a class="brand alone" href="#/" data-testid="home">Tabring Books</a>
+    <span class="small soft grow breaks" data-testid="cluster-id">{name}</span>
     <a
-      class="to-lab"
+      class="alone small"
       href={fragmentOfPlace({ page: "tabs", cluster: name })}
       target="_blank"
       rel="noopener"
@@ -196,10 +196,9 @@
     {#if invite.class === "teacher"}
       {#await teachPanel() then { default: TeachPanel }}<TeachPanel store={inClass} {invite} />{/await}
     {:else}
-      {#await pupilNotice() then { default: PupilNotice }}<PupilNotice
-          store={inClass}
-          pupil={session?.name ?? ""}
-        />{/await}
+      {#await pupilNotice() then { default: PupilNotice }}
+        <PupilNotice store={inClass} pupil={session?.name ?? ""} />
+      {/await}
     {/if}
   {/if}
 
@@ -253,31 +252,13 @@
     padding: 0 var(--gap);
   }
   .inner {
-    display: flex;
-    flex-wrap: wrap;
     gap: 0 var(--gap);
-    align-items: center;
     min-height: 4rem;
   }
   .brand {
-    display: inline-flex;
-    align-items: center;
-    min-height: var(--touch);
-    font-family: var(--serif);
     font-size: var(--title);
-    font-style: italic;
     color: var(--act);
     text-decoration: none;
-  }
-  .cluster {
-    flex: 1;
-    overflow-wrap: anywhere;
-  }
-  .to-lab {
-    display: inline-flex;
-    align-items: center;
-    min-height: var(--touch);
-    font-size: var(--small);
   }
   main {
     display: grid;

@@ -48,10 +48,9 @@
       const { forgetCluster } = await store();
       const { held } = await forgetCluster(cluster);
       if (held.length === 0) await forgetInvite(cluster);
-      forgotten =
-        held.length === 0
-          ? `This browser has forgotten ${cluster}.`
-          : `${count(held.length, "open tab")} of ${cluster} still ${held.length === 1 ? "holds its" : "hold their"} data. Close them first.`;
+      const holds = held.length === 1 ? "holds its" : "hold their";
+      if (held.length === 0) forgotten = `This browser has forgotten ${cluster}.`;
+      else forgotten = `${count(held.length, "open tab")} of ${cluster} still ${holds} data. Close them first.`;
     } catch (error) {
       forgotten = errorWords(error);
     }
@@ -59,7 +58,7 @@
   }
 </script>
 
-<main class="stack">
+<main class="stack article">
   <header class="stack">
     <Bookshelf />
     <p class="brand">Tabring Books</p>
@@ -78,7 +77,7 @@
     </p>
   {/if}
 
-  <div class="ways">
+  <div class="ways tiles" style:--tile="20rem">
     <section class="card stack" aria-labelledby="found-title">
       <h2 id="found-title">Start a new cluster</h2>
       <p class="soft">
@@ -91,7 +90,7 @@
           No server answers here. This page was served as plain files, or its server is down.
         </p>
       {/if}
-      <div class="near">
+      <div class="near tight">
         <button
           class={hasServer ? "plain" : "primary"}
           data-testid="start-same-browser"
@@ -130,7 +129,7 @@
   </div>
 
   <section class="card row lab" aria-labelledby="lab-title">
-    <div>
+    <div class="snug">
       <h2 id="lab-title">How does it work?</h2>
       <p class="soft">
         A lab where you can take a cluster apart, and fifteen short lessons. It runs in this page and needs no other tab
@@ -144,9 +143,9 @@
   {#if known.length > 0}
     <section class="stack" aria-labelledby="known-title">
       <h2 id="known-title">Known in this browser</h2>
-      <ul class="known" data-testid="known-clusters">
+      <ul class="known snug" data-testid="known-clusters">
         {#each known as { cluster, invite } (cluster)}
-          <li class="card" data-cluster={cluster}>
+          <li class="card row" data-cluster={cluster}>
             <span class="name">{cluster}</span>
             {#if invite?.sameBrowser}<span class="small soft">this browser only</span>{/if}
             {#if invite === undefined}
@@ -171,36 +170,20 @@
 <style>
   main {
     max-width: 56rem;
-    margin: 0 auto;
-    padding: var(--gap-l) var(--gap);
-    gap: var(--gap-l);
   }
   header {
     justify-items: start;
     gap: 0.75rem;
   }
   .brand {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-style: italic;
     color: var(--act);
   }
   .lead {
     max-width: 40rem;
-    font-size: var(--lead);
-  }
-  .ways {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, 20rem), 1fr));
-    gap: var(--gap);
   }
   .ways .card {
     padding: 1.5rem;
     align-content: start;
-  }
-  .near {
-    display: grid;
-    gap: 0.25rem;
   }
   .near .plain {
     justify-self: start;
@@ -220,22 +203,12 @@
     gap: var(--gap);
   }
   .lab div {
-    display: grid;
-    gap: var(--gap-s);
     flex: 1 1 20rem;
   }
   .refused {
     color: var(--fault);
   }
-  .known {
-    display: grid;
-    gap: var(--gap-s);
-  }
   .known li {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
-    gap: var(--gap-s);
     padding: var(--gap-s) var(--gap);
   }
   .name {

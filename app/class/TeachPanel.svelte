@@ -4,14 +4,15 @@
   import type { Store } from "../../src/api.ts";
   import LocalAddress from "../components/LocalAddress.svelte";
   import QrCode from "../components/QrCode.svelte";
-  import { fragmentOf, type Invite } from "../invite.ts";
+  import { type Invite, linkOf } from "../invite.ts";
   import { answerTo, answerWords, isRight } from "../lab/assignments/assignment.ts";
   import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
-  import Scroll from "../lab/bench/Scroll.svelte";
   import { lessons } from "../lab/lessons/index.ts";
   import { fragmentOfPlace } from "../lab/place.ts";
   import { count } from "../words.ts";
   import { ClassState } from "./class-state.svelte.ts";
+  import Table from "../components/Table.svelte";
+  import type { ClassNow } from "./class-record.ts";
 
   let { store, invite }: { store: Store; invite: Invite } = $props();
 
@@ -24,14 +25,9 @@
   let chosen = $state("");
   let seed = $state(1);
 
-  const link = $derived(
-    `${location.origin}${location.pathname}${fragmentOf({
-      cluster: invite.cluster,
-      secret: invite.secret,
-      ...(light ? { light: true } : {}),
-      class: "pupil",
-    })}`,
-  );
+  const link = $derived(linkOf({ cluster: invite.cluster, secret: invite.secret, light, class: "pupil" }));
+  const lesson = $derived(lessons.find(({ id }) => `lesson ${id}` === chosen));
+  const assignment = $derived(assignments.find(({ id }) => `assignment ${id}` === chosen));
   const frozen = $derived(room.now.frozen);
   const rows = $derived(
     room.answers.map((answer) => {
@@ -42,10 +38,7 @@
   const rightOnes = $derived(rows.filter((row) => row.isRight).length);
 
   /** Computing an answer simulates a cluster, which takes a moment, so each result is kept. */
-  const known: Record<
-    string,
-    { readonly title: string; readonly given: string; readonly answerIds: readonly string[] }
-  > = {};
+  const known: Record<string, Readonly<{ title: string; given: string; answerIds: readonly string[] }>> = {};
   function rightAnswer(id: string, number: number) {
     const assignment = assignmentNamed(id);
     if (assignment === undefined) return undefined;
@@ -57,20 +50,15 @@
     return (known[name] = { title: assignment.title, given: answerWords(posed, answerIds), answerIds });
   }
 
+  function chosenTask(): ClassNow["on"] {
+    if (lesson !== undefined) return { place: fragmentOfPlace({ page: "lesson", id: lesson.id }), title: lesson.title };
+    if (assignment === undefined) return undefined;
+    const place = fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false });
+    return { place, title: `${assignment.title} (number ${seed})` };
+  }
   function putOn(event: SubmitEvent): void {
     event.preventDefault();
-    const lesson = lessons.find(({ id }) => `lesson ${id}` === chosen);
-    const assignment = assignments.find(({ id }) => `assignment ${id}` === chosen);
-    const on =
-      lesson !== undefined
-        ? { place: fragmentOfPlace({ page: "lesson", id: lesson.id }), title: lesson.title }
-        : assignment !== undefined
-          ? {
-              place: fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false }),
-              title: `${assignment.title} (number ${seed})`,
-            }
-          : undefined;
-    void room.say({ on });
+    void room.say({ on: chosenTask() });
   }
 </script>
 
@@ -82,7 +70,7 @@
   data-n={room.now.n}
 >
   <h2 id="teach-title">Your class</h2>
-  <div class="halves">
+  <div class="halves tiles" style:--tile="18rem">
     <div class="stack">
       <p class="small soft">Pupils join by this link. The cluster itself carries your choices to them.</p>
       <QrCode text={link} label="The link for your class" />
@@ -121,20 +109,10 @@
             </optgroup>
           </select></label
         >
-        {#if chosen.startsWith("assignment")}
+        {#if assignment !== undefined}
+          {@const answers = fragmentOfPlace({ page: "assignment", id: assignment.id, seed: 1, answers: true })}
           <label>Number <input type="number" min="0" max="9999" bind:value={seed} data-testid="teach-seed" /></label>
-          <p class="small">
-            <a
-              href={fragmentOfPlace({
-                page: "assignment",
-                id: chosen.slice("assignment ".length),
-                seed: 1,
-                answers: true,
-              })}
-              target="_blank"
-              rel="noopener">The answers</a
-            >
-          </p>
+          <p class="small"><a href={answers} target="_blank" rel="noopener">The answers</a></p>
         {/if}
         <div><button data-testid="teach-put-on">Show it to the class</button></div>
       </form>
@@ -151,50 +129,33 @@
     </div>
   </div>
   {#if rows.length > 0}
-    <Scroll label="Answers of the class">
-      <table data-testid="teach-answers" data-answers={rows.length} data-right={rightOnes}>
-        <caption>{count(rows.length, "answer")}, {rightOnes} right, each checked in its own simulated cluster</caption>
-        <thead
-          ><tr
-            ><th scope="col">Pupil</th><th scope="col">Assignment</th><th scope="col">Answer</th><th scope="col"
-              >Right?</th
-            ></tr
-          ></thead
-        >
-        <tbody>
-          {#each rows as row (`${row.pupil} ${row.assignment} ${row.seed}`)}
-            <tr data-pupil={row.pupil} data-right={row.isRight}>
-              <th scope="row">{row.pupil}</th>
-              <td>{row.title ?? row.assignment} ({row.seed})</td>
-              <td>{row.answer.join(", ") || "nothing"}</td>
-              <td>{row.isRight ? "✓ right" : `✗ the right answer is: ${row.given ?? "unknown"}`}</td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Answers of the class"
+      columns={["Pupil", "Assignment", "Answer", "Right?"]}
+      data-testid="teach-answers"
+      data-answers={rows.length}
+      data-right={rightOnes}
+    >
+      {#snippet caption()}
+        {count(rows.length, "answer")}, {rightOnes} right, each checked in its own simulated cluster
+      {/snippet}
+      {#each rows as row (`${row.pupil} ${row.assignment} ${row.seed}`)}
+        <tr data-pupil={row.pupil} data-right={row.isRight}>
+          <th scope="row">{row.pupil}</th>
+          <td>{row.title ?? row.assignment} ({row.seed})</td>
+          <td>{row.answer.join(", ") || "nothing"}</td>
+          <td>{row.isRight ? "✓ right" : `✗ the right answer is: ${row.given ?? "unknown"}`}</td>
+        </tr>
+      {/each}
+    </Table>
   {/if}
 </section>
 
 <style>
   .halves {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, 18rem), 1fr));
     gap: var(--gap-l);
   }
   section.stack {
     grid-template-columns: minmax(0, 1fr);
-  }
-  .check {
-    display: flex;
-    gap: var(--gap-s);
-    align-items: center;
-    min-height: var(--touch);
-  }
-  .check input {
-    width: 1.25rem;
-    height: 1.25rem;
-    min-height: 0;
-    accent-color: var(--act);
   }
 </style>

@@ -3,15 +3,8 @@
   import type { SalesState } from "../state/sales.svelte.ts";
   import { unreadWords } from "../words.ts";
 
-  let {
-    sales,
-    titleOf,
-    look,
-  }: {
-    sales: SalesState | undefined;
-    titleOf: (id: string) => string;
-    look: (id: string) => void;
-  } = $props();
+  type Props = { sales: SalesState | undefined; titleOf: (id: string) => string; look: (id: string) => void };
+  let { sales, titleOf, look }: Props = $props();
 </script>
 
 <section class="card stack" aria-labelledby="best-title" data-testid="bestsellers">
@@ -29,7 +22,7 @@
   {:else}
     <ol>
       {#each sales.bestsellers as [id, copies] (id)}
-        <li data-testid="bestseller" data-book={id} data-count={copies}>
+        <li class="spread" data-testid="bestseller" data-book={id} data-count={copies}>
           <button class="plain" onclick={() => look(id)}>{titleOf(id)}</button>
           <span class="small soft numbers">{copies} sold</span>
         </li>
@@ -40,8 +33,6 @@
 
 <style>
   li {
-    display: flex;
-    justify-content: space-between;
     align-items: center;
     gap: var(--gap);
     border-bottom: 1px solid var(--line);

@@ -5,34 +5,25 @@
   import { errorWords, price } from "../words.ts";
   import Cover from "./Cover.svelte";
 
-  let {
-    catalogue,
-    id,
-    sold,
-    canAdd,
-    add,
-    close,
-  }: {
+  interface Props {
     catalogue: CatalogueState;
     id: string;
     sold: number;
     canAdd: boolean;
     add: (book: Book) => void;
     close: () => void;
-  } = $props();
+  }
+  let { catalogue, id, sold, canAdd, add, close }: Props = $props();
 
   const reading = $derived(catalogue.book(id));
   const shelf = $derived(catalogue.shelfOf(id));
 
   let dialog = $state<HTMLDialogElement>();
-
-  function show(opened: HTMLDialogElement): void {
-    opened.showModal();
-  }
 </script>
 
 <dialog
-  {@attach show}
+  class="card"
+  {@attach (opened) => opened.showModal()}
   bind:this={dialog}
   onclose={close}
   aria-label={catalogue.titleOf(id)}
@@ -79,9 +70,6 @@
   dialog {
     width: min(32rem, calc(100vw - 2rem));
     padding: 1.5rem;
-    border: 1px solid var(--line);
-    border-radius: var(--round);
-    background: var(--card);
     color: var(--ink);
   }
   dialog[open] {
@@ -97,7 +85,6 @@
     gap: 1.25rem;
   }
   .lead {
-    font-size: var(--lead);
     font-weight: 600;
   }
 </style>

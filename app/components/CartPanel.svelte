@@ -9,23 +9,20 @@
   import { goTo } from "./focus.ts";
   import { STRATEGY_NAMES } from "./strategy-words.ts";
 
-  let {
-    cart,
-    catalogue,
-    checkOut,
-    switchTo,
-  }: {
+  interface Props {
     cart: CartState | undefined;
     catalogue: CatalogueState | undefined;
     checkOut: () => Promise<void>;
     switchTo: (id: string) => void;
-  } = $props();
+  }
+  let { cart, catalogue, checkOut, switchTo }: Props = $props();
 
   let wanted = $state("");
   let refused = $state(false);
   let paying = $state(false);
 
   const rows = $derived([...(cart?.items ?? [])]);
+  const isAtRisk = $derived(cart?.kept === "one" || cart?.kept === "page");
   const unreadable = $derived((cart?.versions.length ?? 0) - (cart?.readable.length ?? 0));
   const priced = $derived(priceOfCart(cart?.items ?? new Map(), (id) => catalogue?.listed(id)));
   /** Why checkout has to wait; empty if it need not. */
@@ -43,28 +40,26 @@
       : "The prices have not been read yet. You can check out as soon as they are there.";
   });
 
-  function keptWords(of: CartState): string {
-    switch (of.kept) {
-      case "nothing-yet":
-        return "";
-      case "saving":
-        return "Saving…";
-      case "confirmed":
-        return `Kept on ${count(of.keptOn, "node")}.${of.hintedFor > 0 ? ` ${count(of.hintedFor, "owner")} of this cart ${of.hintedFor === 1 ? "was" : "were"} away: another node keeps a copy for ${of.hintedFor === 1 ? "it" : "them"} (a hint) until ${of.hintedFor === 1 ? "it is" : "they are"} back.` : ""}`;
-      case "one":
-        return "Kept on 1 node. It will be copied when other nodes can store it.";
-      case "page":
-        return "Not kept yet: it is only on this page, which tries again by itself. Leave the tab open.";
-    }
+  const KEPT_WORDS = {
+    "nothing-yet": "",
+    saving: "Saving…",
+    one: "Kept on 1 node. It will be copied when other nodes can store it.",
+    page: "Not kept yet: it is only on this page, which tries again by itself. Leave the tab open.",
+  };
+  function keptWords({ kept, keptOn, hintedFor }: CartState): string {
+    if (kept !== "confirmed") return KEPT_WORDS[kept];
+    const [was, it, itIs] = hintedFor === 1 ? ["was", "it", "it is"] : ["were", "them", "they are"];
+    const hint = `of this cart ${was} away: another node keeps a copy for ${it} (a hint) until ${itIs} back.`;
+    return `Kept on ${count(keptOn, "node")}.${hintedFor > 0 ? ` ${count(hintedFor, "owner")} ${hint}` : ""}`;
   }
 
   function noticeWords(of: CartState): string {
     if (of.notice === undefined) return "";
     if (of.notice.kind === "checked-out") return `Thank you! ${count(of.notice.copies, "book")} bought.`;
     const { strategy, versions, chosen } = of.notice;
-    return chosen
-      ? `${count(versions, "version")} of this cart were merged into one, as you chose: ${STRATEGY_NAMES[strategy]}.`
-      : `There ${versions === 1 ? "was" : "were"} ${count(versions, "version")} of this cart. Your change merged them in the default way: ${STRATEGY_NAMES[strategy]}.`;
+    const [what, how] = [`${count(versions, "version")} of this cart`, STRATEGY_NAMES[strategy]];
+    if (chosen) return `${what} were merged into one, as you chose: ${how}.`;
+    return `There ${versions === 1 ? "was" : "were"} ${what}. Your change merged them in the default way: ${how}.`;
   }
 
   function change(event: SubmitEvent): void {
@@ -121,9 +116,8 @@
     {#if cart.conflicted}
       <p class="small heed card" data-testid="cart-preview">
         {#if unreadable > 0}
-          {count(unreadable, "version")} of this cart cannot be read by this page, and {unreadable === 1 ? "is" : "are"} left
-          as
-          {unreadable === 1 ? "it is" : "they are"}. Choose what to keep before you continue.
+          {count(unreadable, "version")} of this cart cannot be read by this page, and
+          {unreadable === 1 ? "is left as it is" : "are left as they are"}. Choose what to keep before you continue.
         {:else}
           This cart has {count(cart.versions.length, "version")}. Below is how the default would merge them. Choose one,
           or just continue.
@@ -140,9 +134,9 @@
         {#each rows as [id, copies] (id)}
           {@const title = catalogue?.titleOf(id) ?? id}
           {@const listing = catalogue?.listed(id)}
-          <li data-testid="cart-item" data-book={id} data-quantity={copies}>
-            <div class="what">
-              <span class="title">{title}</span>
+          <li class="tight" data-testid="cart-item" data-book={id} data-quantity={copies}>
+            <div class="what spread">
+              <span class="serif">{title}</span>
               <span class="small soft numbers"
                 >{listing === undefined ? "no price yet" : price(listing.cents * copies)}</span
               >
@@ -166,7 +160,7 @@
           </li>
         {/each}
       </ul>
-      <p class="total">
+      <p class="spread lead">
         <span>Total</span>
         <strong class="numbers" data-testid="cart-total"
           >{priced.cents === undefined || !cart.known ? "not known yet" : price(priced.cents)}</strong
@@ -182,9 +176,9 @@
       {#if waitsFor !== ""}<p id="waits-for" class="small soft" data-testid="check-out-waits">{waitsFor}</p>{/if}
     {/if}
 
-    <div role="status" class="small stack-small">
-      <p class:warn={cart.kept === "one" || cart.kept === "page"} data-testid="cart-kept">{keptWords(cart)}</p>
-      <p data-testid="cart-notice">{noticeWords(cart)}</p>
+    <div role="status" class="small">
+      <p class="optional" class:warn={isAtRisk} data-testid="cart-kept">{keptWords(cart)}</p>
+      <p class="optional" data-testid="cart-notice">{noticeWords(cart)}</p>
     </div>
     {#if cart.error !== undefined}
       <p class="card fault small" role="alert" data-testid="cart-error" data-code={errorCode(cart.error)}>
@@ -192,7 +186,7 @@
       </p>
     {/if}
 
-    <form class="share" onsubmit={change}>
+    <form class="share tight" onsubmit={change}>
       <label for="cart-wanted" class="small soft">Share a cart: open the same name in as many tabs as you like.</label>
       <div class="row">
         <input
@@ -222,19 +216,11 @@
     align-items: baseline;
   }
   li {
-    display: grid;
-    gap: 0.25rem;
     padding: 0.625rem 0;
     border-bottom: 1px solid var(--line);
   }
   .what {
-    display: flex;
-    justify-content: space-between;
     gap: var(--gap);
-  }
-  .title {
-    font-family: var(--serif);
-    font-weight: 600;
   }
   .copies {
     display: flex;
@@ -257,14 +243,6 @@
     font-size: var(--small);
     font-weight: 400;
   }
-  .total {
-    display: flex;
-    justify-content: space-between;
-    font-size: var(--lead);
-  }
-  .stack-small p:empty {
-    display: none;
-  }
   .warn {
     color: var(--heed);
     font-weight: 600;
@@ -273,8 +251,6 @@
     padding: 0.625rem 0.75rem;
   }
   .share {
-    display: grid;
-    gap: 0.25rem;
     padding-top: 0.75rem;
     border-top: 1px solid var(--line);
   }

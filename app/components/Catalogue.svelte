@@ -6,19 +6,14 @@
   import { count, errorWords, price, unreadWords } from "../words.ts";
   import Cover from "./Cover.svelte";
 
-  let {
-    catalogue,
-    sold,
-    canAdd,
-    add,
-    look,
-  }: {
+  interface Props {
     catalogue: CatalogueState | undefined;
     sold: ReadonlyMap<string, number>;
     canAdd: boolean;
     add: (book: Book) => void;
     look: (id: string) => void;
-  } = $props();
+  }
+  let { catalogue, sold, canAdd, add, look }: Props = $props();
 
   const PAGE = 24;
   let search = $state("");
@@ -101,7 +96,7 @@
       bind:value={search}
       oninput={() => (shown = PAGE)}
     />
-    <div class="shelves" role="group" aria-label="Shelves">
+    <div class="shelves row" role="group" aria-label="Shelves">
       <button aria-pressed={shelf === "all"} onclick={() => choose("all")}>All shelves</button>
       {#each catalogue.shelves as one (one.id)}
         <button aria-pressed={shelf === one.id} data-shelf={one.id} onclick={() => choose(one.id)}>{one.name}</button>
@@ -123,7 +118,7 @@
               <p class="small soft" data-testid="sold" data-count={sold.get(book.id)}>{sold.get(book.id)} sold</p>
             {/if}
           </div>
-          <div class="buy">
+          <div class="buy spread">
             <span class="numbers">{price(book.cents)}</span>
             <button
               class="add"
@@ -149,11 +144,6 @@
     width: 100%;
     height: 0.75rem;
     accent-color: var(--act);
-  }
-  .shelves {
-    display: flex;
-    flex-wrap: wrap;
-    gap: var(--gap-s);
   }
   .shelves button {
     padding: 0 0.875rem;
@@ -191,8 +181,6 @@
     overflow-wrap: anywhere;
   }
   .buy {
-    display: flex;
-    justify-content: space-between;
     align-items: center;
   }
   .more {

@@ -1,16 +1,17 @@
 <!-- A cloth cover whose colour shows the shelf. Screen readers skip it, because title and author stand beside it. -->
 <script lang="ts">
   let { title, author, cloth }: { title: string; author: string; cloth: number } = $props();
+
+  const CLOTHS = ["#7b3a2c", "#34486b", "#5a4a1f", "#8a5a20", "#6a3557", "#3d4a3a", "#1f5c62", "#594238"];
 </script>
 
-<div class="cover" data-cloth={cloth % 8} aria-hidden="true">
+<div class="cover" style:--cloth={CLOTHS[cloth % CLOTHS.length]} aria-hidden="true">
   <span class="title" class:long={title.length > 30}>{title}</span>
   <span class="author">{author}</span>
 </div>
 
 <style>
   .cover {
-    --cloth: #34486b;
     display: flex;
     flex-direction: column;
     justify-content: space-between;
@@ -43,29 +44,5 @@
     font-size: 0.6875rem;
     font-style: italic;
     opacity: 0.9;
-  }
-  [data-cloth="0"] {
-    --cloth: #7b3a2c;
-  }
-  [data-cloth="1"] {
-    --cloth: #34486b;
-  }
-  [data-cloth="2"] {
-    --cloth: #5a4a1f;
-  }
-  [data-cloth="3"] {
-    --cloth: #8a5a20;
-  }
-  [data-cloth="4"] {
-    --cloth: #6a3557;
-  }
-  [data-cloth="5"] {
-    --cloth: #3d4a3a;
-  }
-  [data-cloth="6"] {
-    --cloth: #1f5c62;
-  }
-  [data-cloth="7"] {
-    --cloth: #594238;
   }
 </style>

@@ -50,7 +50,7 @@
     </p>
   </div>
 
-  <div class="buttons">
+  <div class="snug">
     <button data-testid="fault-cut-off" disabled={!usable} onclick={() => cluster.cutOff()}> Cut this tab off </button>
     <button
       data-testid="fault-choose"
@@ -81,7 +81,7 @@
             {node.self ? "this tab" : isServer(node) ? "server" : node.reachability === "down" ? "away" : ""}
           </legend>
           {#each [1, 2] as side (side)}
-            <label>
+            <label class="check">
               <input
                 type="radio"
                 name="side-{node.node}"
@@ -105,38 +105,21 @@
 </section>
 
 <style>
-  .buttons {
-    display: grid;
-    gap: var(--gap-s);
-  }
   fieldset {
     display: flex;
     flex-wrap: wrap;
     gap: 0 0.5rem;
-    margin: 0;
-    padding: 0;
-    border: 0;
     border-bottom: 1px solid var(--line);
   }
   legend {
     float: left;
     flex: 1;
-    padding: 0;
     line-height: var(--touch);
     white-space: nowrap;
   }
   label {
-    display: flex;
     gap: 0.375rem;
-    align-items: center;
-    min-height: var(--touch);
     font-size: 0.9375rem;
     cursor: pointer;
-  }
-  input {
-    min-height: 0;
-    width: 1.25rem;
-    height: 1.25rem;
-    accent-color: var(--act);
   }
 </style>

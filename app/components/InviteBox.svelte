@@ -1,6 +1,6 @@
 <!-- The invite link: to the cluster, and on request to this cart in it. -->
 <script lang="ts">
-  import { fragmentOf, type Invite } from "../invite.ts";
+  import { fragmentOf, type Invite, linkOf } from "../invite.ts";
   import LocalAddress from "./LocalAddress.svelte";
 
   let { invite, cartId }: { invite: Invite; cartId: string | undefined } = $props();
@@ -14,15 +14,8 @@
   let told = $state("");
   let field = $state<HTMLInputElement>();
 
-  const link = $derived(
-    `${location.origin}${location.pathname}${fragmentOf({
-      cluster: invite.cluster,
-      secret: invite.secret,
-      ...(isNear ? { sameBrowser: true } : {}),
-      ...(withCart && cartId !== undefined ? { cart: cartId } : {}),
-      ...(light ? { light: true } : {}),
-    })}`,
-  );
+  const { cluster, secret } = $derived(invite);
+  const link = $derived(linkOf({ cluster, secret, sameBrowser: isNear, light, cart: withCart ? cartId : undefined }));
 
   async function copy(): Promise<void> {
     try {
@@ -68,9 +61,9 @@
   </label>
   <div class="row">
     <button class="primary" data-testid="invite-copy" onclick={copy}>Copy the link</button>
-    <a href={link} target="_blank" rel="noopener" data-testid="invite-open">Open a new tab</a>
+    <a class="alone" href={link} target="_blank" rel="noopener" data-testid="invite-open">Open a new tab</a>
   </div>
-  <p class="small" role="status">{told}</p>
+  <p class="small optional" role="status">{told}</p>
   {#if !isNear}
     <LocalAddress />
     <details bind:open={showsCode}>
@@ -82,26 +75,14 @@
   {/if}
   {#if !isNear && invite.class === undefined}
     <p class="small">
-      <a href={fragmentOf({ ...invite, class: "teacher" })} data-testid="teach">Teach with this cluster</a>
+      <a class="alone" href={fragmentOf({ ...invite, class: "teacher" })} data-testid="teach">Teach with this cluster</a
+      >
     </p>
   {/if}
 </section>
 
 <style>
-  .check {
-    display: flex;
-    gap: var(--gap-s);
-    align-items: center;
-    min-height: var(--touch);
-  }
   a {
-    display: inline-flex;
-    align-items: center;
-    min-height: var(--touch);
     padding: 0 var(--gap-s);
-    color: var(--act);
-  }
-  p:empty {
-    display: none;
   }
 </style>

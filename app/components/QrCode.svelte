@@ -15,7 +15,7 @@
     <rect width={side} height={side} fill="#fff" />
     <path d={qrPath({ size: code.size, get: (x, y) => code.get(x, y) })} fill="#000" shape-rendering="crispEdges" />
   </svg>
-  <figcaption class="small"><a href={text} data-testid="qr-link">{text}</a></figcaption>
+  <figcaption class="small breaks"><a href={text} data-testid="qr-link">{text}</a></figcaption>
 </figure>
 
 <style>
@@ -23,8 +23,5 @@
     display: block;
     width: min(100%, 22rem);
     border-radius: var(--round);
-  }
-  figcaption {
-    overflow-wrap: anywhere;
   }
 </style>

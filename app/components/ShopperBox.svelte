@@ -2,18 +2,17 @@
 <script lang="ts">
   import type { SessionState } from "../state/session.svelte.ts";
 
-  let {
-    session,
-    titleOf,
-    look,
-  }: { session: SessionState; titleOf: (id: string) => string; look: (id: string) => void } = $props();
+  type Props = { session: SessionState; titleOf: (id: string) => string; look: (id: string) => void };
+  let { session, titleOf, look }: Props = $props();
 
   let editing = $state(false);
   let wanted = $state("");
   let refused = $state(false);
 
-  function focus(input: HTMLInputElement): void {
-    input.focus();
+  function edit(): void {
+    wanted = "";
+    refused = false;
+    editing = true;
   }
 
   function rename(event: SubmitEvent): void {
@@ -24,7 +23,7 @@
   }
 </script>
 
-<div class="shopper" data-testid="shopper" data-shopper={session.name}>
+<div class="shopper row" data-testid="shopper" data-shopper={session.name}>
   {#if editing}
     <form onsubmit={rename} class="row">
       <label for="shopper-name" class="unseen">Your name</label>
@@ -36,7 +35,7 @@
         autocomplete="off"
         placeholder={session.name}
         aria-invalid={refused}
-        {@attach focus}
+        {@attach (input) => input.focus()}
         bind:value={wanted}
       />
       <button class="primary" data-testid="shopper-save">That’s me</button>
@@ -54,24 +53,13 @@
         >
       {/if}
     </p>
-    <button
-      class="plain"
-      data-testid="shopper-change"
-      onclick={() => {
-        wanted = "";
-        refused = false;
-        editing = true;
-      }}>Not you?</button
-    >
+    <button class="plain" data-testid="shopper-change" onclick={edit}>Not you?</button>
   {/if}
 </div>
 
 <style>
   .shopper {
-    display: flex;
-    flex-wrap: wrap;
     gap: 0 var(--gap-s);
-    align-items: center;
   }
   form {
     flex-wrap: nowrap;

@@ -4,7 +4,7 @@
   import type { Quantities } from "../../src/reconcile/quantities.ts";
   import type { CartState, Version } from "../state/cart.svelte.ts";
   import { count, listed, shortNode, timeOfDay, versionName } from "../words.ts";
-  import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES } from "./strategy-words.ts";
+  import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "./strategy-words.ts";
 
   let { cart, self, titleOf }: { cart: CartState; self: string | undefined; titleOf: (id: string) => string } =
     $props();
@@ -43,10 +43,10 @@
   {#if quantities.size === 0}
     <p class="soft">An empty cart.</p>
   {:else}
-    <ul class="items">
+    <ul class="items tight">
       {#each quantities as [id, copies] (id)}
         <li data-book={id} data-quantity={copies}>
-          <span class="numbers soft">{copies} ×</span> <span class="title">{titleOf(id)}</span>
+          <span class="numbers soft">{copies} ×</span> <span class="serif">{titleOf(id)}</span>
         </li>
       {/each}
     </ul>
@@ -77,7 +77,7 @@
     {/if}
   </div>
 
-  <ul class="columns">
+  <ul class="tiles" style:--tile="15rem">
     {#each cart.versions as version, i (version.operation)}
       <li
         class="card stack"
@@ -102,7 +102,7 @@
         {:else}
           <p class="small" role="alert">{version.fault?.message}</p>
         {/if}
-        <dl class="small soft">
+        <dl class="small soft breaks">
           <div>
             <dt>Dot</dt>
             <dd data-testid="sibling-dots">
@@ -129,7 +129,7 @@
   {#if cart.comparison !== undefined}
     {@const comparison = cart.comparison}
     <h3>Three ways to merge them</h3>
-    <ul class="columns">
+    <ul class="tiles" style:--tile="15rem">
       {#each comparison.outcomes as outcome (outcome.strategy)}
         <li class="card stack outcome" data-testid="outcome" data-strategy={outcome.strategy}>
           <div>
@@ -140,14 +140,9 @@
             <p class="small soft">{STRATEGY_IDEAS[outcome.strategy]}</p>
           </div>
           {@render items(outcome.quantities)}
-          <ul class="small effects" data-testid="outcome-effects">
+          <ul class="small effects tight" data-testid="outcome-effects">
             {#each outcomeWords(outcome, comparison, titleOf, nameOf) as sentence (sentence)}
-              <li
-                class:bad={sentence.startsWith("Brings back") ||
-                  (sentence.startsWith("Loses") && !sentence.startsWith("Loses nothing"))}
-              >
-                {sentence}
-              </li>
+              <li class:bad={isHarm(sentence)}>{sentence}</li>
             {/each}
           </ul>
           <button
@@ -166,22 +161,10 @@
 </section>
 
 <style>
-  .columns {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, 15rem), 1fr));
-    gap: var(--gap);
-  }
-  .items {
-    display: grid;
-    gap: 0.25rem;
-  }
-  .items li {
+  .items li,
+  dl div {
     display: flex;
     gap: var(--gap-s);
-  }
-  .title {
-    font-family: var(--serif);
-    font-weight: 600;
   }
   .outcome {
     grid-template-rows: auto auto 1fr auto;
@@ -190,7 +173,6 @@
     display: flex;
     gap: var(--gap-s);
     align-items: baseline;
-    text-transform: none;
   }
   .name::first-letter {
     text-transform: uppercase;
@@ -204,27 +186,14 @@
     color: var(--act);
   }
   .effects {
-    display: grid;
-    gap: 0.25rem;
     align-content: end;
-  }
-  .bad {
-    color: var(--fault);
-    font-weight: 600;
   }
   dl {
     display: grid;
     gap: 0.125rem;
     margin-top: auto;
   }
-  dl div {
-    display: flex;
-    gap: var(--gap-s);
-  }
   dt {
     flex: 0 0 4.25rem;
-  }
-  dd {
-    overflow-wrap: anywhere;
   }
 </style>

@@ -26,7 +26,7 @@
   <summary>What is going on underneath</summary>
   <div class="inside">
     <div class="table">
-      <table>
+      <table class="small">
         <caption class="unseen">The nodes of this cluster, as this tab sees them</caption>
         <thead>
           <tr>
@@ -47,10 +47,9 @@
               data-link={node.link ?? "none"}
             >
               <th scope="row">
-                {#if node.capacity > 0}<NodeMark
-                    prefix="mark-{node.node.slice(0, 8)}"
-                    mark={marks.get(node.node) ?? 0}
-                  />{/if}
+                {#if node.capacity > 0}
+                  <NodeMark prefix="mark-{node.node.slice(0, 8)}" mark={marks.get(node.node) ?? 0} />
+                {/if}
                 <code>{shortNode(node.node)}</code>
               </th>
               <td>
@@ -70,10 +69,10 @@
 
     <RingView {owners} {marks} {cartKey} />
 
-    <div class="stack-small">
+    <div class="stack snug">
       <h3>Latest events at this node</h3>
       {#if cluster.trace.length === 0}<p class="small soft">Nothing yet.</p>{/if}
-      <ol class="small" data-testid="trace">
+      <ol class="small tight breaks" data-testid="trace">
         {#each cluster.trace as line (line.number)}
           <li><span class="soft numbers">{timeOfDay(line.atMs)}</span> {noteWords(line.note)}</li>
         {/each}
@@ -100,16 +99,9 @@
     grid-column: 1 / -1;
     overflow-x: auto;
   }
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--small);
-  }
   th,
   td {
     padding: 0.375rem 0.75rem 0.375rem 0;
-    border-bottom: 1px solid var(--line);
-    text-align: left;
     white-space: nowrap;
   }
   thead th {
@@ -120,18 +112,8 @@
     text-align: right;
     font-variant-numeric: tabular-nums;
   }
-  .stack-small {
-    display: grid;
-    gap: var(--gap-s);
-    align-content: start;
-  }
   ol {
-    display: grid;
-    gap: 0.25rem;
     max-height: 16rem;
     overflow-y: auto;
-  }
-  li {
-    overflow-wrap: anywhere;
   }
 </style>

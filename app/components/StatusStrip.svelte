@@ -16,19 +16,12 @@
   const cut = $derived(cluster.cuts === "all" ? "all" : cluster.cuts === "none" ? "none" : String(cluster.cuts.length));
   /** Cuts have their own text. */
   const faults = $derived((status?.faults ?? []).filter((fault) => fault !== "cut"));
-  const tone = $derived(
-    status === undefined ||
-      status.state === "closed" ||
-      status.state === "alone" ||
-      status.diskRefusal !== undefined ||
-      cut === "all"
-      ? "bad"
-      : status.state === "degraded" || cut !== "none"
-        ? "some"
-        : status.state === "online"
-          ? "good"
-          : "busy",
-  );
+  const tone = $derived.by(() => {
+    if (status === undefined || isStopped || status.state === "alone") return "bad";
+    if (status.diskRefusal !== undefined || cut === "all") return "bad";
+    if (status.state === "degraded" || cut !== "none") return "some";
+    return status.state === "online" ? "good" : "busy";
+  });
   const SEED_WORDS = {
     connected: "Server connected",
     connecting: "Looking for the server",
@@ -55,7 +48,7 @@
 </script>
 
 <section class="strip" aria-label="Where this tab stands" data-testid="status">
-  <p role="status" class="line">
+  <p role="status" class="line row">
     <span
       class="pill"
       data-tone={tone}
@@ -102,7 +95,7 @@
   </p>
 
   {#if owners.length > 0 && !isStopped}
-    <p class="line small soft owners">
+    <p class="line row small soft owners">
       <span>This cart lives on</span>
       {#each owners.filter((entry) => entry.role !== "fallback") as entry (entry.node)}
         <span
@@ -124,7 +117,7 @@
   {/if}
 
   {#if status !== undefined}
-    <p class="line small soft">
+    <p class="line row small soft">
       {#if !isStopped}
         <span data-testid="status-hints" data-count={status.hintsOwed}>
           {status.hintsOwed === 0
@@ -155,10 +148,7 @@
     gap: 0.375rem;
   }
   .line {
-    display: flex;
-    flex-wrap: wrap;
     gap: 0.25rem var(--gap);
-    align-items: center;
   }
   .pill {
     display: inline-flex;

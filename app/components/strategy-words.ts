@@ -43,6 +43,9 @@ export function outcomeWords(
   return sentences;
 }
 
+/** Whether a sentence of `outcomeWords` reports harm. */
+export const isHarm = (sentence: string): boolean => /^(Brings back|Loses (?!nothing))/.test(sentence);
+
 /** Returns a function that names a readable sibling by its index, such as "version B". */
 export function namedAmong(readable: readonly number[]): (index: number) => string {
   return (index) => `version ${versionName(readable[index] ?? index)}`;

@@ -21,7 +21,7 @@
     <AnswersTable {assignment} />
   {:else}
     {@const exercise = { assignment, seed: place.seed, posed: assignment.pose(place.seed) }}
-    <Bench run={undefined} lesson={undefined} predicted={[]} {exercise}>
+    <Bench {exercise}>
       {#snippet card(session)}<AssignmentCard {session} {...exercise} />{/snippet}
     </Bench>
   {/if}
@@ -29,7 +29,7 @@
   {#await keptProgress() then progress}
     {#if lesson !== undefined}
       {@const predicted = (progress[lesson.id] ?? []).slice(0, lesson.rounds.length)}
-      <Bench run={undefined} {lesson} {predicted}>
+      <Bench {lesson} {predicted}>
         {#snippet card(session, big)}<LessonCard {session} {lesson} {predicted} {big} />{/snippet}
       </Bench>
     {:else}
@@ -37,3 +37,26 @@
     {/if}
   {/await}
 {/if}
+
+<style>
+  /* The card of a lesson or an assignment. */
+  :global(.card.task) {
+    border-color: var(--act);
+  }
+  :global(.task legend) {
+    margin-bottom: var(--gap-s);
+    font-weight: 600;
+  }
+  :global(.task label) {
+    padding: 0.25rem 0.75rem;
+    border: 1px solid var(--line);
+    border-radius: var(--round);
+    color: var(--ink) !important;
+    font-size: var(--text) !important;
+    cursor: pointer;
+  }
+  :global(.task .outcome) {
+    padding-left: var(--gap);
+    border-left: 3px solid var(--act);
+  }
+</style>

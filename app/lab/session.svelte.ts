@@ -101,7 +101,6 @@ export class LabSession {
     const session = new LabSession({ run: { options: lesson.options, acts: [] }, position: 0 });
     session.key = lesson.key;
     session.perform([...lesson.before, ...lesson.rounds.slice(0, roundsDone).flatMap(({ moves }) => moves)]);
-    session.finish();
     return session;
   }
 
@@ -130,8 +129,11 @@ export class LabSession {
     return this.scene.nodes.find((node) => node.name === name)?.id;
   }
 
-  nameOf(id: NodeId): string {
-    return this.scene.nodes.find((node) => node.id === id)?.name ?? id.slice(0, 6);
+  readonly nameOf = (id: NodeId): string => this.scene.nodes.find((node) => node.id === id)?.name ?? id.slice(0, 6);
+
+  /** The first name that no node has had. */
+  freshName(): string {
+    for (let i = 1; ; i++) if (this.idOf(`n${i}`) === undefined) return `n${i}`;
   }
 
   start(): void {
@@ -218,12 +220,19 @@ export class LabSession {
   }
 
   /** Performs the moves one after the other, and lets time pass where they wait. */
-  perform(moves: readonly Move[]): void {
+  show(moves: readonly Move[]): void {
     this.#moves = [...moves];
     this.#waitsUntil = undefined;
     this.performing = true;
     this.#goOn();
     if (this.performing) this.start();
+    if (matchMedia("(prefers-reduced-motion: reduce)").matches) this.finish();
+  }
+
+  /** Performs the moves at once. */
+  perform(moves: readonly Move[]): void {
+    this.show(moves);
+    this.finish();
   }
 
   /** Lets the time of all remaining waits pass at once. */

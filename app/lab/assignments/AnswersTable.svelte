@@ -5,8 +5,8 @@
 <script lang="ts">
   import { onDestroy } from "svelte";
   import { fragmentOfPlace } from "../place.ts";
-  import Scroll from "../bench/Scroll.svelte";
   import { type Assignment, answerTo, answerWords } from "./assignment.ts";
+  import Table from "../../components/Table.svelte";
 
   let { assignment }: { assignment: Assignment } = $props();
 
@@ -27,7 +27,7 @@
 
 <svelte:head><title>Answers: {assignment.title} · Tabring Lab</title></svelte:head>
 
-<main class="stack">
+<main class="stack article">
   <header class="stack">
     <p class="brand"><a href="#/lab/lessons">Tabring Lab</a></p>
     <h1>Answers: {assignment.title}</h1>
@@ -36,36 +36,29 @@
       now by simulating its cluster.
     </p>
   </header>
-  <Scroll label="Answers">
-    <table data-testid="answers" data-rows={rows.length}>
-      <caption>Numbers 1 to {SEEDS}</caption>
-      <thead><tr><th scope="col">Number</th><th scope="col">Question</th><th scope="col">Answer</th></tr></thead>
-      <tbody>
-        {#each rows as { seed, question, answer } (seed)}
-          <tr data-seed={seed}>
-            <th scope="row"
-              ><a href={fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false })}>{seed}</a></th
-            >
-            <td>{question}</td>
-            <td><strong>{answer}</strong></td>
-          </tr>
-        {/each}
-      </tbody>
-    </table>
-  </Scroll>
+  <Table
+    label="Answers"
+    caption="Numbers 1 to {SEEDS}"
+    columns={["Number", "Question", "Answer"]}
+    data-testid="answers"
+    data-rows={rows.length}
+  >
+    {#each rows as { seed, question, answer } (seed)}
+      <tr data-seed={seed}>
+        <th scope="row"
+          ><a href={fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false })}>{seed}</a></th
+        >
+        <td>{question}</td>
+        <td><strong>{answer}</strong></td>
+      </tr>
+    {/each}
+  </Table>
 </main>
 
 <style>
   main {
-    max-width: 64rem;
-    margin: 0 auto;
-    padding: var(--gap-l) var(--gap);
+    gap: var(--gap);
     grid-template-columns: minmax(0, 1fr);
-  }
-  .brand {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-style: italic;
   }
   td {
     min-width: 9rem;

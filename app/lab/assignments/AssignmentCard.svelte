@@ -6,12 +6,8 @@
   import type { LabSession } from "../session.svelte.ts";
   import { type Assignment, type Posed, answerTo, answerWords, isRight } from "./assignment.ts";
 
-  let {
-    session,
-    posed,
-    assignment,
-    seed,
-  }: { session: LabSession; posed: Posed; assignment: Assignment; seed: number } = $props();
+  type Props = { session: LabSession; posed: Posed; assignment: Assignment; seed: number };
+  let { session, posed, assignment, seed }: Props = $props();
 
   const { task } = untrack(() => posed);
   const stop = new AbortController();
@@ -38,13 +34,12 @@
   }
   function see(): void {
     shown = true;
-    session.perform(task.moves);
-    if (matchMedia("(prefers-reduced-motion: reduce)").matches) session.finish();
+    session.show(task.moves);
   }
 </script>
 
 <section
-  class="card stack assignment"
+  class="card stack task"
   aria-labelledby="assignment-title"
   data-testid="assignment"
   data-assignment={assignment.id}
@@ -58,9 +53,9 @@
     {#if task.by === "choosing"}
       <fieldset>
         <legend>{posed.question}</legend>
-        <div class="choices">
+        <div class="choices snug">
           {#each task.choices as { id, words } (id)}
-            <label>
+            <label class="check">
               <input
                 type={task.several ? "checkbox" : "radio"}
                 name="answer"
@@ -109,39 +104,7 @@
 </section>
 
 <style>
-  .assignment {
-    border-color: var(--act);
-  }
-  fieldset {
-    min-width: 0;
-    margin: 0;
-    padding: 0;
-    border: 0;
-  }
-  legend {
-    margin-bottom: var(--gap-s);
-    padding: 0;
-    font-weight: 600;
-  }
   .choices {
-    display: grid;
     grid-template-columns: repeat(auto-fill, minmax(min(100%, 9rem), 1fr));
-    gap: var(--gap-s);
-  }
-  .choices label {
-    display: flex;
-    gap: var(--gap-s);
-    align-items: center;
-    min-height: var(--touch);
-    padding: 0.25rem 0.75rem;
-    border: 1px solid var(--line);
-    border-radius: var(--round);
-    color: var(--ink) !important;
-    font-size: var(--text) !important;
-    cursor: pointer;
-  }
-  .outcome {
-    padding-left: var(--gap);
-    border-left: 3px solid var(--act);
   }
 </style>

@@ -14,7 +14,6 @@
   import { ALL_PANELS, OF_RUNS, type Panel } from "../panels/panels.ts";
   import { fragmentBig, fragmentOfPlace, isBig } from "../place.ts";
   import { LabSession } from "../session.svelte.ts";
-  import Scroll from "./Scroll.svelte";
   import Sheet from "./Sheet.svelte";
   import type { SheetHeight } from "./sheet-height.ts";
   import Simplified from "../panels/Simplified.svelte";
@@ -22,22 +21,13 @@
   import type { TabsVisit } from "../tabs/tabs-visit.ts";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
   import { decodeRun } from "../../../src/lab/time/run-link.ts";
+  import Table from "../../components/Table.svelte";
 
-  let {
-    run,
-    lesson,
-    predicted,
-    tabs = undefined,
-    seeded = undefined,
-    exercise = undefined,
-    card = undefined,
-    status = undefined,
-    time = undefined,
-  }: {
-    run: string | undefined;
-    lesson: Lesson | undefined;
+  interface Props {
+    run?: string | undefined;
+    lesson?: Lesson;
     /** The predictions from the finished rounds of the lesson. */
-    predicted: readonly string[];
+    predicted?: readonly string[];
     /** Shows the real tabs of this browser instead of a simulated cluster. */
     tabs?: TabsVisit | undefined;
     /** Shows this seed of the simulator instead. */
@@ -47,17 +37,14 @@
     card?: Snippet<[session: LabSession, big: boolean]> | undefined;
     /** Notes about this world, above the ring. */
     status?: Snippet<[session: LabSession]> | undefined;
-    /** Replaces the time bar where the lab does not control time. */
-    time?: Snippet<[session: LabSession]> | undefined;
-  } = $props();
+  }
+  let { run, lesson, predicted = [], tabs, seeded, exercise, card, status }: Props = $props();
 
   // svelte-ignore state_referenced_locally
   const isRun = tabs === undefined && seeded === undefined;
   const PANELS = ALL_PANELS.filter(
     ([name]) => (isRun || !OF_RUNS.has(name)) && (tabs === undefined || name !== "trees"),
   );
-  // svelte-ignore state_referenced_locally
-  const begun = predicted.length;
 
   const KEYS: readonly (readonly [key: string, does: string])[] = [
     ["p", "play or pause"],
@@ -96,6 +83,7 @@
   const session = opened();
 
   const scene = $derived(session.scene);
+  const title = $derived(lesson?.title ?? exercise?.assignment.title);
   const chosen = $derived(scene.nodes.find(({ name }) => name === session.node));
   /** The node whose view of the ring is shown: the chosen one if it runs, otherwise the first that does. */
   const seenBy = $derived(chosen !== undefined && sees(chosen) ? chosen : scene.nodes.find(sees));
@@ -107,7 +95,7 @@
   function opened(): LabSession {
     if (tabs !== undefined) return new LabSession(tabs);
     if (seeded !== undefined) return new LabSession(seeded);
-    if (lesson !== undefined) return LabSession.forLesson(lesson, begun);
+    if (lesson !== undefined) return LabSession.forLesson(lesson, predicted.length);
     if (posed !== undefined) return LabSession.forLesson({ ...posed, rounds: [] }, 0);
     if (run === undefined) return new LabSession();
     try {
@@ -123,20 +111,16 @@
   let toldUpTo = 0;
   function tell(): void {
     const { trace } = session.scene.world;
-    const first = trace[0]?.number ?? 1;
-    for (let i = trace.length - 1; i >= 0 && first + i > toldUpTo; i--) {
-      const record = trace[i]!;
-      const { event } = record;
-      if (event.what !== "answered" && event.what !== "world") continue;
+    const fresh = trace.slice(Math.max(0, toldUpTo + 1 - (trace[0]?.number ?? 1)));
+    toldUpTo = trace.at(-1)?.number ?? 0;
+    for (const { event, label, node, key = "" } of fresh) {
       // A simulated load would be announced all the time.
-      if (record.label.startsWith(LOAD_LABEL)) continue;
-      said =
-        event.what === "world"
-          ? record.label
-          : `${record.node === undefined ? "" : session.nameOf(record.node)}: ${record.key ?? ""} ${event.outcome === "ok" ? "was answered" : `failed, ${event.outcome}`}`;
-      break;
+      if (label.startsWith(LOAD_LABEL)) continue;
+      if (event.what === "world") said = label;
+      if (event.what !== "answered") continue;
+      const outcome = event.outcome === "ok" ? "was answered" : `failed, ${event.outcome}`;
+      said = `${node === undefined ? "" : session.nameOf(node)}: ${key} ${outcome}`;
     }
-    toldUpTo = first + trace.length - 1;
   }
   onMount(() => {
     window.tabringLab = session;
@@ -151,13 +135,7 @@
 
   function onkeydown(event: KeyboardEvent): void {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    const { target } = event;
-    if (
-      target instanceof HTMLInputElement ||
-      target instanceof HTMLSelectElement ||
-      target instanceof HTMLTextAreaElement
-    )
-      return;
+    if (event.target instanceof Element && event.target.matches("input, select, textarea")) return;
     const digit = "1234567890".indexOf(event.key);
     if (event.key === "p") session.toggle();
     else if (event.key === "s") session.step();
@@ -196,13 +174,7 @@
   }
 </script>
 
-<svelte:head>
-  <title
-    >{[lesson?.title, exercise?.assignment.title, "Tabring Lab"]
-      .filter((each) => each !== undefined)
-      .join(" · ")}</title
-  >
-</svelte:head>
+<svelte:head><title>{title === undefined ? "" : `${title} · `}Tabring Lab</title></svelte:head>
 <svelte:window {onkeydown} />
 
 <div
@@ -213,7 +185,7 @@
   data-testid="lab-page"
   data-big={big}
 >
-  <header>
+  <header class="row">
     <p class="brand"><a href="#/">Tabring</a></p>
     <h1>The lab</h1>
     <p class="soft intro">
@@ -268,39 +240,26 @@
   <main hidden={scene.nodes.length === 0}>
     <section class="card stage stack" aria-label="The cluster" bind:this={stage}>
       {#if asList}
-        <Scroll label="The nodes">
-          <table data-testid="lab-list">
-            <caption>The nodes, as {seenBy?.name ?? "nobody"} sees the ring</caption>
-            <thead
-              ><tr
-                ><th scope="col">Node</th><th scope="col">State</th><th scope="col">Zone</th><th scope="col"
-                  >First owner of</th
-                ></tr
-              ></thead
-            >
-            <tbody>
-              {#each scene.nodes as node (node.id)}
-                <tr>
-                  <th scope="row"
-                    ><button
-                      aria-label="Choose {node.name}"
-                      aria-pressed={session.node === node.name}
-                      onclick={() => (session.node = node.name)}>{node.name}</button
-                    ></th
-                  >
-                  <td>{STATE_WORDS[node.state]}</td>
-                  <td>{node.zone}</td>
-                  <td class="numbers"
-                    >{seenBy === undefined
-                      ? 0
-                      : firstOwners(scene.world.listsAt(seenBy.id), scene.nodes).filter((id) => id === node.id)
-                          .length}</td
-                  >
-                </tr>
-              {/each}
-            </tbody>
-          </table>
-        </Scroll>
+        {@const firsts = seenBy === undefined ? [] : firstOwners(scene.world.listsAt(seenBy.id), scene.nodes)}
+        <Table label="The nodes" columns={["Node", "State", "Zone", "First owner of"]} data-testid="lab-list">
+          {#snippet caption()}
+            The nodes, as {seenBy?.name ?? "nobody"} sees the ring
+          {/snippet}
+          {#each scene.nodes as node (node.id)}
+            <tr>
+              <th scope="row"
+                ><button
+                  aria-label="Choose {node.name}"
+                  aria-pressed={session.node === node.name}
+                  onclick={() => (session.node = node.name)}>{node.name}</button
+                ></th
+              >
+              <td>{STATE_WORDS[node.state]}</td>
+              <td>{node.zone}</td>
+              <td class="numbers">{firsts.filter((id) => id === node.id).length}</td>
+            </tr>
+          {/each}
+        </Table>
       {:else}
         <RingStage {session} {seenBy} />
       {/if}
@@ -320,9 +279,7 @@
       word={lesson !== undefined ? "Lesson" : posed !== undefined ? "Assignment" : "Panels"}
     >
       {#snippet always()}
-        <div class="card time">
-          {#if time === undefined}<TimeBar {session} />{:else}{@render time(session)}{/if}
-        </div>
+        <div class="card time"><TimeBar {session} /></div>
       {/snippet}
       {@render card?.(session, big)}
       <div class="tabs" role="tablist" aria-label="Panels">
@@ -366,15 +323,8 @@
     gap: var(--gap);
   }
   header {
-    display: flex;
-    flex-wrap: wrap;
     align-items: baseline;
     gap: 0 var(--gap);
-  }
-  .brand {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-style: italic;
   }
   h1 {
     font-size: var(--title);
@@ -452,6 +402,13 @@
   .page :global(label :is(input, select)) {
     color: var(--ink);
     font-size: var(--text);
+  }
+  .page :global(.world-status) {
+    gap: var(--gap-s) var(--gap);
+  }
+  .page :global(.world-status > p) {
+    flex: 1 1 20rem;
+    overflow-wrap: anywhere;
   }
   th button {
     min-width: var(--touch);

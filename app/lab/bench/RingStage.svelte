@@ -45,6 +45,7 @@
     readonly moved: boolean;
   }
   const TREMBLE = 12;
+  const STEPS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 };
   /** With up to this many nodes, each has room for a finger on a phone. With more nodes, the list helps. */
   const TOUCHED_MAX = 12;
   let svg: SVGSVGElement | undefined = $state();
@@ -124,7 +125,8 @@
     const tokens = firsts.filter((owner) => owner === node.id).length;
     const roleWords = role === undefined ? "" : `, number ${role.number} of the walk of ${session.key}`;
     const cutOff = (groupOf.get(node.id) ?? 0) > 0 ? ", cut off from the ring" : "";
-    return `${node.isServer ? "Server" : "Node"} ${node.name}: ${STATE_WORDS[node.state]}${cutOff}, zone ${node.zone}, ${count(tokens, "token")}${roleWords}`;
+    const who = `${node.isServer ? "Server" : "Node"} ${node.name}`;
+    return `${who}: ${STATE_WORDS[node.state]}${cutOff}, zone ${node.zone}, ${count(tokens, "token")}${roleWords}`;
   }
 
   function bring(node: LabNode, to: "ring" | number): void {
@@ -165,33 +167,16 @@
   }
 
   function onkeydown(event: KeyboardEvent, node: LabNode): void {
-    if (event.key === "x" && canCut && !event.ctrlKey && !event.metaKey && !event.altKey) {
-      event.preventDefault();
-      bring(node, (groupOf.get(node.id) ?? 0) > 0 ? "ring" : 0);
-      return;
-    }
-    if (event.key === "Escape" && drag !== undefined) {
-      drag = undefined;
-      return;
-    }
-    if (event.key === "Enter" || event.key === " ") {
-      event.preventDefault();
-      session.node = node.name;
-      return;
-    }
-    const step =
-      event.key === "ArrowRight" || event.key === "ArrowDown"
-        ? 1
-        : event.key === "ArrowLeft" || event.key === "ArrowUp"
-          ? -1
-          : 0;
-    if (step === 0) return;
+    const step = STEPS[event.key];
+    const isBare = !event.ctrlKey && !event.metaKey && !event.altKey;
+    if (event.key === "Escape") drag = undefined;
+    if (event.key === "x" && canCut && isBare) bring(node, (groupOf.get(node.id) ?? 0) > 0 ? "ring" : 0);
+    else if (event.key === "Enter" || event.key === " ") session.node = node.name;
+    else if (step !== undefined) {
+      session.node = shown.at((shown.indexOf(node) + step) % shown.length)!.name;
+      document.getElementById(`ring-node-${session.node}`)?.focus();
+    } else return;
     event.preventDefault();
-    const at = shown.indexOf(node);
-    const next = shown[(at + step + shown.length) % shown.length];
-    if (next === undefined) return;
-    session.node = next.name;
-    document.getElementById(`ring-node-${next.name}`)?.focus();
   }
 </script>
 
@@ -204,18 +189,12 @@
 >
   <NodeMark prefix="lab" />
   {#each islands as island, i (i)}
-    <g
-      class="island"
-      class:full={island.nodes.length > 0}
-      class:over={drag?.moved === true && dropAt(islands, drag.at) === i}
-    >
+    {@const full = island.nodes.length > 0}
+    {@const offer = canCut ? "Drag nodes here to cut them off (key x)" : "No node is cut off"}
+    <g class="island" class:full class:over={drag?.moved === true && dropAt(islands, drag.at) === i}>
       <rect x={island.x} y={SHELF_TOP} width={island.width} height={SHELF_HEIGHT - 4} rx="14" />
-      <text x={island.x + island.width / 2} y={SHELF_TOP + (island.nodes.length > 0 ? 20 : 58)}
-        >{island.nodes.length > 0
-          ? "Cut off from the ring"
-          : canCut
-            ? "Drag nodes here to cut them off (key x)"
-            : "No node is cut off"}</text
+      <text x={island.x + island.width / 2} y={SHELF_TOP + (full ? 20 : 58)}
+        >{full ? "Cut off from the ring" : offer}</text
       >
     </g>
   {/each}
@@ -275,14 +254,8 @@
       {#if shown.length <= TOUCHED_MAX}<path d="M0 0h0.01" class="touch" />{/if}
       <circle r={radius + 5} class="halo" />
       {#if node.isLight}
-        <rect
-          x={-radius * 0.8}
-          y={-radius * 0.8}
-          width={radius * 1.6}
-          height={radius * 1.6}
-          rx="4"
-          class="body light"
-        />
+        {@const side = radius * 1.6}
+        <rect x={-side / 2} y={-side / 2} width={side} height={side} rx="4" class="body light" />
       {:else if node.isServer}
         <path d="M0 {-radius}L{radius} 0L0 {radius}L{-radius} 0Z" class="body server" />
       {:else}
@@ -346,9 +319,6 @@
   .needle {
     stroke: var(--ink);
     stroke-width: 3;
-  }
-  .pin {
-    fill: var(--ink);
   }
   .cut {
     stroke: var(--fault);
@@ -420,6 +390,9 @@
     stroke: var(--card);
     stroke-width: 1;
   }
+  .plate {
+    fill: var(--card);
+  }
   .server {
     fill: var(--soft);
   }
@@ -427,9 +400,6 @@
     fill: var(--card);
     stroke: var(--soft);
     stroke-width: 4;
-  }
-  .plate {
-    fill: var(--card);
   }
   .name,
   .badge text {
@@ -453,6 +423,7 @@
     stroke-width: 4;
     stroke-dasharray: 5 4;
   }
+  .pin,
   .badge circle {
     fill: var(--ink);
   }

@@ -9,13 +9,7 @@
   import type { Snippet } from "svelte";
   import { type SheetHeight, heightAt, steppedHeight } from "./sheet-height.ts";
 
-  let {
-    height = $bindable(),
-    covers = $bindable(),
-    word,
-    always,
-    children,
-  }: {
+  interface Props {
     height: SheetHeight;
     /** How many pixels of the page it covers; 0 on a desk. */
     covers: number;
@@ -23,7 +17,8 @@
     word: string;
     always: Snippet;
     children: Snippet;
-  } = $props();
+  }
+  let { height = $bindable(), covers = $bindable(), word, always, children }: Props = $props();
 
   /** A press may move this many pixels. More is a drag. */
   const TREMBLE = 8;
@@ -110,7 +105,7 @@
   </div>
   <div class="content" id="sheet">
     {@render always()}
-    <div class="more">{@render children()}</div>
+    <div class="more snug">{@render children()}</div>
   </div>
 </section>
 
@@ -123,8 +118,6 @@
     display: none;
   }
   .more {
-    display: grid;
-    gap: var(--gap-s);
     min-width: 0;
   }
   /* The same limits as in Bench.svelte. If the window is lower or much enlarged, the page is one column and

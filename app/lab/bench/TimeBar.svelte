@@ -1,12 +1,16 @@
-<!-- Controls the time of the simulated cluster: play, pause, step, speed, and a slider back into the past. -->
+<!--
+  Controls the lab's time: play, pause, step, speed, and a slider back into the past. For real tabs it controls their
+  recording; the tabs themselves cannot be stopped.
+-->
 <script lang="ts">
-  import { momentWords } from "../lab-words.ts";
+  import { momentWords, spanWords } from "../lab-words.ts";
   import { SPEEDS, type LabSession } from "../session.svelte.ts";
 
   let { session }: { session: LabSession } = $props();
 
   const scene = $derived(session.scene);
-  const isPast = $derived(scene.upcoming > 0);
+  const isLive = $derived(session.live !== undefined);
+  const isPresent = $derived(isLive && session.playing && session.speed >= 1);
 
   const SPEED_WORDS: Readonly<Record<(typeof SPEEDS)[number], string>> = {
     0.005: "200 times slower",
@@ -16,29 +20,42 @@
     1: "real time",
     5: "5 times faster",
   };
+
+  function toPresent(): void {
+    session.speed = 1;
+    session.pause();
+    session.start();
+  }
 </script>
 
-<div class="bar" data-testid="lab-time">
+<div class="bar snug" data-testid="lab-time">
   <div class="row">
     <button class="primary" data-testid="lab-play" aria-keyshortcuts="p" onclick={() => session.toggle()}>
       {session.playing ? "Pause" : "Play"}
     </button>
-    <button data-testid="lab-step" aria-keyshortcuts="s" onclick={() => session.step()}>Step</button>
-    <button aria-keyshortcuts="f" data-testid="lab-skip" onclick={() => session.skip(1_000)}>+ 1 s</button>
+    <button data-testid="lab-step" aria-keyshortcuts="s" disabled={isPresent} onclick={() => session.step()}
+      >Step</button
+    >
+    {#if !isLive}
+      <button aria-keyshortcuts="f" data-testid="lab-skip" onclick={() => session.skip(1_000)}>+ 1 s</button>
+    {/if}
     <label class="speed">
-      <span class="unseen">Speed</span>
+      <span class="unseen">{isLive ? "Pace" : "Speed"}</span>
       <select bind:value={session.speed} data-testid="lab-speed">
-        {#each SPEEDS as speed (speed)}<option value={speed}>{SPEED_WORDS[speed]}</option>{/each}
+        {#each SPEEDS.filter((speed) => !isLive || speed <= 1) as speed (speed)}
+          <option value={speed}>{isLive && speed === 1 ? "the present" : SPEED_WORDS[speed]}</option>
+        {/each}
       </select>
     </label>
+    {#if isLive}<button data-testid="lab-present" disabled={isPresent} onclick={toPresent}>To the present</button>{/if}
     <output class="clock numbers" data-testid="lab-clock">{momentWords(session.frame.now)}</output>
   </div>
   <label class="scrub">
-    <span class="unseen">Moment of this run, in milliseconds</span>
+    <span class="unseen">Moment of {isLive ? "the recording" : "this run"}, in milliseconds</span>
     <input
       type="range"
-      min="0"
-      max={Math.max(1, Math.ceil(scene.endsAt))}
+      min={Math.floor(scene.beginsAt)}
+      max={Math.max(Math.floor(scene.beginsAt) + 1, Math.ceil(scene.endsAt))}
       step="1"
       value={Math.round(scene.now)}
       data-testid="lab-scrub"
@@ -46,7 +63,14 @@
       onchange={(event) => session.seek(Number(event.currentTarget.value))}
     />
   </label>
-  {#if isPast}
+  {#if isLive}
+    <p class="small soft" data-testid="lab-behind" data-present={isPresent}>
+      {#if isPresent}This is the present. Real tabs cannot be stopped or taken back in time, but you can pause and
+        replay this recording of them.
+      {:else}{spanWords(Math.max(0, scene.endsAt - scene.now))} behind the present. The tabs continue, and what you do happens
+        now.{/if}
+    </p>
+  {:else if scene.upcoming > 0}
     <p class="small" role="status">
       This is the past: {scene.upcoming}
       {scene.upcoming === 1 ? "action follows" : "actions follow"}. If you do something here, a new history starts and
@@ -56,19 +80,11 @@
 </div>
 
 <style>
-  .bar {
-    display: grid;
-    gap: var(--gap-s);
-  }
   .clock {
     margin-left: auto;
     font-weight: 700;
   }
   select {
     padding: 0 var(--gap-s);
-  }
-  input[type="range"] {
-    width: 100%;
-    accent-color: var(--act);
   }
 </style>

@@ -7,18 +7,14 @@
   import type { Lesson, Observation } from "./lesson.ts";
   import { forgetLesson, keepRounds } from "./progress.ts";
 
-  let {
-    session,
-    lesson,
-    predicted,
-    big = false,
-  }: {
+  interface Props {
     session: LabSession;
     lesson: Lesson;
     predicted: readonly string[];
     /** In big type, Page Down and Page Up move between the steps. */
     big?: boolean;
-  } = $props();
+  }
+  let { session, lesson, predicted, big = false }: Props = $props();
 
   /** The index of the current round. */
   // svelte-ignore state_referenced_locally
@@ -36,6 +32,7 @@
   const round = $derived(lesson.rounds[at]);
   const next = $derived(lessons[lessons.indexOf(lesson) + 1]);
   const isRight = $derived(observed?.answer === choice);
+  const verdict = $derived(isRight ? "You were right." : "It went differently.");
 
   $effect(() => {
     if (step !== "do" || session.performing || round === undefined) return;
@@ -46,8 +43,7 @@
   function perform(): void {
     if (round === undefined) return;
     step = "do";
-    session.perform(round.moves);
-    if (matchMedia("(prefers-reduced-motion: reduce)").matches) session.finish();
+    session.show(round.moves);
   }
   /** Saves the round before it is shown as done. */
   async function goOn(): Promise<void> {
@@ -72,7 +68,6 @@
     step = "predict";
     session.begin(lesson.options);
     session.perform([...lesson.before, ...lesson.rounds.slice(0, round).flatMap(({ moves }) => moves)]);
-    session.finish();
   }
   /** A presenter can continue without choosing a prediction, because the class has said it aloud. */
   function onkeydown(event: KeyboardEvent): void {
@@ -96,7 +91,7 @@
 
 <svelte:window {onkeydown} />
 <section
-  class="card stack lesson"
+  class="card stack task"
   aria-labelledby="lesson-title"
   data-testid="lesson"
   data-lesson={lesson.id}
@@ -111,26 +106,24 @@
     <p class="small soft">Simplified here: {lesson.simplified}</p>
     <p class="small soft">In the paper: section {lesson.section}. In the code: <code>{lesson.file}</code>.</p>
     <div class="row">
-      {#if next !== undefined}<a
-          class="button"
-          href={fragmentOfPlace({ page: "lesson", id: next.id })}
-          data-testid="lesson-next">Next: {next.title}</a
-        >{/if}
+      {#if next !== undefined}
+        {@const href = fragmentOfPlace({ page: "lesson", id: next.id })}
+        <a class="button" {href} data-testid="lesson-next">Next: {next.title}</a>
+      {/if}
       <button class="plain" onclick={again}>Repeat this lesson</button>
     </div>
   {:else}
     {#if lesson.rounds.length > 1}<p class="small soft">Part {at + 1} of {lesson.rounds.length}</p>{/if}
-    <fieldset disabled={step !== "predict"}>
+    <fieldset class="snug" disabled={step !== "predict"}>
       <legend>{round.question}</legend>
       {#each Object.entries(round.choices) as [id, words] (id)}
-        <label
-          class:right={step === "compare" && observed?.answer === id}
-          class:wrong={step === "compare" && choice === id && !isRight}
-        >
+        {@const right = step === "compare" && observed?.answer === id}
+        {@const wrong = step === "compare" && choice === id && !isRight}
+        <label class="check row" class:right class:wrong>
           <input type="radio" name="prediction" value={id} bind:group={choice} data-choice={id} />
           <span>{words}</span>
-          {#if step === "compare" && observed?.answer === id}<span class="mark">✓ what happened</span>{/if}
-          {#if step === "compare" && choice === id && !isRight}<span class="mark">your prediction</span>{/if}
+          {#if right}<span class="mark">✓ what happened</span>{/if}
+          {#if wrong}<span class="mark">your prediction</span>{/if}
         </label>
       {/each}
     </fieldset>
@@ -156,16 +149,7 @@
         data-answer={observed.answer}
         data-right={isRight}
       >
-        <p>
-          <strong
-            >{choice === undefined
-              ? "This is what happened."
-              : isRight
-                ? "You were right."
-                : "It went differently."}</strong
-          >
-          {observed.seen}
-        </p>
+        <p><strong>{choice === undefined ? "This is what happened." : verdict}</strong> {observed.seen}</p>
         <p>{round.why}</p>
       </div>
       <div class="row"><button class="primary" data-testid="lesson-go-on" onclick={goOn}>Continue</button></div>
@@ -174,35 +158,6 @@
 </section>
 
 <style>
-  .lesson {
-    border-color: var(--act);
-  }
-  fieldset {
-    display: grid;
-    gap: var(--gap-s);
-    min-width: 0;
-    margin: 0;
-    padding: 0;
-    border: 0;
-  }
-  legend {
-    margin-bottom: var(--gap-s);
-    padding: 0;
-    font-weight: 600;
-  }
-  fieldset label {
-    display: flex;
-    flex-wrap: wrap;
-    gap: var(--gap-s);
-    align-items: center;
-    min-height: var(--touch);
-    padding: 0.25rem 0.75rem;
-    border: 1px solid var(--line);
-    border-radius: var(--round);
-    color: var(--ink) !important;
-    font-size: var(--text) !important;
-    cursor: pointer;
-  }
   fieldset label span:first-of-type {
     flex: 1 1 12rem;
   }
@@ -218,10 +173,6 @@
     margin-left: auto;
     font-size: var(--small);
     font-weight: 600;
-  }
-  .outcome {
-    padding-left: var(--gap);
-    border-left: 3px solid var(--act);
   }
   h2:focus {
     outline: none;

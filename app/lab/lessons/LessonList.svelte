@@ -17,7 +17,7 @@
 
 <svelte:head><title>Lessons · Tabring Lab</title></svelte:head>
 
-<main class="stack">
+<main class="stack article">
   <header class="stack">
     <p class="brand"><a href="#/">Tabring</a></p>
     <h1>Dynamo in fifteen lessons</h1>
@@ -36,15 +36,11 @@
   <ol class="list" data-testid="lessons">
     {#each lessons as lesson, i (lesson.id)}
       {@const state = stateOf(lesson.id, lesson.rounds.length)}
+      {@const href = fragmentOfPlace({ page: "lesson", id: lesson.id })}
       <li>
-        <a
-          class="card"
-          href={fragmentOfPlace({ page: "lesson", id: lesson.id })}
-          data-lesson={lesson.id}
-          data-state={state}
-        >
+        <a class="card" {href} data-lesson={lesson.id} data-state={state}>
           <span class="number" aria-hidden="true">{i + 1}</span>
-          <span class="title">{lesson.title}</span>
+          <span class="serif lead">{lesson.title}</span>
           <span class="soft small">{lesson.idea}</span>
           {#if state !== "new"}<span class="state small">{WORDS[state]}</span>{/if}
         </a>
@@ -59,31 +55,16 @@
     </p>
     <ul class="list" data-testid="assignments">
       {#each assignments as { id, title } (id)}
-        <li>
-          <a class="card" href={fragmentOfPlace({ page: "assignment", id, seed: 1, answers: false })}
-            ><span class="title">{title}</span></a
-          >
-        </li>
+        {@const href = fragmentOfPlace({ page: "assignment", id, seed: 1, answers: false })}
+        <li><a class="card" {href}><span class="serif lead">{title}</span></a></li>
       {/each}
     </ul>
   </section>
 </main>
 
 <style>
-  main {
-    max-width: 64rem;
-    margin: 0 auto;
-    padding: var(--gap-l) var(--gap);
-    gap: var(--gap-l);
-  }
-  .brand {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-style: italic;
-  }
   .lead {
     max-width: 44rem;
-    font-size: var(--lead);
   }
   .list {
     display: grid;
@@ -110,11 +91,6 @@
     font-size: var(--title);
     line-height: 1.2;
     color: var(--act);
-  }
-  .title {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-weight: 600;
   }
   .state {
     font-weight: 600;

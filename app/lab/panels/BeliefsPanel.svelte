@@ -4,7 +4,7 @@
   import { count } from "../../words.ts";
   import { momentWords, spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { session }: { session: LabSession } = $props();
 
@@ -14,14 +14,13 @@
 
   const scene = $derived(session.scene);
   const believers = $derived(
-    (void scene.number,
     scene.nodes.flatMap((node) => {
       const view = scene.world.viewOf(node.id);
       return view === undefined ? [] : [{ node, view }];
-    })),
+    }),
   );
   const digests = $derived([...new Set(believers.map(({ view }) => view.ringDigest))]);
-  const spread = $derived((void scene.number, newsSpread(scene.world.trace)));
+  const spread = $derived(newsSpread(scene.world.trace));
 </script>
 
 <p data-testid="lab-views" data-views={digests.length}>
@@ -32,56 +31,41 @@
   <p class="small" data-testid="lab-spread" data-rounds={spread.rounds} data-nodes={spread.nodes.length}>
     The latest news began at {session.nameOf(spread.from)}, {momentWords(spread.beganAt)} into the run. It
     {digests.length === 1 ? "went" : "has gone so far"} to {count(spread.nodes.length, "node")} in
-    {spanWords(spread.endedAt - spread.beganAt)}: {count(spread.rounds, "round")} of gossip, {count(
-      spread.messages,
-      "message",
-    )}.
+    {spanWords(spread.endedAt - spread.beganAt)}: {count(spread.rounds, "round")} of gossip,
+    {count(spread.messages, "message")}.
   </p>
 {/if}
-<Scroll label="What each node believes">
-  <table data-testid="lab-beliefs">
-    <caption
-      >Gossip: every second, each node tells another one what it knows. Each row shows what a running node believes
-      about the others, and which ring it sees.
-      {LEGEND}</caption
-    >
-    <thead>
-      <tr>
-        <th scope="col">Node</th>
-        <th scope="col">Ring</th>
-        {#each scene.nodes as node (node.id)}<th scope="col">{node.name}</th>{/each}
-      </tr>
-    </thead>
-    <tbody>
-      {#each believers as { node, view } (node.id)}
-        <tr>
-          <th scope="row">{node.name}</th>
-          <td
-            ><span class="ring ring-{digests.indexOf(view.ringDigest) % 4}"
-              >{String.fromCharCode(65 + digests.indexOf(view.ringDigest))}</span
-            ></td
-          >
-          {#each scene.nodes as other (other.id)}
-            {@const peer = view.peers.find((each) => each.node === other.id)}
-            <td class={peer?.reachability ?? "none"}>
-              {#if other.id === node.id}<span class="soft" title="itself">·</span>
-              {:else if peer === undefined}<span class="unseen">has never heard of it</span>
-              {:else}<span
-                  title="{node.name} {WORDS[peer.reachability]}"
-                  aria-label={WORDS[peer.reachability]}
-                  role="img">{MARKS[peer.reachability]}</span
-                >{/if}
-            </td>
-          {/each}
-        </tr>
+<Table
+  label="What each node believes"
+  columns={["Node", "Ring", ...scene.nodes.map(({ name }) => name)]}
+  class="beliefs"
+  data-testid="lab-beliefs"
+>
+  {#snippet caption()}
+    Gossip: every second, each node tells another one what it knows. Each row shows what a running node believes about
+    the others, and which ring it sees. {LEGEND}
+  {/snippet}
+  {#each believers as { node, view } (node.id)}
+    {@const ring = digests.indexOf(view.ringDigest)}
+    <tr>
+      <th scope="row">{node.name}</th>
+      <td><span class="ring ring-{ring % 4}">{String.fromCharCode(65 + ring)}</span></td>
+      {#each scene.nodes as other (other.id)}
+        {@const peer = view.peers.find((each) => each.node === other.id)}
+        <td class={peer?.reachability ?? "none"}>
+          {#if other.id === node.id}<span class="soft" title="itself">·</span>
+          {:else if peer === undefined}<span class="unseen">has never heard of it</span>
+          {:else}<span title="{node.name} {WORDS[peer.reachability]}" aria-label={WORDS[peer.reachability]} role="img"
+              >{MARKS[peer.reachability]}</span
+            >{/if}
+        </td>
       {/each}
-    </tbody>
-  </table>
-</Scroll>
+    </tr>
+  {/each}
+</Table>
 
 <style>
-  td,
-  th {
+  :global(.beliefs :is(td, th)) {
     text-align: center;
   }
   .up {

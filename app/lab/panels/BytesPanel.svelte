@@ -4,6 +4,7 @@
   import { mapOfLetter, mapOfRecord } from "../../../src/lab/views/byte-fields.ts";
   import FieldDump from "./FieldDump.svelte";
   import type { LabSession } from "../session.svelte.ts";
+  import Choice from "./Choice.svelte";
 
   let { session }: { session: LabSession } = $props();
 
@@ -11,17 +12,16 @@
 
   const scene = $derived(session.scene);
   const keepers = $derived(
-    (void scene.number,
     scene.nodes.flatMap((node) => {
       const found = scene.world.recordsOf(node.id, session.key as Key);
       return found.record === undefined && !found.damaged ? [] : [{ node, ...found }];
-    })),
+    }),
   );
   const keeper = $derived(keepers.find(({ node }) => node.name === chosen) ?? keepers[0]);
   const stored = $derived(
     keeper?.record === undefined ? undefined : mapOfRecord({ set: keeper.record, minted: keeper.minted }),
   );
-  const flight = $derived((void scene.number, scene.world.flights.find(({ id }) => id === session.flight)));
+  const flight = $derived(scene.world.flights.find(({ id }) => id === session.flight));
   const letter = $derived(flight === undefined ? undefined : scene.world.letterOf(flight.id));
   const sent = $derived(letter === undefined ? undefined : mapOfLetter(letter));
 
@@ -40,25 +40,18 @@
   {#if keeper === undefined}
     <p class="soft">No disk has a record of this key. Write it first.</p>
   {:else}
-    <label
-      >On the disk of
-      <select
-        value={keeper.node.name}
-        onchange={(event) => (chosen = event.currentTarget.value)}
-        data-testid="lab-keeper"
-      >
-        {#each keepers as { node } (node.id)}<option value={node.name}>{node.name}</option>{/each}
-      </select></label
-    >
+    {@const names = keepers.map(({ node }) => node.name)}
+    <Choice
+      label="On the disk of"
+      of={names}
+      value={keeper.node.name}
+      pick={(name) => (chosen = name)}
+      testid="lab-keeper"
+    />
     {#if stored === undefined}
       <p class="bad">Damaged: its checksum does not match, so no node reads it.</p>
     {:else}
-      <FieldDump
-        bytes={stored.bytes}
-        fields={stored.fields}
-        label="The record of {session.key} on the disk of {keeper.node.name}"
-        {nameOf}
-      />
+      <FieldDump {...stored} label="The record of {session.key} on the disk of {keeper.node.name}" {nameOf} />
     {/if}
   {/if}
 </section>
@@ -71,7 +64,7 @@
     <p class="soft">Its content is no longer known.</p>
   {:else}
     <p class="small">{session.nameOf(flight.from)} → {session.nameOf(flight.to)}: {flight.kind}</p>
-    <FieldDump bytes={sent.bytes} fields={sent.fields} label="The bytes of this {flight.kind}" {nameOf} />
+    <FieldDump {...sent} label="The bytes of this {flight.kind}" {nameOf} />
   {/if}
 </section>
 
@@ -79,10 +72,3 @@
   The product’s own encoder writes these bytes, and its decoder names them. Simulated messages travel unencoded. Between
   tabs, these bytes are encrypted and share a frame with others.
 </p>
-
-<style>
-  .bad {
-    color: var(--fault);
-    font-weight: 600;
-  }
-</style>

@@ -7,50 +7,47 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import type { Key } from "../../../src/core/protocol/identifiers.ts";
-  import { versionGraph } from "../../../src/lab/views/version-graph.ts";
+  import { versionsIn } from "../../../src/lab/views/version-graph.ts";
   import { CartWriter } from "../../../src/reconcile/cart.ts";
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
-  import { outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES } from "../../components/strategy-words.ts";
+  import { outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "../../components/strategy-words.ts";
   import { randomHex } from "../../state/hash.ts";
   import { count, versionName } from "../../words.ts";
   import { type Strategy, boardOf, chosen, edited, readCarts, reconciled, shown } from "../carts/cart-board.ts";
   import { rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
   import { BOOKS, quantitiesWords, titleOf } from "../carts/cart-text.ts";
   import { type InHand, inHandAt, quorumAt, writesOf } from "../carts/shoppers.ts";
-  import type { Move } from "../lessons/lesson.ts";
+  import { type Move, put, wait } from "../lessons/lesson.ts";
   import type { LabSession } from "../session.svelte.ts";
+  import { isServing } from "../../../src/lab/worlds/world.ts";
+  import Choice from "./Choice.svelte";
 
   let { session }: { session: LabSession } = $props();
 
   /** Enough time for an answer, if any node can give one. */
   const ANSWER_MS = 800;
+  const NAMES = { ...STRATEGY_NAMES, "last-write-wins": "last write wins" };
+  const IDEAS = {
+    ...STRATEGY_IDEAS,
+    "last-write-wins": "The version with the latest time stays, whatever the others have.",
+  };
   /** Each shopper has its own writer name, like each page of the shop. */
   const newWriter = () => new CartWriter(() => randomHex(8));
   const writers = { phone: newWriter(), laptop: newWriter(), reader: newWriter() };
 
   const scene = $derived(session.scene);
-  const nodes = $derived(scene.nodes.filter(({ state, isLight }) => state === "running" && !isLight));
+  const nodes = $derived(scene.nodes.filter(isServing));
   const names = $derived(nodes.map(({ name }) => name));
   const first = untrack(() => rolesAmong(names));
-  let phoneAt = $state(first?.phone ?? "");
-  let laptopAt = $state(first?.laptop ?? "");
+  let shopsAt = $state({ phone: first?.phone ?? "", laptop: first?.laptop ?? "" });
   let readerAt = $state(first?.reader ?? "");
-  const shoppers = $derived([
-    { by: "phone", at: phoneAt },
-    { by: "laptop", at: laptopAt },
-  ] as const);
 
-  const writes = $derived((void scene.number, writesOf(scene.world.trace, session.key)));
-  const versions = $derived.by(() => {
-    void scene.number;
-    const sets = scene.nodes.flatMap(({ id }) => {
-      const { record, hints } = scene.world.recordsOf(id, session.key as Key);
-      return [...(record === undefined ? [] : [record]), ...hints.map(({ set }) => set)];
-    });
-    return versionGraph(scene.world.trace, session.key as Key, sets).versions.filter(({ isSibling }) => isSibling);
-  });
+  const writes = $derived(writesOf(scene.world.trace, session.key));
+  const versions = $derived(versionsIn(scene.world, session.key as Key).versions.filter(({ isSibling }) => isSibling));
   const found = $derived(handAt(readerAt));
   const read = $derived(readCarts(found.texts, writes));
+  const foundWords = $derived(count(found.texts.length, "version"));
+  const strangers = $derived(found.texts.length - read.length);
   const board = $derived(read.length === 0 ? undefined : boardOf(read));
   /** The cart chosen by hand. Until somebody chooses, it is that of the observed-remove set. */
   let wishes = $state.raw<Quantities | undefined>();
@@ -60,7 +57,6 @@
   let said = $state("");
 
   function handAt(name: string): InHand {
-    void scene.number;
     const id = session.idOf(name);
     return inHandAt(id === undefined ? [] : scene.world.trace, id ?? scene.nodes[0]!.id, session.key);
   }
@@ -70,24 +66,16 @@
   }
   function reading(name: string): readonly Move[] {
     const r = quorum(name, session.options.parameters.r);
-    return [
-      { do: "get", node: name, key: session.key, r },
-      { do: "wait", forMs: ANSWER_MS },
-    ];
+    return [{ do: "get", node: name, key: session.key, r }, wait(ANSWER_MS)];
   }
   /** Plays the moves at once. The time bar can show their messages afterwards. */
   function perform(moves: readonly Move[]): void {
     wishes = undefined;
     session.perform(moves);
-    session.finish();
   }
   function write(name: string, value: string, context: InHand["context"]): void {
     const w = quorum(name, session.options.parameters.w);
-    perform([
-      { do: "put", node: name, key: session.key, value, context, w },
-      { do: "wait", forMs: ANSWER_MS },
-      ...reading(name),
-    ]);
+    perform([put(name, session.key, value, context, { w }), wait(ANSWER_MS), ...reading(name)]);
   }
   function change(by: "phone" | "laptop", at: string, book: string, step: number): void {
     const hand = handAt(at);
@@ -95,11 +83,11 @@
     write(at, edited(hand.texts, book, copies, writers[by], by), hand.context);
   }
   function use(strategy: Strategy): void {
-    said = `Written at ${readerAt}: the cart of “${nameOf(strategy)}”, in place of ${count(found.texts.length, "version")}.`;
+    said = `Written at ${readerAt}: the cart of “${NAMES[strategy]}”, in place of ${foundWords}.`;
     write(readerAt, reconciled(read, strategy, writers.reader, "reader"), found.context);
   }
   function choose(): void {
-    said = `Written at ${readerAt}: what you chose, in place of ${count(found.texts.length, "version")}.`;
+    said = `Written at ${readerAt}: what you chose, in place of ${foundWords}.`;
     write(readerAt, chosen(read, wished, writers.reader, "reader"), found.context);
   }
   function wish(book: string, copies: number): void {
@@ -108,22 +96,14 @@
   function tell(): void {
     const roles = rolesAmong(names);
     if (roles === undefined) return;
-    ({ phone: phoneAt, laptop: laptopAt, reader: readerAt } = roles);
+    shopsAt = roles;
+    readerAt = roles.reader;
     said = "";
     wishes = undefined;
     session.speed = 5;
-    session.perform([...storyBegins(names, session.key), ...storyGoesOn(names, session.key)]);
-    if (matchMedia("(prefers-reduced-motion: reduce)").matches) session.finish();
+    session.show([...storyBegins(names, session.key), ...storyGoesOn(names, session.key)]);
   }
 
-  function nameOf(strategy: Strategy): string {
-    return strategy === "last-write-wins" ? "last write wins" : STRATEGY_NAMES[strategy];
-  }
-  function ideaOf(strategy: Strategy): string {
-    return strategy === "last-write-wins"
-      ? "The version with the latest time stays, whatever the others have."
-      : STRATEGY_IDEAS[strategy];
-  }
   function versionWords(index: number): string {
     return `version ${versionName(index)}, by ${read[index]?.cart.by ?? "nobody"}`;
   }
@@ -137,12 +117,12 @@
 </script>
 
 {#snippet items(quantities: Quantities)}
-  <p class="items" data-items={[...quantities].map(([id, copies]) => `${id}:${copies}`).join(" ")}>
+  <p class="serif" data-items={[...quantities].map(([id, copies]) => `${id}:${copies}`).join(" ")}>
     {quantitiesWords(quantities)}
   </p>
 {/snippet}
 
-<div class="stack" data-testid="lab-carts">
+<div class="stack" style:--tile="13rem" data-testid="lab-carts">
   <div class="row">
     <button class="primary" data-testid="lab-carts-story" disabled={names.length < 3} onclick={tell}
       >Play the story</button
@@ -156,29 +136,19 @@
     >
   </div>
 
-  <div class="columns">
-    {#each shoppers as { by, at } (by)}
+  <div class="tiles snug">
+    {#each ["phone", "laptop"] as const as by (by)}
+      {@const at = shopsAt[by]}
       {@const hand = handAt(at)}
       {@const cart = shown(hand.texts)}
       <fieldset class="card stack" disabled={session.performing} data-testid="lab-shopper" data-shopper={by}>
         <legend class="unseen">The {by}</legend>
-        <label>
-          The {by} shops at
-          {#if by === "phone"}
-            <select bind:value={phoneAt}
-              >{#each names as name (name)}<option>{name}</option>{/each}</select
-            >
-          {:else}
-            <select bind:value={laptopAt}
-              >{#each names as name (name)}<option>{name}</option>{/each}</select
-            >
-          {/if}
-        </label>
+        <Choice label="The {by} shops at" of={names} bind:value={shopsAt[by]} />
         <p class="small soft" data-testid="lab-hand" data-how={hand.how}>It {handWords(hand)}.</p>
         {@render items(cart)}
         <button data-testid="lab-shopper-read" onclick={() => perform(reading(at))}>Read the cart</button>
         {#if hand.how !== "nothing"}
-          <ul class="books">
+          <ul class="books tight">
             {#each BOOKS as { id, title } (id)}
               {@const copies = cart.get(id) ?? 0}
               <li class="row" data-book={id}>
@@ -205,29 +175,23 @@
   </div>
 
   <div class="row">
-    <label
-      >Merge the versions found at
-      <select bind:value={readerAt} data-testid="lab-reader"
-        >{#each names as name (name)}<option>{name}</option>{/each}</select
-      ></label
-    >
+    <Choice label="Merge the versions found at" of={names} bind:value={readerAt} testid="lab-reader" />
     <button disabled={session.performing} data-testid="lab-carts-read" onclick={() => perform(reading(readerAt))}
       >Read at {readerAt}</button
     >
   </div>
   <p data-testid="lab-carts-found" data-found={found.texts.length} data-versions={versions.length}>
-    {#if found.how === "nothing"}Nobody has read <code>{session.key}</code> at {readerAt} yet.{:else}{readerAt} found {count(
-        found.texts.length,
-        "version",
-      )} of <code>{session.key}</code>{/if}{versions.length === found.texts.length
+    {#if found.how === "nothing"}Nobody has read <code>{session.key}</code> at {readerAt} yet.{:else}{readerAt} found {foundWords}
+      of <code>{session.key}</code>{/if}{versions.length === found.texts.length
       ? "."
       : `; the disks have ${versions.length} now.`}
-    {#if found.texts.length > read.length}{count(found.texts.length - read.length, "of them is", "of them are")} no cart,
-      and {found.texts.length - read.length === 1 ? "is" : "are"} left out.{/if}
+    {#if strangers > 0}{count(strangers, "of them is", "of them are")} no cart, and {strangers === 1 ? "is" : "are"} left
+      out.{/if}
   </p>
 
   {#if board !== undefined}
-    <ul class="columns" data-testid="lab-cart-siblings">
+    {@const disabled = session.performing || strangers > 0}
+    <ul class="tiles snug" data-testid="lab-cart-siblings">
       {#each read as { text, cart, at }, i (text)}
         <li class="card">
           <h2 class="minor">Version {versionName(i)}</h2>
@@ -237,24 +201,20 @@
       {/each}
     </ul>
     <h2 class="minor">Side by side</h2>
-    <ul class="columns">
+    <ul class="tiles snug">
       {#each board.outcomes as outcome (outcome.strategy)}
         <li class="card stack" data-testid="lab-cart-outcome" data-strategy={outcome.strategy}>
           <div>
-            <h3 class="name">{nameOf(outcome.strategy)}</h3>
-            <p class="small soft">{ideaOf(outcome.strategy)}</p>
+            <h3 class="name">{NAMES[outcome.strategy]}</h3>
+            <p class="small soft">{IDEAS[outcome.strategy]}</p>
           </div>
           {@render items(outcome.quantities)}
           <ul class="small" data-testid="lab-cart-effects">
             {#each outcomeWords(outcome, board.comparison, titleOf, versionWords) as sentence (sentence)}
-              <li class:bad={/^(Brings back|Loses (?!nothing))/.test(sentence)}>{sentence}</li>
+              <li class:bad={isHarm(sentence)}>{sentence}</li>
             {/each}
           </ul>
-          <button
-            disabled={session.performing || read.length < found.texts.length}
-            data-testid="lab-cart-use"
-            onclick={() => use(outcome.strategy)}>Write this cart</button
-          >
+          <button {disabled} data-testid="lab-cart-use" onclick={() => use(outcome.strategy)}>Write this cart</button>
         </li>
       {/each}
       <li class="card stack" data-testid="lab-cart-outcome" data-strategy="ask-me">
@@ -263,7 +223,7 @@
           <p class="small soft">The shopper knows best.</p>
         </div>
         {@render items(wished)}
-        <ul class="books">
+        <ul class="books tight">
           {#each BOOKS as { id, title } (id)}
             <li>
               <label class="row">
@@ -280,11 +240,7 @@
             </li>
           {/each}
         </ul>
-        <button
-          disabled={session.performing || read.length < found.texts.length}
-          data-testid="lab-cart-use"
-          onclick={choose}>Write my choice</button
-        >
+        <button {disabled} data-testid="lab-cart-use" onclick={choose}>Write my choice</button>
       </li>
     </ul>
     <p class="small soft">
@@ -293,27 +249,10 @@
       replaces exactly the versions above.
     </p>
   {/if}
-  <p class="small" role="status">{said}</p>
+  <p class="small optional" role="status">{said}</p>
 </div>
 
 <style>
-  .columns {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, 13rem), 1fr));
-    gap: var(--gap-s);
-  }
-  fieldset {
-    min-width: 0;
-    margin: 0;
-  }
-  .items {
-    font-family: var(--serif);
-    font-weight: 600;
-  }
-  .books {
-    display: grid;
-    gap: 0.25rem;
-  }
   .books .row {
     flex-wrap: nowrap;
   }
@@ -330,12 +269,5 @@
   }
   .name::first-letter {
     text-transform: uppercase;
-  }
-  .bad {
-    color: var(--fault);
-    font-weight: 600;
-  }
-  p:empty {
-    display: none;
   }
 </style>

@@ -1,20 +1,16 @@
 <!-- Shows bytes with every field framed and numbered, and a table that explains each field. -->
 <script lang="ts">
   import type { Field } from "../../../src/lab/views/byte-fields.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
 
-  let {
-    bytes,
-    fields,
-    label,
-    nameOf,
-  }: {
+  interface Props {
     bytes: Uint8Array;
     fields: readonly Field[];
     label: string;
     /** Adds the name of the node to a value that identifies a node or an actor; returns other values unchanged. */
     nameOf: (value: string) => string;
-  } = $props();
+  }
+  let { bytes, fields, label, nameOf }: Props = $props();
 
   /** More fields would not help anybody. The page says how many are left out. */
   const FIELDS_SHOWN = 240;
@@ -38,33 +34,26 @@
       data-hex={hexOf(field)}><sup>{i + 1}</sup><code>{hexOf(field)}</code></span
     >{/each}
 </p>
-<Scroll {label}>
-  <table data-testid="lab-fields" data-bytes={bytes.length}>
-    <caption>{label}: {bytes.length} bytes, {fields.length} fields</caption>
-    <thead>
-      <tr
-        ><th scope="col">No.</th><th scope="col">At</th><th scope="col">Bytes</th><th scope="col">Field</th><th
-          scope="col">Says</th
-        ></tr
+<Table
+  {label}
+  caption="{label}: {bytes.length} bytes, {fields.length} fields"
+  columns={["No.", "At", "Bytes", "Field", "Says"]}
+  class="field-table"
+  data-testid="lab-fields"
+  data-bytes={bytes.length}
+>
+  {#each shown as field, i (field.start)}
+    <tr data-start={field.start} data-length={field.length}>
+      <td class="numbers"><span class="mark tint{i % TINTS}">{i + 1}</span></td>
+      <td class="numbers">{field.start}</td>
+      <td class="numbers">{field.length}</td>
+      <th scope="row"
+        >{#if field.within.length > 0}<span class="soft small">{field.within.join(" › ")} › </span>{/if}{field.name}</th
       >
-    </thead>
-    <tbody>
-      {#each shown as field, i (field.start)}
-        <tr data-start={field.start} data-length={field.length}>
-          <td class="numbers"><span class="mark tint{i % TINTS}">{i + 1}</span></td>
-          <td class="numbers">{field.start}</td>
-          <td class="numbers">{field.length}</td>
-          <th scope="row"
-            >{#if field.within.length > 0}<span class="soft small"
-                >{field.within.join(" › ")} ›
-              </span>{/if}{field.name}</th
-          >
-          <td class="value">{nameOf(field.value)}</td>
-        </tr>
-      {/each}
-    </tbody>
-  </table>
-</Scroll>
+      <td class="value">{nameOf(field.value)}</td>
+    </tr>
+  {/each}
+</Table>
 {#if fields.length > FIELDS_SHOWN}
   <p class="small soft">The first {FIELDS_SHOWN} of {fields.length} fields are shown.</p>
 {/if}
@@ -108,7 +97,7 @@
     background: var(--fault-paper);
     border-color: var(--fault);
   }
-  th {
+  :global(.field-table th) {
     font-weight: 500;
   }
   .value {

@@ -1,7 +1,7 @@
 <!-- What the nodes have counted: latencies, versions, the speed of background work, and load against the mean. -->
 <script lang="ts" module>
   import { ShareRecords } from "../../../src/lab/views/figures.ts";
-  import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+  import { type LabWorld, isUp } from "../../../src/lab/worlds/world.ts";
 
   /**
    * How the limit on a node's background work changed while this panel was open. Another world, or an earlier
@@ -22,9 +22,9 @@
   } from "../../../src/lab/views/figures.ts";
   import { count } from "../../words.ts";
   import { spanWords } from "../lab-words.ts";
-  import type { Move } from "../lessons/lesson.ts";
+  import { type Move, get, put, wait } from "../lessons/lesson.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { session }: { session: LabSession } = $props();
 
@@ -52,14 +52,14 @@
   let room = $state(WIDTH);
   /** The height of the text, in units of the drawing. */
   const letters = $derived(room < NARROW ? 19 : 11);
-  /** The space for text below the bars. `height` also has three lines above them. */
-  const below = $derived(letters + 3);
-  const height = $derived(TALLEST + below + 3 * letters);
+  /** The bars stand on `base`, with three lines of text above them and one below. */
+  const base = $derived(TALLEST + 3 * letters);
+  const height = $derived(base + letters + 3);
 
   const scene = $derived(session.scene);
-  const nodes = $derived(scene.nodes.filter(({ state }) => state === "running" || state === "frozen"));
+  const nodes = $derived(scene.nodes.filter(isUp));
   const node = $derived(nodes.find(({ name }) => name === of));
-  const live = $derived((void scene.number, liveFigures(scene.world, node?.id)));
+  const live = $derived(liveFigures(scene.world, node?.id));
   const operations = $derived(
     live === undefined
       ? []
@@ -68,15 +68,12 @@
           { name: "put", word: "Puts", figures: live.figures.puts, bars: live.putBars },
         ],
   );
-  const balance = $derived((void scene.number, balanceIn(scene.world)));
+  const balance = $derived(balanceIn(scene.world));
   const mostOff = $derived(Math.max(2, ...balance.nodes.map(({ off }) => 1 + off)));
   /** Background work is shown for one node: the selected one, otherwise the one chosen on the ring. */
   const watched = $derived(node ?? nodes.find(({ name }) => name === session.node) ?? nodes[0]);
-  const background = $derived(
-    watched === undefined ? undefined : (void scene.number, scene.world.viewOf(watched.id)?.background),
-  );
+  const background = $derived(watched === undefined ? undefined : scene.world.viewOf(watched.id)?.background);
   const samples = $derived.by((): readonly ShareSample[] => {
-    void scene.number;
     if (watched === undefined || background === undefined) return [];
     let ofWorld = records.get(scene.world);
     if (ofWorld === undefined) records.set(scene.world, (ofWorld = new ShareRecords()));
@@ -85,6 +82,8 @@
     return [...record.samples];
   });
 
+  const isChange = ({ share, why }: ShareSample, i: number): boolean =>
+    share !== samples[i - 1]?.share || why !== samples[i - 1]?.why;
   const tallest = (bars: readonly LatencyBar[]): number => Math.max(1, ...bars.map((bar) => bar.count));
   const percent = (share: number): string => `${Math.round(share * 1_000) / 10}%`;
   /** Draws a step for each sample, up to now. */
@@ -102,15 +101,10 @@
     for (let i = 0; i < TRAFFIC; i++) {
       const at = names[i % names.length]!;
       const key = `figures/${i % TRAFFIC_KEYS}`;
-      moves.push(
-        i % 3 === 0
-          ? { do: "put", node: at, key, value: `figure ${i}`, context: i % 2 === 0 ? "none" : "seen" }
-          : { do: "get", node: at, key },
-        { do: "wait", forMs: TRAFFIC_PAUSE_MS },
-      );
+      moves.push(i % 3 === 0 ? put(at, key, `figure ${i}`, i % 2 === 0 ? "none" : "seen") : get(at, key));
+      moves.push(wait(TRAFFIC_PAUSE_MS));
     }
     session.perform([...moves, { do: "wait", forMs: 1_000 }]);
-    session.finish();
   }
 </script>
 
@@ -142,25 +136,24 @@
       {#if figures.latency.count === 0}
         <p class="soft small">None yet.</p>
       {:else}
+        {@const counted = count(figures.latency.count, name)}
         {@const marks = [
           { mark: "p50", ms: figures.latency.p50Ms },
           { mark: "p99", ms: figures.latency.p99Ms },
           { mark: "p99.9", ms: figures.latency.p999Ms },
         ]}
         <svg
+          class="drawing"
           viewBox="0 0 {WIDTH} {height}"
           style:--letters="{letters}px"
           role="img"
-          aria-label="{count(
-            figures.latency.count,
-            name,
-          )} by latency, on a logarithmic scale; the table below says the same"
+          aria-label="{counted} by latency, on a logarithmic scale; the table below says the same"
         >
           {#each bars as bar, i (bar.fromMs)}
             {@const tall = (bar.count / tallest(bars)) * TALLEST}
             <rect
               x={(i * WIDTH) / bars.length + 0.5}
-              y={height - below - tall}
+              y={base - tall}
               width={WIDTH / bars.length - 1}
               height={tall}
               class="bar"
@@ -168,18 +161,10 @@
               data-count={bar.count}
             />
           {/each}
-          <line x1="0" x2={WIDTH} y1={height - below} y2={height - below} class="axis" />
+          <line x1="0" x2={WIDTH} y1={base} y2={base} class="axis" />
           {#each marks as { mark, ms }, i (mark)}
             {@const x = placeAmong(bars, ms) * WIDTH}
-            <line
-              x1={x}
-              x2={x}
-              y1={4 + i * letters}
-              y2={height - below}
-              class="mark dash{i}"
-              data-mark={mark}
-              data-ms={ms}
-            />
+            <line x1={x} x2={x} y1={4 + i * letters} y2={base} class="mark dash{i}" data-mark={mark} data-ms={ms} />
           {/each}
           {#each marks as { mark, ms }, i (mark)}
             {@const x = placeAmong(bars, ms) * WIDTH}
@@ -192,21 +177,22 @@
         </svg>
         <details>
           <summary>As a table</summary>
-          <Scroll label="Table of latencies of {name}s">
-            <table class="numbers small" data-testid="lab-latency-{name}-table">
-              <caption
-                >{count(figures.latency.count, name)}: mean {spanWords(figures.latency.meanMs)}, {marks
-                  .map(({ mark, ms }) => `${mark} ${spanWords(ms)}`)
-                  .join(", ")}, longest {spanWords(figures.latency.maxMs)}</caption
-              >
-              <thead><tr><th scope="col">From</th><th scope="col">To</th><th scope="col">Requests</th></tr></thead>
-              <tbody>
-                {#each bars.filter((bar) => bar.count > 0) as bar (bar.fromMs)}
-                  <tr><td>{spanWords(bar.fromMs)}</td><td>{spanWords(bar.toMs)}</td><td>{bar.count}</td></tr>
-                {/each}
-              </tbody>
-            </table>
-          </Scroll>
+          <Table
+            label="Table of latencies of {name}s"
+            columns={["From", "To", "Requests"]}
+            class="numbers small"
+            data-testid="lab-latency-{name}-table"
+          >
+            {#snippet caption()}
+              {counted}: mean {spanWords(figures.latency.meanMs)},
+              {marks.map(({ mark, ms }) => `${mark} ${spanWords(ms)}`).join(", ")}, longest {spanWords(
+                figures.latency.maxMs,
+              )}
+            {/snippet}
+            {#each bars.filter((bar) => bar.count > 0) as bar (bar.fromMs)}
+              <tr><td>{spanWords(bar.fromMs)}</td><td>{spanWords(bar.toMs)}</td><td>{bar.count}</td></tr>
+            {/each}
+          </Table>
         </details>
       {/if}
     </section>
@@ -214,21 +200,20 @@
 
   <section class="stack" aria-label="Versions that reads found">
     <h2 class="minor">Versions that reads found</h2>
-    <Scroll label="Table of versions">
-      <table class="numbers small" data-testid="lab-versions-seen">
-        <thead><tr><th scope="col">Versions</th><th scope="col">Gets</th><th scope="col">Share</th><td></td></tr></thead
-        >
-        <tbody>
-          {#each live.figures.versionsSeen as seen, i (i)}
-            {@const share = live.figures.versionShares[i] ?? 0}
-            <tr data-count={seen}>
-              <th scope="row">{VERSION_WORDS[i]}</th><td>{seen}</td><td>{percent(share)}</td>
-              <td class="wide"><span class="beam" style:width="{share * 100}%"></span></td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Table of versions"
+      columns={["Versions", "Gets", "Share", ""]}
+      class="numbers small"
+      data-testid="lab-versions-seen"
+    >
+      {#each live.figures.versionsSeen as seen, i (i)}
+        {@const share = live.figures.versionShares[i] ?? 0}
+        <tr data-count={seen}>
+          <th scope="row">{VERSION_WORDS[i]}</th><td>{seen}</td><td>{percent(share)}</td>
+          <td class="wide"><span class="beam" style:width="{share * 100}%"></span></td>
+        </tr>
+      {/each}
+    </Table>
     <p class="small soft">The paper found that 99.94% of its reads saw one version (section 6.3).</p>
   </section>
 {/if}
@@ -238,20 +223,16 @@
   {#if background === undefined}
     <p class="soft small">This node is not running.</p>
   {:else}
-    <p class="small" data-testid="lab-admission" data-share={background.share} data-why={background.why}>
-      Background work, such as copying and repair, may use <strong>{percent(background.share)}</strong> of full speed{Number.isFinite(
-        background.perSecond,
-      )
-        ? `, ${background.perSecond.toFixed(1)} slices a second`
-        : ""}: {WHY_WORDS[background.why]}. {background.waiting.length === 0
-        ? "Nothing is held back."
-        : `Held back: ${background.waiting.join(", ")}.`}
-      {Math.round(background.granted)} slices of it were granted while there were requests, {Math.round(
-        background.grantedIdle,
-      )}
-      while there were none.
+    {@const { share, why, perSecond, waiting, granted, grantedIdle } = background}
+    {@const slices = Number.isFinite(perSecond) ? `, ${perSecond.toFixed(1)} slices a second` : ""}
+    <p class="small" data-testid="lab-admission" data-share={share} data-why={why}>
+      Background work, such as copying and repair, may use <strong>{percent(share)}</strong> of full speed{slices}:
+      {WHY_WORDS[why]}. {waiting.length === 0 ? "Nothing is held back." : `Held back: ${waiting.join(", ")}.`}
+      {Math.round(granted)} slices of it were granted while there were requests, {Math.round(grantedIdle)} while there were
+      none.
     </p>
     <svg
+      class="drawing"
       viewBox="0 0 {WIDTH} {LINE_HEIGHT}"
       style:--letters="{letters}px"
       role="img"
@@ -268,7 +249,7 @@
     <details>
       <summary>As a list</summary>
       <ol class="small numbers">
-        {#each samples.filter(({ share, why }, i) => i === 0 || share !== samples[i - 1]!.share || why !== samples[i - 1]!.why) as sample (sample.at)}
+        {#each samples.filter(isChange) as sample (sample.at)}
           <li>{spanWords(Math.max(0, scene.now - sample.at))} ago: {percent(sample.share)}, {WHY_WORDS[sample.why]}</li>
         {/each}
       </ol>
@@ -281,53 +262,43 @@
   {#if balance.nodes.length === 0}
     <p class="soft small" data-testid="lab-balance" data-out="0">No whole minute has passed yet.</p>
   {:else}
-    <p class="small" data-testid="lab-balance" data-out={balance.outOfBalance.length}>
-      {balance.outOfBalance.length === 0
-        ? "No node is"
-        : `${count(balance.outOfBalance.length, "node is", "nodes are")}`} off its share by more than {percent(
-        BALANCE_THRESHOLD,
-      )} (the paper’s rule, figure 6), over {count(Math.max(...balance.nodes.map(({ minutes }) => minutes)), "minute")}.
+    {@const out = balance.outOfBalance.length}
+    <p class="small" data-testid="lab-balance" data-out={out}>
+      {out === 0 ? "No node is" : count(out, "node is", "nodes are")} off its share by more than
+      {percent(BALANCE_THRESHOLD)} (the paper’s rule, figure 6), over
+      {count(Math.max(...balance.nodes.map(({ minutes }) => minutes)), "minute")}.
     </p>
-    <Scroll label="Load of each node">
-      <table class="numbers small" data-testid="lab-balance-table">
-        <thead
-          ><tr
-            ><th scope="col">Node</th><th scope="col">A minute</th><th scope="col">Its share</th><th scope="col">Off</th
-            ><td></td></tr
-          ></thead
-        >
-        <tbody>
-          {#each balance.nodes as each (each.node)}
-            {@const isOut = balance.outOfBalance.includes(each.node)}
-            <tr data-node-off={session.nameOf(each.node)} data-out={isOut}>
-              <th scope="row">{session.nameOf(each.node)}</th>
-              <td>{each.perMinute.toFixed(1)}</td>
-              <td>{each.sharePerMinute.toFixed(1)}</td>
-              <td class:out={isOut}>{each.off > 0 ? "+" : ""}{percent(each.off)}{isOut ? ", out of balance" : ""}</td>
-              <td class="wide"
-                ><span class="track"
-                  ><span
-                    class="band"
-                    style:left="{((1 - BALANCE_THRESHOLD) / mostOff) * 100}%"
-                    style:width="{((2 * BALANCE_THRESHOLD) / mostOff) * 100}%"
-                  ></span><span class="beam" class:out={isOut} style:width="{((1 + each.off) / mostOff) * 100}%"
-                  ></span></span
-                ></td
-              >
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Load of each node"
+      columns={["Node", "A minute", "Its share", "Off", ""]}
+      class="numbers small"
+      data-testid="lab-balance-table"
+    >
+      {#each balance.nodes as each (each.node)}
+        {@const isOut = balance.outOfBalance.includes(each.node)}
+        <tr data-node-off={session.nameOf(each.node)} data-out={isOut}>
+          <th scope="row">{session.nameOf(each.node)}</th>
+          <td>{each.perMinute.toFixed(1)}</td>
+          <td>{each.sharePerMinute.toFixed(1)}</td>
+          <td class:bad={isOut}>{each.off > 0 ? "+" : ""}{percent(each.off)}{isOut ? ", out of balance" : ""}</td>
+          <td class="wide"
+            ><span class="track"
+              ><span
+                class="band"
+                style:left="{((1 - BALANCE_THRESHOLD) / mostOff) * 100}%"
+                style:width="{((2 * BALANCE_THRESHOLD) / mostOff) * 100}%"
+              ></span><span class="beam" class:out={isOut} style:width="{((1 + each.off) / mostOff) * 100}%"
+              ></span></span
+            ></td
+          >
+        </tr>
+      {/each}
+    </Table>
     <p class="small soft">The frame marks loads within {percent(BALANCE_THRESHOLD)} of a node’s share.</p>
   {/if}
 </section>
 
 <style>
-  svg {
-    display: block;
-    width: 100%;
-  }
   .bar {
     fill: var(--act);
   }
@@ -371,10 +342,6 @@
   }
   .beam.out {
     background: repeating-linear-gradient(45deg, var(--fault) 0 4px, var(--fault-paper) 4px 7px);
-  }
-  td.out {
-    color: var(--fault);
-    font-weight: 600;
   }
   .track {
     position: relative;

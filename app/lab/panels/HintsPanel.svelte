@@ -14,21 +14,10 @@
   let { session }: { session: LabSession } = $props();
 
   const scene = $derived(session.scene);
-  const total = $derived(
-    (void scene.number,
-    scene.nodes.reduce((sum, { id }) => {
-      const hints = scene.world.viewOf(id)?.hints ?? [];
-      return sum + hints.reduce((some, hint) => some + hint.count, 0);
-    }, 0)),
-  );
-  const owed = $derived((void scene.number, hintsOwed(scene.world.trace, scene.nodes)));
+  const counted = $derived(scene.nodes.flatMap(({ id }) => scene.world.viewOf(id)?.hints ?? []));
+  const total = $derived(counted.reduce((sum, hint) => sum + hint.count, 0));
+  const owed = $derived(hintsOwed(scene.world.trace, scene.nodes));
   const shown = $derived(owed.slice(0, SHOWN));
-  const keepers = $derived(
-    [...new Set(shown.map(({ keeper }) => keeper))].map((keeper) => ({
-      name: session.nameOf(keeper),
-      hints: shown.filter((hint) => hint.keeper === keeper),
-    })),
-  );
 </script>
 
 <p data-testid="lab-hints" data-count={total}>
@@ -41,7 +30,9 @@
     {owed.length === 1 ? "is" : "are"} on the disks; the number above leaves out nodes that are not running.
   </p>
 {/if}
-{#each keepers as { name, hints } (name)}
+{#each new Set(shown.map(({ keeper }) => keeper)) as keeper (keeper)}
+  {@const name = session.nameOf(keeper)}
+  {@const hints = shown.filter((hint) => hint.keeper === keeper)}
   <section class="stack">
     <h2 class="minor">{name} keeps</h2>
     <ul class="boxes">

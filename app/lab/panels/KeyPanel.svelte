@@ -5,7 +5,7 @@
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import { count } from "../../words.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { session, seenBy }: { session: LabSession; seenBy: LabNode | undefined } = $props();
 
@@ -29,32 +29,25 @@
   );
   const asked = $derived(quorum === 0 ? {} : { w: quorum });
 
-  function caller(): string {
-    return session.node ?? scene.nodes[0]?.name ?? "";
-  }
+  const caller = $derived(session.node ?? scene.nodes[0]?.name ?? "");
+
   function get(): void {
-    session.act({ do: "get", node: caller(), key: session.key, ...(quorum === 0 ? {} : { r: quorum }) });
+    session.act({ do: "get", node: caller, key: session.key, ...(quorum === 0 ? {} : { r: quorum }) });
   }
   function put(event: SubmitEvent): void {
     event.preventDefault();
-    session.act({ do: "put", node: caller(), key: session.key, value, context, ...asked });
+    session.act({ do: "put", node: caller, key: session.key, value, context, ...asked });
   }
   function remove(): void {
-    session.act({ do: "delete", node: caller(), key: session.key, context, ...asked });
+    session.act({ do: "delete", node: caller, key: session.key, context, ...asked });
   }
 </script>
 
 <form class="stack" onsubmit={put}>
   <div class="fields">
-    <label
-      >Key <input
-        type="text"
-        bind:value={session.key}
-        maxlength="100"
-        spellcheck="false"
-        data-testid="lab-key"
-      /></label
-    >
+    <label>
+      Key <input type="text" bind:value={session.key} maxlength="100" spellcheck="false" data-testid="lab-key" />
+    </label>
     <label>Value <input type="text" bind:value maxlength="200" data-testid="lab-value" /></label>
     <label>
       The caller knows
@@ -74,8 +67,8 @@
   </div>
   {#if scene.world.abilities.has("put")}
     <div class="row">
-      <button class="primary" data-testid="lab-put">Write (put) at {caller()}</button>
-      <button type="button" data-testid="lab-get" onclick={get}>Read (get) at {caller()}</button>
+      <button class="primary" data-testid="lab-put">Write (put) at {caller}</button>
+      <button type="button" data-testid="lab-get" onclick={get}>Read (get) at {caller}</button>
       <button type="button" class="danger" data-testid="lab-delete" onclick={remove}>Delete</button>
     </div>
   {:else}<p class="small soft">Only the callers of this simulator run read and write here.</p>{/if}
@@ -84,42 +77,31 @@
 {#if list === undefined}
   <p class="soft">No running node sees a ring.</p>
 {:else}
-  <Scroll label="The walk of the key">
-    <table data-testid="lab-walk">
-      <caption
-        >The walk of <code>{session.key}</code> around the ring, as {seenBy?.name} sees it: first the owners, then the fallbacks
-        that stand in for them</caption
-      >
-      <thead
-        ><tr><th scope="col">Place</th><th scope="col">Node</th><th scope="col">Versions on its disk</th></tr></thead
-      >
-      <tbody>
-        {#each rows as row (row.node)}
-          <tr class:fallback={row.role === "fallback"}>
-            <td>{row.place || "–"} <span class="small soft">{row.role}</span></td>
-            <td>{session.nameOf(row.node)}</td>
-            <td>
-              {#if row.damaged}<span class="bad">damaged</span>
-              {:else if row.record === undefined}<span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
-              {:else}{count(row.record.siblings.length, "version")}{/if}
-              {#each row.hints as hint (hint.target)}
-                <span class="hint">hint for {session.nameOf(hint.target)}</span>
-              {/each}
-            </td>
-          </tr>
-        {/each}
-      </tbody>
-    </table>
-  </Scroll>
+  <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
+    {#snippet caption()}
+      The walk of <code>{session.key}</code> around the ring, as {seenBy?.name} sees it: first the owners, then the fallbacks
+      that stand in for them
+    {/snippet}
+    {#each rows as row (row.node)}
+      <tr class:fallback={row.role === "fallback"}>
+        <td>{row.place || "–"} <span class="small soft">{row.role}</span></td>
+        <td>{session.nameOf(row.node)}</td>
+        <td>
+          {#if row.damaged}<span class="bad">damaged</span>
+          {:else if row.record === undefined}<span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
+          {:else}{count(row.record.siblings.length, "version")}{/if}
+          {#each row.hints as hint (hint.target)}
+            <span class="hint">hint for {session.nameOf(hint.target)}</span>
+          {/each}
+        </td>
+      </tr>
+    {/each}
+  </Table>
 {/if}
 
 <style>
   .fallback {
     color: var(--soft);
-  }
-  .bad {
-    color: var(--fault);
-    font-weight: 600;
   }
   .hint {
     margin-left: var(--gap-s);

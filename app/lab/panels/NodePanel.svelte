@@ -4,6 +4,7 @@
   import { listed } from "../../words.ts";
   import { STATE_WORDS, spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
+  import { isServing, isUp } from "../../../src/lab/worlds/world.ts";
 
   let { session }: { session: LabSession } = $props();
 
@@ -12,11 +13,8 @@
 
   const scene = $derived(session.scene);
   const node = $derived(scene.nodes.find(({ name }) => name === session.node));
-  const view = $derived(node === undefined ? undefined : (void scene.number, scene.world.viewOf(node.id)));
-  const isUp = $derived(node !== undefined && (node.state === "running" || node.state === "frozen"));
-  const others = $derived(
-    scene.nodes.filter(({ name, state }) => name !== session.node && (state === "running" || state === "frozen")),
-  );
+  const view = $derived(node === undefined ? undefined : scene.world.viewOf(node.id));
+  const others = $derived(scene.nodes.filter((each) => each !== node && isUp(each)).map(({ name }) => name));
   const ailments = $derived.by(() => {
     if (node === undefined) return [];
     return [
@@ -35,66 +33,47 @@
   const isLimited = $derived(session.live !== undefined && !can.has("crash"));
   const server = $derived(scene.nodes.find(({ isServer }) => isServer));
 
-  function act(what: LabAction): void {
-    session.act(what);
-  }
-  function cutOff(name: string): void {
-    act({ do: "cut", side: [name], other: others.map((other) => other.name) });
-  }
-  /** The first name that no node has had. */
-  function freshName(): string {
-    const taken = new Set(scene.nodes.map(({ name }) => name));
-    for (let i = 1; ; i++) if (!taken.has(`n${i}`)) return `n${i}`;
-  }
   /** Adds a node. The server introduces it, if there is one; with `byMember`, a member does. */
   function join(light: boolean, byMember = false): void {
-    const name = freshName();
-    const member = scene.nodes.find(
-      ({ state, isLight, isServer }) => state === "running" && !isLight && !isServer,
-    )?.name;
+    const name = session.freshName();
+    const member = scene.nodes.find((each) => isServing(each) && !each.isServer)?.name;
     const via = byMember ? member : (server?.name ?? member);
     if (via === undefined) return;
     if (session.act({ do: "join", name, capacity: light ? 0 : 1, zone: name, via, light })) session.node = name;
   }
 </script>
 
+{#snippet fact(term: string, value: string | number)}
+  <div>
+    <dt class="small soft">{term}</dt>
+    <dd>{value}</dd>
+  </div>
+{/snippet}
+{#snippet action(words: string, act: LabAction, look = "", enabled = can.has(act.do))}
+  <button data-act={act.do} class={look} disabled={!enabled} onclick={() => session.act(act)}>{words}</button>
+{/snippet}
+
 {#if node === undefined}
   <p class="soft">Choose a node on the ring.</p>
 {:else}
+  {@const { name } = node}
   <p data-testid="lab-node-state" data-state={node.state}>
     <strong>{node.name}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity {node.capacity}{node.isLight
       ? ", a light client"
       : node.isServer
         ? `, the server: it introduces nodes and keeps ${node.capacity > 0 ? "a copy of all" : "no"} data`
         : ""}.
-    {#if ailments.length > 0}<span class="ails">{listed(ailments)}.</span>{/if}
+    {#if ailments.length > 0}<span class="bad">{listed(ailments)}.</span>{/if}
   </p>
   {#if view !== undefined}
+    {@const heard = view.peers.filter(({ reachability }) => reachability === "up")}
     <dl class="facts numbers">
-      <div>
-        <dt>Phase</dt>
-        <dd>{view.phase}</dd>
-      </div>
-      <div>
-        <dt>Requests under way</dt>
-        <dd>{view.requests}</dd>
-      </div>
-      <div>
-        <dt>Hints kept for others</dt>
-        <dd>{view.hintsOwed}</dd>
-      </div>
-      <div>
-        <dt>Partitions still to copy</dt>
-        <dd>{view.owed}</dd>
-      </div>
-      <div>
-        <dt>Hears</dt>
-        <dd>{view.peers.filter(({ reachability }) => reachability === "up").length} of {view.peers.length}</dd>
-      </div>
-      <div>
-        <dt>Background work</dt>
-        <dd>{Math.round(view.background.share * 100)}% of full speed</dd>
-      </div>
+      {@render fact("Phase", view.phase)}
+      {@render fact("Requests under way", view.requests)}
+      {@render fact("Hints kept for others", view.hintsOwed)}
+      {@render fact("Partitions still to copy", view.owed)}
+      {@render fact("Hears", `${heard.length} of ${view.peers.length}`)}
+      {@render fact("Background work", `${Math.round(view.background.share * 100)}% of full speed`)}
     </dl>
   {/if}
 
@@ -105,117 +84,60 @@
       get no answers. You can open more tabs at the top of this page.
     </p>
   {/if}
-  <div class="groups" data-testid="lab-faults">
-    <fieldset>
+  <div class="stack" data-testid="lab-faults">
+    <fieldset class="row">
       <legend>Process</legend>
-      {#if isUp}
-        <button data-act="crash" disabled={!can.has("crash")} onclick={() => act({ do: "crash", node: node.name })}
-          >Crash</button
-        >
-        <button data-act="close" onclick={() => act({ do: "close", node: node.name })}>Close the tab</button>
-        {#if node.state === "frozen"}
-          <button data-act="thaw" disabled={!can.has("thaw")} onclick={() => act({ do: "thaw", node: node.name })}
-            >Unfreeze</button
-          >
-        {:else}
-          <button
-            data-act="freeze"
-            disabled={!can.has("freeze")}
-            onclick={() => act({ do: "freeze", node: node.name, forMs: HOUR })}>Freeze</button
-          >
-        {/if}
-        {#if node.hidden}
-          <button data-act="unhide" disabled={!can.has("unhide")} onclick={() => act({ do: "unhide", node: node.name })}
-            >To the foreground</button
-          >
-        {:else}
-          <button
-            data-act="hide"
-            disabled={!can.has("hide")}
-            onclick={() => act({ do: "hide", node: node.name, throttleMs: 1_000 })}>To the background</button
-          >
-        {/if}
+      {#if isUp(node)}
+        {@render action("Crash", { do: "crash", node: name })}
+        {@render action("Close the tab", { do: "close", node: name }, "", true)}
+        {#if node.state === "frozen"}{@render action("Unfreeze", { do: "thaw", node: name })}
+        {:else}{@render action("Freeze", { do: "freeze", node: name, forMs: HOUR })}{/if}
+        {#if node.hidden}{@render action("To the foreground", { do: "unhide", node: name })}
+        {:else}{@render action("To the background", { do: "hide", node: name, throttleMs: 1_000 })}{/if}
       {:else if node.state === "down"}
-        <button data-act="restart" class="primary" onclick={() => act({ do: "restart", node: node.name })}
-          >Start again</button
-        >
+        {@render action("Start again", { do: "restart", node: name }, "primary", true)}
       {/if}
     </fieldset>
     {#if node.state !== "gone" && node.state !== "wiped"}
-      <fieldset>
+      {@const [slow, late, gray] = [node.networkSlowness > 1, node.addedLatencyMs > 0, node.grayMs > 0]}
+      {@const [full, slowDisk, skewed] = [node.diskFull, node.diskSlowness > 1, node.clockSkewMs !== 0]}
+      <fieldset class="row">
         <legend>Network</legend>
-        <button data-act="cut" onclick={() => cutOff(node.name)}>Cut off</button>
-        <button
-          data-act="cut-one-way"
-          onclick={() => act({ do: "cut-one-way", from: [node.name], to: others.map((other) => other.name) })}
-        >
-          Cut what it sends
-        </button>
-        <button data-act="heal" disabled={scene.cuts.length === 0} onclick={() => act({ do: "heal" })}
-          >Heal all cuts</button
-        >
-        <button
-          data-act="slow"
-          disabled={!can.has("slow")}
-          onclick={() => act({ do: "slow", node: node.name, factor: node.networkSlowness > 1 ? 1 : 20 })}
-        >
-          {node.networkSlowness > 1 ? "Usual speed" : "20 times slower"}
-        </button>
-        <button
-          data-act="latency"
-          disabled={!can.has("latency")}
-          onclick={() =>
-            act({ do: "latency", nodes: [node.name], byMs: node.addedLatencyMs > 0 ? 0 : ADDED_LATENCY_MS })}
-        >
-          {node.addedLatencyMs > 0 ? "No added latency" : `Add ${ADDED_LATENCY_MS} ms each way`}
-        </button>
-        <button
-          data-act="gray"
-          disabled={!can.has("gray")}
-          onclick={() => act({ do: "gray", node: node.name, byMs: node.grayMs > 0 ? 0 : undefined })}
-        >
-          {node.grayMs > 0 ? "Answer requests again" : "Answer pings only"}
-        </button>
+        {@render action("Cut off", { do: "cut", side: [name], other: others }, "", true)}
+        {@render action("Cut what it sends", { do: "cut-one-way", from: [name], to: others }, "", true)}
+        {@render action("Heal all cuts", { do: "heal" }, "", scene.cuts.length > 0)}
+        {@render action(slow ? "Usual speed" : "20 times slower", { do: "slow", node: name, factor: slow ? 1 : 20 })}
+        {@render action(late ? "No added latency" : `Add ${ADDED_LATENCY_MS} ms each way`, {
+          do: "latency",
+          nodes: [name],
+          byMs: late ? 0 : ADDED_LATENCY_MS,
+        })}
+        {@render action(gray ? "Answer requests again" : "Answer pings only", {
+          do: "gray",
+          node: name,
+          byMs: gray ? 0 : undefined,
+        })}
       </fieldset>
-      <fieldset>
+      <fieldset class="row">
         <legend>Disk and clock</legend>
-        <button
-          data-act="disk-full"
-          disabled={!can.has("disk-full")}
-          onclick={() => act({ do: "disk-full", node: node.name, full: !node.diskFull })}
-        >
-          {node.diskFull ? "Make room" : "Fill the disk"}
-        </button>
-        <button
-          data-act="disk-slow"
-          disabled={!can.has("disk-slow")}
-          onclick={() => act({ do: "disk-slow", node: node.name, factor: node.diskSlowness > 1 ? 1 : 50 })}
-        >
-          {node.diskSlowness > 1 ? "Usual disk" : "Slow the disk"}
-        </button>
-        <button
-          data-act="flip-bit"
-          disabled={!can.has("flip-bit")}
-          onclick={() => act({ do: "flip-bit", node: node.name, key: session.key })}>Flip a bit of the key</button
-        >
-        <button
-          data-act="skew"
-          disabled={!can.has("skew")}
-          onclick={() => act({ do: "skew", node: node.name, byMs: node.clockSkewMs === 0 ? -HOUR : 0 })}
-        >
-          {node.clockSkewMs === 0 ? "Set the clock back an hour" : "Correct the clock"}
-        </button>
+        {@render action(full ? "Make room" : "Fill the disk", { do: "disk-full", node: name, full: !full })}
+        {@render action(slowDisk ? "Usual disk" : "Slow the disk", {
+          do: "disk-slow",
+          node: name,
+          factor: slowDisk ? 1 : 50,
+        })}
+        {@render action("Flip a bit of the key", { do: "flip-bit", node: name, key: session.key })}
+        {@render action(skewed ? "Correct the clock" : "Set the clock back an hour", {
+          do: "skew",
+          node: name,
+          byMs: skewed ? 0 : -HOUR,
+        })}
         {#if !node.isLight}
-          <button
-            data-act="wipe"
-            disabled={!can.has("wipe")}
-            class="danger"
-            onclick={() => act({ do: "wipe", node: node.name, successor: freshName() })}>Lose the disk</button
-          >
+          {@render action("Lose the disk", { do: "wipe", node: name, successor: session.freshName() }, "danger")}
         {/if}
       </fieldset>
     {/if}
-    <fieldset>
+    <fieldset class="row">
       <legend>More nodes</legend>
       <button data-act="join" disabled={!can.has("join")} onclick={() => join(false)}>Add a node</button>
       {#if server !== undefined && can.has("join")}
@@ -230,35 +152,13 @@
   p {
     overflow-wrap: anywhere;
   }
-  .ails {
-    color: var(--fault);
-    font-weight: 600;
-  }
   .facts {
     display: grid;
     grid-template-columns: repeat(auto-fit, minmax(7rem, 1fr));
     gap: var(--gap-s) var(--gap);
   }
-  dt {
-    color: var(--soft);
-    font-size: var(--small);
-  }
-  .groups {
-    display: grid;
-    gap: var(--gap);
-  }
-  fieldset {
-    display: flex;
-    flex-wrap: wrap;
-    gap: var(--gap-s);
-    min-width: 0;
-    margin: 0;
-    padding: 0;
-    border: 0;
-  }
   legend {
     margin-bottom: 0.25rem;
-    padding: 0;
     color: var(--soft);
     font-size: var(--small);
   }

@@ -3,7 +3,6 @@
   ring, how even the shares are, what a new node would move, and how much every node has to know about it.
 -->
 <script lang="ts">
-  import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
   import type { LabOptions } from "../../../src/lab/worlds/options.ts";
   import {
     type ComparedPlacement,
@@ -17,7 +16,7 @@
   import { count } from "../../words.ts";
   import { SIZE, arcsOf, sector } from "../bench/ring-geometry.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { session, seenBy }: { session: LabSession; seenBy: LabNode | undefined } = $props();
 
@@ -36,6 +35,7 @@
   let moment = $state("");
 
   const scene = $derived(session.scene);
+  const headings = $derived(compared.map(({ placement }) => `Placement ${placement}`));
   const marks = $derived(nodeMarks(scene.nodes.map(({ id }) => id)));
 
   // The comparison is expensive, so it runs when the panel opens and on request, not with every scene.
@@ -58,9 +58,6 @@
     const options: LabOptions = { ...session.options, parameters };
     if (session.begin(options)) compare();
   }
-  function name(node: NodeId): string {
-    return session.nameOf(node);
-  }
   function percent(share: number): string {
     return `${(100 * share).toFixed(1)}%`;
   }
@@ -69,6 +66,14 @@
     return bytes < 10_000_000 ? `${Math.round(bytes / 1_000)} kB` : `${Math.round(bytes / 1_000_000)} MB`;
   }
 </script>
+
+{#snippet what()}<span class="unseen">What</span>{/snippet}
+{#snippet row(id: string, heading: string, cell: (each: ComparedPlacement) => string | number)}
+  <tr data-row={id}>
+    <th scope="row">{heading}</th>
+    {#each compared as each (each.placement)}<td>{cell(each)}</td>{/each}
+  </tr>
+{/snippet}
 
 <form
   class="stack"
@@ -90,13 +95,8 @@
         How many <input type="number" min="0" max="100000" bind:value={keyCount} data-testid="lab-compare-keys" />
       </label>
       <label>
-        Bytes of each <input
-          type="number"
-          min="1"
-          max="1000000"
-          bind:value={keyBytes}
-          data-testid="lab-compare-bytes"
-        />
+        Bytes of each
+        <input type="number" min="1" max="1000000" bind:value={keyBytes} data-testid="lab-compare-bytes" />
       </label>
     {/if}
   </div>
@@ -109,8 +109,9 @@
 {#if compared.length === 0}
   <p class="soft">No running node knows the ring.</p>
 {:else}
-  <div class="three">
+  <div class="three tiles snug" style:--tile="11rem">
     {#each compared as each (each.placement)}
+      {@const { partitions, tokensPerNode } = each.parameters}
       <section
         class="card stack"
         data-testid="lab-placement-{each.placement}"
@@ -122,6 +123,7 @@
       >
         <h2 class="minor">{each.placement}: {WORDS[each.placement]}</h2>
         <svg
+          class="drawing"
           viewBox="0 0 {SIZE} {SIZE}"
           role="img"
           aria-label="Ring of placement {each.placement}; the table below says the same"
@@ -136,9 +138,8 @@
           {/each}
         </svg>
         <p class="small soft">
-          {each.placement === 3
-            ? count(each.parameters.partitions, "token")
-            : `${count(each.parameters.tokensPerNode, "token")} for each capacity, ${each.parameters.partitions} partitions`}
+          {#if each.placement === 3}{count(partitions, "token")}
+          {:else}{count(tokensPerNode, "token")} for each capacity, {partitions} partitions{/if}
         </p>
         {#if each.isPresent}
           <p class="small"><strong>This cluster uses it.</strong></p>
@@ -151,79 +152,43 @@
     {/each}
   </div>
 
-  <Scroll label="The placements in numbers">
-    <table data-testid="lab-placements">
-      <caption>The placements in numbers</caption>
-      <thead
-        ><tr
-          ><th scope="col"><span class="unseen">What</span></th>{#each compared as each (each.placement)}<th scope="col"
-              >Placement {each.placement}</th
-            >{/each}</tr
-        ></thead
-      >
-      <tbody class="numbers">
-        <tr data-row="worst">
-          <th scope="row">Busiest node: above a fair share by</th>
-          {#each compared as each (each.placement)}<td>{percent(each.worst)}</td>{/each}
-        </tr>
-        <tr data-row="balance">
-          <th scope="row">Nodes off by more than 15%</th>
-          {#each compared as each (each.placement)}<td>{each.outOfBalance} of {each.shares.length}</td>{/each}
-        </tr>
-        <tr data-row="efficiency">
-          <th scope="row">Efficiency: mean load over the highest</th>
-          {#each compared as each (each.placement)}<td>{each.efficiency.toFixed(3)}</td>{/each}
-        </tr>
-        <tr data-row="copies">
-          <th scope="row">A new node: partitions to copy</th>
-          {#each compared as each (each.placement)}<td
-              >{each.newcomer.copies}{each.newcomer.forOthers === 0 ? "" : `, ${each.newcomer.forOthers} by others`}</td
-            >{/each}
-        </tr>
-        <tr data-row="keys">
-          <th scope="row">Keys in them</th>
-          {#each compared as each (each.placement)}<td>{each.newcomer.keys}</td>{/each}
-        </tr>
-        <tr data-row="bytes">
-          <th scope="row">Bytes in them</th>
-          {#each compared as each (each.placement)}<td>{bytesWords(each.newcomer.bytes)}</td>{/each}
-        </tr>
-        <tr data-row="metadata">
-          <th scope="row">What every node must know</th>
-          {#each compared as each (each.placement)}<td
-              >{count(each.entries, each.placement === 3 ? "claim" : "token")}, {each.metadataBytes} B</td
-            >{/each}
-        </tr>
-      </tbody>
-    </table>
-  </Scroll>
+  <Table
+    label="The placements in numbers"
+    caption="The placements in numbers"
+    columns={[what, ...headings]}
+    numbers
+    data-testid="lab-placements"
+  >
+    {@render row("worst", "Busiest node: above a fair share by", (each) => percent(each.worst))}
+    {@render row("balance", "Nodes off by more than 15%", (each) => `${each.outOfBalance} of ${each.shares.length}`)}
+    {@render row("efficiency", "Efficiency: mean load over the highest", (each) => each.efficiency.toFixed(3))}
+    {@render row("copies", "A new node: partitions to copy", ({ newcomer: { copies, forOthers } }) =>
+      forOthers === 0 ? copies : `${copies}, ${forOthers} by others`,
+    )}
+    {@render row("keys", "Keys in them", (each) => each.newcomer.keys)}
+    {@render row("bytes", "Bytes in them", (each) => bytesWords(each.newcomer.bytes))}
+    {@render row(
+      "metadata",
+      "What every node must know",
+      (each) => `${count(each.entries, each.placement === 3 ? "claim" : "token")}, ${each.metadataBytes} B`,
+    )}
+  </Table>
 
-  <Scroll label="Share of each node">
-    <table data-testid="lab-placement-shares">
-      <caption
-        >The share of all copies that each node holds; in brackets, the share of the ring where it is the first owner</caption
-      >
-      <thead
-        ><tr
-          ><th scope="col">Node</th><th scope="col">Fair</th>{#each compared as each (each.placement)}<th scope="col"
-              >Placement {each.placement}</th
-            >{/each}</tr
-        ></thead
-      >
-      <tbody class="numbers">
-        {#each compared[0]!.shares as { node, fair }, i (node)}
-          <tr data-node-share={name(node)}>
-            <th scope="row">{name(node)}</th>
-            <td>{percent(fair)}</td>
-            {#each compared as each (each.placement)}
-              {@const share = each.shares[i]}
-              <td>{share === undefined ? "" : `${percent(share.held)} (${percent(share.first)})`}</td>
-            {/each}
-          </tr>
+  <Table label="Share of each node" columns={["Node", "Fair", ...headings]} numbers data-testid="lab-placement-shares">
+    {#snippet caption()}
+      The share of all copies that each node holds; in brackets, the share of the ring where it is the first owner
+    {/snippet}
+    {#each compared[0]!.shares as { node, fair }, i (node)}
+      <tr data-node-share={session.nameOf(node)}>
+        <th scope="row">{session.nameOf(node)}</th>
+        <td>{percent(fair)}</td>
+        {#each compared as each (each.placement)}
+          {@const share = each.shares[i]}
+          <td>{share === undefined ? "" : `${percent(share.held)} (${percent(share.first)})`}</td>
         {/each}
-      </tbody>
-    </table>
-  </Scroll>
+      </tr>
+    {/each}
+  </Table>
   <details>
     <summary>What is compared here, and what is not</summary>
     <p class="small">
@@ -237,11 +202,6 @@
 {/if}
 
 <style>
-  .three {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, 11rem), 1fr));
-    gap: var(--gap-s);
-  }
   /* Keeps headings, rings, tokens and buttons of the three at the same height. */
   .three .card {
     grid-row: span 4;
@@ -249,8 +209,6 @@
     align-content: start;
   }
   svg {
-    display: block;
-    width: 100%;
     max-width: 14rem;
     margin: 0 auto;
   }

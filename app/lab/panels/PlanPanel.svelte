@@ -8,7 +8,8 @@
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import { count } from "../../words.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
+  import Choice from "./Choice.svelte";
 
   let { session, seenBy }: { session: LabSession; seenBy: LabNode | undefined } = $props();
 
@@ -47,16 +48,13 @@
     else if (kind === "leave") session.act({ do: "leave", node: subject.name, planned });
     else if (kind === "remove")
       session.act({ do: "remove", node: seenBy.name, target: subject.name, force: false, planned });
-    else {
-      const taken = new Set(scene.nodes.map((node) => node.name));
-      let fresh = 1;
-      while (taken.has(`n${fresh}`)) fresh++;
-      session.act({ do: "join", name: `n${fresh}`, capacity: 1, zone: "new", via: seenBy.name, light: false });
-    }
+    else
+      session.act({ do: "join", name: session.freshName(), capacity: 1, zone: "new", via: seenBy.name, light: false });
     forget();
   }
-  function rate(perSecond: number): string {
-    return perSecond.toFixed(1);
+  function pick(node: string): void {
+    name = node;
+    forget();
   }
 </script>
 
@@ -72,16 +70,13 @@
       </select>
     </label>
     {#if kind === "leave" || kind === "remove"}
-      <label>
-        Node
-        <select
-          value={subject?.name}
-          onchange={(event) => ((name = event.currentTarget.value), forget())}
-          data-testid="lab-change-node"
-        >
-          {#each candidates as node (node.id)}<option value={node.name}>{node.name}</option>{/each}
-        </select>
-      </label>
+      <Choice
+        label="Node"
+        of={candidates.map(({ name }) => name)}
+        value={subject?.name}
+        {pick}
+        testid="lab-change-node"
+      />
     {/if}
   </div>
   <button data-testid="lab-preview">Show what would move</button>
@@ -107,45 +102,37 @@
       {:else}{count(plan.moves.length, "copy", "copies")} of partitions would have to be made, of {session.options
           .parameters.partitions * session.options.parameters.n} in total.{/if}
     </p>
-    <Scroll label="Tokens before and after">
-      <table>
-        <caption>Tokens of each node, before and after</caption>
-        <thead
-          ><tr
-            ><th scope="col">Node</th><th scope="col">Before</th><th scope="col">After</th><th scope="col">Copies</th
-            ></tr
-          ></thead
-        >
-        <tbody>
-          {#each plan.tokens as each (each.node)}
-            <tr>
-              <th scope="row"
-                >{scene.nodes.some(({ id }) => id === each.node) ? session.nameOf(each.node) : "the new node"}</th
-              >
-              <td>{each.before}</td>
-              <td>{each.after}</td>
-              <td>{plan.moves.filter(({ to }) => to === each.node).length}</td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Tokens before and after"
+      caption="Tokens of each node, before and after"
+      columns={["Node", "Before", "After", "Copies"]}
+    >
+      {#each plan.tokens as each (each.node)}
+        <tr>
+          <th scope="row"
+            >{scene.nodes.some(({ id }) => id === each.node) ? session.nameOf(each.node) : "the new node"}</th
+          >
+          <td>{each.before}</td>
+          <td>{each.after}</td>
+          <td>{plan.moves.filter(({ to }) => to === each.node).length}</td>
+        </tr>
+      {/each}
+    </Table>
     {#if moves !== undefined && moves.swaps.length > 0}
-      <Scroll label="Load before and after">
-        <table data-testid="lab-move-load">
-          <caption>Requests a second that each node has to serve, as an owner</caption>
-          <thead><tr><th scope="col">Node</th><th scope="col">Before</th><th scope="col">After</th></tr></thead>
-          <tbody>
-            {#each moves.load as each (each.node)}
-              <tr>
-                <th scope="row">{session.nameOf(each.node)}</th>
-                <td class="numbers">{rate(each.before)}</td>
-                <td class="numbers">{rate(each.after)}</td>
-              </tr>
-            {/each}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Load before and after"
+        caption="Requests a second that each node has to serve, as an owner"
+        columns={["Node", "Before", "After"]}
+        data-testid="lab-move-load"
+      >
+        {#each moves.load as each (each.node)}
+          <tr>
+            <th scope="row">{session.nameOf(each.node)}</th>
+            <td class="numbers">{each.before.toFixed(1)}</td>
+            <td class="numbers">{each.after.toFixed(1)}</td>
+          </tr>
+        {/each}
+      </Table>
     {/if}
     <div class="row">
       <button

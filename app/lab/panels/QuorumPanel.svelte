@@ -11,7 +11,8 @@
   import { Measurement, type Measured, predict } from "../../../src/lab/views/staleness.ts";
   import { count } from "../../words.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
+  import Choice from "./Choice.svelte";
 
   let { session }: { session: LabSession } = $props();
 
@@ -30,6 +31,7 @@
   let measured = $state.raw<Measured | undefined>();
   /** The settings that were measured, because the sliders may have moved since. */
   let measuredAs = $state("");
+  let isMeasuring = $state(false);
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   const nodes = $derived(session.options.nodes);
@@ -43,23 +45,19 @@
   );
   const verdict = $derived(verdictOf({ n, r, w }, nodes.length));
   const sum = $derived(`R + W = ${Math.min(r, verdict.copies) + Math.min(w, verdict.copies)}`);
-  const environment = $derived({
-    latencyMs: session.options.latencyMs,
-    jitterMs: session.options.jitterMs,
-    slowness,
-  });
-  const [apart, owners] = $derived(
-    (["apart", "owners"] as const).map((coordinators) =>
-      predict({ n, r, w }, environment, { waitMs, trials: PREDICTED, seed: session.options.seed, coordinators }),
-    ) as [ReturnType<typeof predict>, ReturnType<typeof predict>],
-  );
+  function predicted(coordinators: "apart" | "owners"): ReturnType<typeof predict> {
+    const { latencyMs, jitterMs, seed } = session.options;
+    return predict({ n, r, w }, { latencyMs, jitterMs, slowness }, { waitMs, trials: PREDICTED, seed, coordinators });
+  }
+  const apart = $derived(predicted("apart"));
+  const owners = $derived(predicted("owners"));
   const options = $derived<LabOptions>({
     ...session.options,
     parameters: { ...session.options.parameters, n, r, w },
   });
   const share = $derived(measured === undefined ? undefined : shareOf(measured.stale, measured.trials));
 
-  onDestroy(cancel);
+  onDestroy(stop);
 
   function setN(next: number): void {
     n = next;
@@ -69,12 +67,8 @@
   function percent(part: number): string {
     return `${(100 * part).toFixed(part > 0 && part < 0.1 ? 1 : 0)}%`;
   }
-  function cancel(): void {
-    clearTimeout(timer);
-    timer = undefined;
-  }
   function measure(): void {
-    cancel();
+    clearTimeout(timer);
     const measurement = new Measurement({ options, slowness: slow, waitMs, trials });
     measuredAs = `N ${n}, R ${r}, W ${w}, after ${waitMs} ms`;
     const slice = (): void => {
@@ -89,9 +83,8 @@
     measured = measurement.measured;
     timer = setTimeout(slice);
   }
-  let isMeasuring = $state(false);
   function stop(): void {
-    cancel();
+    clearTimeout(timer);
     isMeasuring = false;
   }
 </script>
@@ -148,30 +141,28 @@
       the time.
     {/if}
   </p>
-  <ul class="small">
+  <ul class="tight small">
     <li>
-      Gets work while {verdict.readsStand === 0
-        ? "all owners of the key answer"
-        : `up to ${verdict.readsStand} of the ${verdict.copies} owners of the key are down`}; puts while {verdict.writesStand ===
-      0
-        ? "all of them answer"
-        : `up to ${verdict.writesStand} of them are down`}. Here other nodes stand in, so requests work until {count(
-        verdict.sloppy.readsStand,
-        "node",
-      )} (gets) or {verdict.sloppy.writesStand} (puts) of all {nodes.length} are down, as long as one node that knows the
-      key is left.
+      Gets work while
+      {#if verdict.readsStand === 0}all owners of the key answer;
+      {:else}up to {verdict.readsStand} of the {verdict.copies} owners of the key are down;{/if}
+      puts while {verdict.writesStand === 0 ? "all of them answer" : `up to ${verdict.writesStand} of them are down`}.
+      Here other nodes stand in, so requests work until {count(verdict.sloppy.readsStand, "node")} (gets) or {verdict
+        .sloppy.writesStand} (puts) of all {nodes.length} are down, as long as one node that knows the key is left.
     </li>
     <li>
-      {verdict.disksStand === 0
-        ? "If a disk is lost, a put that was confirmed just before may be lost with it: only one node surely had it."
-        : `A put that was just confirmed survives the loss of any ${count(verdict.disksStand, "disk")}, but not of one more.`}
+      {#if verdict.disksStand === 0}
+        If a disk is lost, a put that was confirmed just before may be lost with it: only one node surely had it.
+      {:else}
+        A put that was just confirmed survives the loss of any {count(verdict.disksStand, "disk")}, but not of one more.
+      {/if}
     </li>
   </ul>
 </section>
 
 <details>
   <summary>What R + W &gt; N does not promise</summary>
-  <ul class="list small">
+  <ul class="tight small">
     <li>
       These quorums are sloppy: when an owner is down or slow, another node stands in and keeps a hint. A put may be
       confirmed by stand-ins that a later get does not ask. Then the get misses it until the hint is delivered. A
@@ -193,65 +184,58 @@
       Wait before the get: {waitMs} ms
       <input type="range" min="0" max="300" step="5" bind:value={waitMs} data-testid="lab-quorum-wait" />
     </label>
-    <label>
-      Trials
-      <select bind:value={trials} data-testid="lab-quorum-trials">
-        {#each [50, 200, 1_000, 4_000] as number (number)}<option value={number}>{number}</option>{/each}
-      </select>
-    </label>
+    <Choice label="Trials" of={[50, 200, 1_000, 4_000]} bind:value={trials} testid="lab-quorum-trials" />
   </div>
   <div class="row">
     <button class="primary" data-testid="lab-measure" onclick={measure}>Measure with real nodes</button>
     <button data-testid="lab-measure-stop" disabled={!isMeasuring} onclick={stop}>Stop</button>
   </div>
-  <Scroll label="Stale reads, predicted and measured">
-    <table data-testid="lab-stale">
-      <caption>Gets that miss a confirmed put, for N {n}, R {r}, W {w}</caption>
-      <thead><tr><th scope="col">How it was found</th><th scope="col">Stale</th><th scope="col">Of</th></tr></thead>
-      <tbody class="numbers">
-        <tr>
-          <th scope="row">By counting, if nothing else arrives in time</th>
-          <td data-testid="lab-stale-counted">{percent(verdict.missChance)}</td>
-          <td>all</td>
-        </tr>
-        <tr>
-          <th scope="row">By a model (PBS) with the delays of this network, coordinators apart from the owners</th>
-          <td data-testid="lab-stale-apart">{percent(apart.stale / apart.trials)}</td>
-          <td>{apart.trials}</td>
-        </tr>
-        <tr>
-          <th scope="row">The same model, coordinators among the owners, as here</th>
-          <td data-testid="lab-stale-owners">{percent(owners.stale / owners.trials)}</td>
-          <td>{owners.trials}</td>
-        </tr>
-        {#if measured !== undefined && share !== undefined}
-          <tr
-            data-testid="lab-stale-measured"
-            data-trials={measured.trials}
-            data-stale={measured.stale}
-            data-over={measured.isOver}
-          >
-            <th scope="row">Measured: {measuredAs}</th>
-            <td>{measured.trials === 0 ? "…" : percent(share.share)}</td>
-            <td>{measured.trials}</td>
-          </tr>
-        {/if}
-      </tbody>
-    </table>
-  </Scroll>
+  <Table
+    label="Stale reads, predicted and measured"
+    caption="Gets that miss a confirmed put, for N {n}, R {r}, W {w}"
+    columns={["How it was found", "Stale", "Of"]}
+    numbers
+    data-testid="lab-stale"
+  >
+    <tr>
+      <th scope="row">By counting, if nothing else arrives in time</th>
+      <td data-testid="lab-stale-counted">{percent(verdict.missChance)}</td>
+      <td>all</td>
+    </tr>
+    <tr>
+      <th scope="row">By a model (PBS) with the delays of this network, coordinators apart from the owners</th>
+      <td data-testid="lab-stale-apart">{percent(apart.stale / apart.trials)}</td>
+      <td>{apart.trials}</td>
+    </tr>
+    <tr>
+      <th scope="row">The same model, coordinators among the owners, as here</th>
+      <td data-testid="lab-stale-owners">{percent(owners.stale / owners.trials)}</td>
+      <td>{owners.trials}</td>
+    </tr>
+    {#if measured !== undefined && share !== undefined}
+      <tr
+        data-testid="lab-stale-measured"
+        data-trials={measured.trials}
+        data-stale={measured.stale}
+        data-over={measured.isOver}
+      >
+        <th scope="row">Measured: {measuredAs}</th>
+        <td>{measured.trials === 0 ? "…" : percent(share.share)}</td>
+        <td>{measured.trials}</td>
+      </tr>
+    {/if}
+  </Table>
   <p class="small" role="status">
     {#if measured !== undefined && share !== undefined}
-      {isMeasuring ? "Running: " : measured.isOver ? "Done: " : "Stopped: "}{count(measured.stale, "stale get")} of {measured.trials}{measured.failed ===
-      0
-        ? ""
-        : `, and ${measured.failed} trials without an answer, which are left out`}. The true share is between {percent(
-        share.from,
-      )} and {percent(share.to)}, with 95% confidence.
+      {@const failed = `, and ${measured.failed} trials without an answer, which are left out`}
+      {isMeasuring ? "Running" : measured.isOver ? "Done" : "Stopped"}: {count(measured.stale, "stale get")} of
+      {measured.trials}{measured.failed === 0 ? "" : failed}. The true share is between {percent(share.from)} and
+      {percent(share.to)}, with 95% confidence.
     {/if}
   </p>
   <details>
     <summary>Why the numbers differ</summary>
-    <ul class="list small">
+    <ul class="tight small">
       <li>
         Counting ignores time. It assumes the worst moment: only the nodes that confirmed the put have it, and no other
         node ever gets it.
@@ -283,18 +267,3 @@
   >
   <span class="small soft">It replaces the present one. Copy its link first if you want to keep it.</span>
 </div>
-
-<style>
-  input[type="range"] {
-    width: 100%;
-    accent-color: var(--act);
-  }
-  .list {
-    display: grid;
-    gap: 0.25rem;
-  }
-  ul:not(.list) {
-    display: grid;
-    gap: 0.25rem;
-  }
-</style>

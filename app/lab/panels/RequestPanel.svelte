@@ -3,7 +3,7 @@
   what came after.
 -->
 <script lang="ts">
-  import type { Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
+  import type { Millis } from "../../../src/core/protocol/identifiers.ts";
   import { requestsIn, storyOf, type RequestLeg } from "../../../src/lab/views/request-waterfall.ts";
   import { ROLE_WORDS, spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
@@ -13,9 +13,9 @@
   const SHOWN = 40;
 
   const scene = $derived(session.scene);
-  const requests = $derived((void scene.number, requestsIn(scene.world.trace).slice(-SHOWN).reverse()));
+  const requests = $derived(requestsIn(scene.world.trace).slice(-SHOWN).reverse());
   const chosen = $derived(session.request ?? requests[0]);
-  const story = $derived(chosen === undefined ? undefined : (void scene.number, storyOf(scene.world.trace, chosen)));
+  const story = $derived(chosen === undefined ? undefined : storyOf(scene.world.trace, chosen));
   const end = $derived(
     story === undefined
       ? 1
@@ -30,23 +30,28 @@
   function x(at: Millis): number {
     return story === undefined ? 0 : Math.min(100, (100 * (at - story.askedAt)) / (end - story.askedAt));
   }
-  function name(node: NodeId): string {
-    return session.nameOf(node);
-  }
+  const name = $derived(session.nameOf);
   function legWords(leg: RequestLeg): string {
     if (leg.lostBy !== undefined) return `lost: ${leg.lostBy}`;
     if (leg.replyLostBy !== undefined) return `its answer was lost: ${leg.replyLostBy}`;
+    const late = leg.isLate ? ", too late to count" : "";
     if (leg.repliedAt !== undefined)
-      return `${leg.outcome ?? "answered"} after ${spanWords(leg.repliedAt - leg.sentAt)}${leg.isLate ? ", too late to count" : ""}`;
+      return `${leg.outcome ?? "answered"} after ${spanWords(leg.repliedAt - leg.sentAt)}${late}`;
     if (leg.replySentAt !== undefined) return "its answer is on the way";
     return leg.arrivedAt === undefined ? "on its way" : "no answer yet";
   }
 </script>
 
+{#snippet stretch(look: string, from: Millis | undefined, to: Millis = end)}
+  {#if from !== undefined}
+    <span class={look} style:left="{x(from)}%" style:width="{Math.max(0.5, x(to) - x(from))}%"></span>
+  {/if}
+{/snippet}
+
 {#if story === undefined}
   <p class="soft">There are no requests yet. Write or read a key, and this panel shows its way through the cluster.</p>
 {:else}
-  <label class="choose">
+  <label class="tight">
     Request
     <select
       value={chosen}
@@ -66,9 +71,10 @@
     <strong>{story.operation} {story.key}</strong>
     {#if story.answeredAt === undefined}is under way.
     {:else if story.outcome === "ok"}
-      was answered after {spanWords(story.answeredAt - story.askedAt)}{story.report === undefined
-        ? ""
-        : `: ${story.report.answered.length} of ${story.report.counted} had answered, ${story.report.needed} were needed`}.
+      {@const { report } = story}
+      {@const why =
+        report && `: ${report.answered.length} of ${report.counted} had answered, ${report.needed} were needed`}
+      was answered after {spanWords(story.answeredAt - story.askedAt)}{why}.
       {#if story.operation === "get"}
         It found
         {#if story.values.length === 0}nothing.{:else}{#each story.values as value, i (i)}<span class="value"
@@ -93,25 +99,9 @@
           ></span
         >
         <span class="track" aria-hidden="true">
-          <span
-            class="there"
-            style:left="{x(leg.sentAt)}%"
-            style:width="{Math.max(0.5, x(leg.arrivedAt ?? end) - x(leg.sentAt))}%"
-          ></span>
-          {#if leg.arrivedAt !== undefined}
-            <span
-              class="work"
-              style:left="{x(leg.arrivedAt)}%"
-              style:width="{Math.max(0.5, x(leg.replySentAt ?? end) - x(leg.arrivedAt))}%"
-            ></span>
-          {/if}
-          {#if leg.replySentAt !== undefined}
-            <span
-              class="back"
-              style:left="{x(leg.replySentAt)}%"
-              style:width="{Math.max(0.5, x(leg.repliedAt ?? end) - x(leg.replySentAt))}%"
-            ></span>
-          {/if}
+          {@render stretch("there", leg.sentAt, leg.arrivedAt)}
+          {@render stretch("work", leg.arrivedAt, leg.replySentAt)}
+          {@render stretch("back", leg.replySentAt, leg.repliedAt)}
           {#if story.quorumAt !== undefined}<span class="quorum" style:left="{x(story.quorumAt)}%"></span>{/if}
         </span>
         <span class="small">{legWords(leg)}</span>
@@ -136,10 +126,6 @@
 {/if}
 
 <style>
-  .choose {
-    display: grid;
-    gap: 0.25rem;
-  }
   .legs {
     display: grid;
     gap: 0.6rem;

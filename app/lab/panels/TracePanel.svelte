@@ -16,7 +16,6 @@
   const wanted = $derived(filter.trim().toLowerCase());
   const chosen = $derived(scene.nodes.find(({ name }) => name === session.node)?.id);
   const lines = $derived.by(() => {
-    void scene.number;
     const { trace } = scene.world;
     const found = [];
     for (let i = trace.length - 1; i >= 0 && found.length < SHOWN; i--) {
@@ -27,7 +26,8 @@
     return found;
   });
 
-  function save(name: string, text: string): void {
+  function save(name: string, format: typeof toShiViz): void {
+    const text = format(scene.world.trace, session.nameOf);
     const url = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
     const link = document.createElement("a");
     link.href = url;
@@ -39,14 +39,10 @@
 </script>
 
 <div class="row">
-  <label class="grow"
-    ><span class="unseen">Only lines with</span><input
-      type="search"
-      placeholder="Only lines with …"
-      bind:value={filter}
-      data-testid="lab-filter"
-    /></label
-  >
+  <label class="grow">
+    <span class="unseen">Only lines with</span>
+    <input type="search" placeholder="Only lines with …" bind:value={filter} data-testid="lab-filter" />
+  </label>
   <label class="row"><input type="checkbox" bind:checked={onlyNode} /> only {session.node ?? "the chosen node"}</label>
 </div>
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
@@ -55,29 +51,15 @@
     <li>
       <span class="numbers soft">{momentWords(record.at)}</span>
       <strong>{record.node === undefined ? "world" : session.nameOf(record.node)}</strong>
-      <span class="label">{record.label}</span>
+      <span class="breaks">{record.label}</span>
     </li>
   {:else}
     <li class="soft">Nothing yet.</li>
   {/each}
 </ol>
 <div class="row">
-  <button
-    data-testid="lab-shiviz"
-    onclick={() =>
-      save(
-        "tabring-shiviz.log",
-        toShiViz(scene.world.trace, (node) => session.nameOf(node)),
-      )}>Save for ShiViz</button
-  >
-  <button
-    data-testid="lab-chrome"
-    onclick={() =>
-      save(
-        "tabring-trace.json",
-        toChromeTrace(scene.world.trace, (node) => session.nameOf(node)),
-      )}
-  >
+  <button data-testid="lab-shiviz" onclick={() => save("tabring-shiviz.log", toShiViz)}>Save for ShiViz</button>
+  <button data-testid="lab-chrome" onclick={() => save("tabring-trace.json", toChromeTrace)}>
     Save for Chrome’s trace viewer
   </button>
   <span role="status" class="small soft">{told}</span>
@@ -93,8 +75,5 @@
     max-height: 26rem;
     overflow: auto;
     font-size: var(--small);
-  }
-  .label {
-    overflow-wrap: anywhere;
   }
 </style>

@@ -17,11 +17,14 @@
     lonelyWrites,
     partitionOfKey,
     talksBetween,
+    type Cost,
   } from "../../../src/lab/views/tree-comparison.ts";
   import { count } from "../../words.ts";
   import { momentWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
+  import { put, wait } from "../lessons/lesson.ts";
+  import { isUp } from "../../../src/lab/worlds/world.ts";
 
   let { session }: { session: LabSession } = $props();
 
@@ -49,11 +52,7 @@
   const scene = $derived(session.scene);
   const partitions = $derived((void scene.number, session.options.parameters.partitions));
   const partition = $derived(Math.min(partitions - 1, wanted ?? partitionOfKey(session.key as Key, partitions)));
-  const choices = $derived(
-    scene.nodes.filter(
-      ({ state, isLight }) => !isLight && (state === "running" || state === "frozen" || state === "down"),
-    ),
-  );
+  const choices = $derived(scene.nodes.filter((node) => !node.isLight && (isUp(node) || node.state === "down")));
   /** Two of the owners, as the first running node sees them. */
   const owners = $derived.by(() => {
     const seer = choices.find(({ state }) => state === "running");
@@ -66,7 +65,6 @@
     choices.find(({ name }) => name === rightName && name !== left?.name) ?? owners.find((node) => node !== left),
   );
   const trees = $derived.by(() => {
-    void scene.number;
     if (left === undefined || right === undefined) return undefined;
     const [mine, theirs] = [scene.world.treeOf(left.id, partition), scene.world.treeOf(right.id, partition)];
     return mine === undefined || theirs === undefined ? undefined : { mine, theirs };
@@ -77,19 +75,17 @@
   const costs = $derived.by(() => {
     if (trees === undefined || comparison === undefined) return undefined;
     const { root } = comparison;
-    const sound = [trees.mine, trees.theirs].map(
-      ({ records }) => records.filter(({ set }) => set !== undefined).length,
-    );
-    const about = `${partition} ${root.left} ${root.right} ${trees.mine.records.length} ${trees.theirs.records.length} ${sound.join()}`;
+    const sizes = [trees.mine, trees.theirs].map(({ records }) => [
+      records.length,
+      records.filter(({ set }) => set !== undefined).length,
+    ]);
+    const about = `${partition} ${root.left} ${root.right} ${sizes.join()}`;
     if (known?.about !== about) known = { about, costs: costsOf(trees.mine, trees.theirs) };
     return known.costs;
   });
   const spent = $derived(costs === undefined ? 0 : costs.walking.bytes + costs.listing.bytes + costs.moving.bytes);
   const talks = $derived(
-    (void scene.number,
-    left === undefined || right === undefined
-      ? []
-      : talksBetween(scene.world, left.id, right.id).slice(0, TALKS_SHOWN)),
+    left === undefined || right === undefined ? [] : talksBetween(scene.world, left.id, right.id).slice(0, TALKS_SHOWN),
   );
   const listed = $derived(new Set(comparison?.leaves.slice(0, LEAVES_SHOWN)));
 
@@ -123,27 +119,19 @@
 
   function makeDifference(): void {
     if (left === undefined) return;
-    const others = scene.nodes.flatMap(({ name, state, isLight }) =>
-      name !== left.name && !isLight && (state === "running" || state === "frozen") ? [name] : [],
-    );
+    const others = choices.filter((node) => node !== left && isUp(node)).map(({ name }) => name);
     written++;
     session.perform(lonelyWrites(left.name, others, someKeys(LONELY_KEYS), `alone ${written}`));
-    session.finish();
   }
   function fill(): void {
     if (left === undefined) return;
     const { name } = left;
     written++;
     const value = `filling ${written}`;
-    session.perform([
-      ...someKeys(FILL_KEYS).map((key) => ({ do: "put", node: name, key, value, context: "own" }) as const),
-      { do: "wait", forMs: 2_000 },
-    ]);
-    session.finish();
+    session.perform([...someKeys(FILL_KEYS).map((key) => put(name, key, value, "own")), wait(2_000)]);
   }
   function heal(): void {
     session.perform([{ do: "heal" }, { do: "wait", forMs: EVEN_OUT_MS }]);
-    session.finish();
   }
   function someKeys(many: number): Key[] {
     return keysIn(partition, partitions, "leaf/", many);
@@ -192,15 +180,17 @@
   <button data-testid="lab-tree-heal" onclick={heal}>Heal, and let {EVEN_OUT_MS / 1_000} s pass</button>
 </div>
 <p class="small soft">
-  A Merkle tree is a tree of checksums: if two roots are equal, so is the data below. “Make them differ” cuts {left?.name ??
-    "the left node"} off, lets it write {LONELY_KEYS} keys alone (W = 1), and crashes it before it notes which nodes miss
-  them. After its restart it has no hints, and its log of recent writes is new. Only the trees can find what the others lack.
+  A Merkle tree is a tree of checksums: if two roots are equal, so is the data below. “Make them differ” cuts
+  {left?.name ?? "the left node"} off, lets it write {LONELY_KEYS} keys alone (W = 1), and crashes it before it notes which
+  nodes miss them. After its restart it has no hints, and its log of recent writes is new. Only the trees can find what the
+  others lack.
 </p>
 
 {#if left === undefined || right === undefined || comparison === undefined || trees === undefined}
   <p class="soft" data-testid="lab-trees" data-keys="0">There are not two disks to compare.</p>
 {:else}
   {@const { root, keys, leaves } = comparison}
+  {@const differing = count(leaves.length, "leaf differs", "leaves differ")}
   <p data-testid="lab-trees" data-keys={keys.length} data-leaves={leaves.length}>
     {#if root.left === root.right}
       The roots are equal: {trees.mine.records.length === 0
@@ -216,20 +206,17 @@
     {/if}
   </p>
 
-  <div class="pair">
+  <div class="tiles" style:--tile="15rem">
     {#each [{ node: left, side: "left" }, { node: right, side: "right" }] as const as { node, side } (side)}
       <figure>
         <figcaption>
           <strong>{node.name}</strong> <span class="small soft numbers">root {digestWords(root[side])}</span>
         </figcaption>
         <svg
+          class="drawing"
           viewBox="0 0 {WIDTH} {ROW * (DEPTH + 1) + 16}"
           role="img"
-          aria-label="Tree of {node.name}: {count(
-            leaves.length,
-            'leaf differs',
-            'leaves differ',
-          )}; the list below says the same"
+          aria-label="Tree of {node.name}: {differing}; the list below says the same"
           data-testid="lab-tree-{side}-picture"
         >
           <defs>
@@ -291,7 +278,7 @@
       <span class="numbers">{left?.name} {digestWords(branch.left)}, {right?.name} {digestWords(branch.right)}</span>
       {#if branch.level === DEPTH}
         {@const found = keysAt(branch.index)}
-        <ul class="keys">
+        <ul class="keys breaks">
           {#each found.slice(0, KEYS_PER_LEAF) as difference (difference.key)}
             <li>
               <button
@@ -322,35 +309,37 @@
   </li>
 {/snippet}
 
+{#snippet cost(id: string, words: string, parts: readonly Cost[])}
+  {@const sum = (of: keyof Cost) => parts.reduce((all, part) => all + part[of], 0)}
+  <tr data-cost={id} data-bytes={sum("bytes")}>
+    <th scope="row">{words}</th><td>{sum("messages")}</td><td>{sum("bytes")}</td>
+  </tr>
+{/snippet}
+
 {#if costs !== undefined}
-  <Scroll label="What it costs">
-    <table data-testid="lab-tree-costs" data-outcome={costs.outcome} data-evened={costs.evened}>
-      <caption>What it costs to make the two equal: a rehearsal of the real exchange on copies of their disks</caption>
-      <thead><tr><th scope="col">What</th><th scope="col">Messages</th><th scope="col">Bytes</th></tr></thead>
-      <tbody class="numbers">
-        {#each [["walking", "checksums, from the root down", costs.walking], ["listing", "the keys of the leaves that differ", costs.listing], ["moving", "the records that differ", costs.moving]] as const as [part, word, cost] (part)}
-          <tr data-cost={part} data-bytes={cost.bytes}
-            ><th scope="row">{word}</th><td>{cost.messages}</td><td>{cost.bytes}</td></tr
-          >
-        {/each}
-        <tr data-cost="trees" data-bytes={spent}
-          ><th scope="row"><strong>with the trees, in total</strong></th><td
-            >{costs.walking.messages + costs.listing.messages + costs.moving.messages}</td
-          ><td><strong>{spent}</strong></td></tr
-        >
-        <tr data-cost="listing-all" data-bytes={costs.listingAll.bytes + costs.moving.bytes}
-          ><th scope="row">without trees: list all keys, then move the same records</th><td
-            >{costs.listingAll.messages + costs.moving.messages}</td
-          ><td>{costs.listingAll.bytes + costs.moving.bytes}</td></tr
-        >
-        <tr data-cost="sending-all" data-bytes={costs.sendingAll.bytes}
-          ><th scope="row">without trees: each node sends all its records</th><td>{costs.sendingAll.messages}</td><td
-            >{costs.sendingAll.bytes}</td
-          ></tr
-        >
-      </tbody>
-    </table>
-  </Scroll>
+  <Table
+    label="What it costs"
+    caption="What it costs to make the two equal: a rehearsal of the real exchange on copies of their disks"
+    columns={["What", "Messages", "Bytes"]}
+    numbers
+    data-testid="lab-tree-costs"
+    data-outcome={costs.outcome}
+    data-evened={costs.evened}
+  >
+    {@render cost("walking", "checksums, from the root down", [costs.walking])}
+    {@render cost("listing", "the keys of the leaves that differ", [costs.listing])}
+    {@render cost("moving", "the records that differ", [costs.moving])}
+    <tr data-cost="trees" data-bytes={spent}>
+      <th scope="row"><strong>with the trees, in total</strong></th>
+      <td>{costs.walking.messages + costs.listing.messages + costs.moving.messages}</td>
+      <td><strong>{spent}</strong></td>
+    </tr>
+    {@render cost("listing-all", "without trees: list all keys, then move the same records", [
+      costs.listingAll,
+      costs.moving,
+    ])}
+    {@render cost("sending-all", "without trees: each node sends all its records", [costs.sendingAll])}
+  </Table>
   <p class="small" data-testid="lab-tree-saved">
     {#if spent < costs.sendingAll.bytes}
       The trees save {costs.sendingAll.bytes - spent} of {costs.sendingAll.bytes} bytes compared with sending everything.
@@ -369,13 +358,10 @@
   {:else}
     <ul class="stack small" data-testid="lab-tree-talks">
       {#each talks as talk (talk.from)}
+        {@const moved = talk.records === 0 ? "" : `, ${count(talk.records, "record")} moved`}
         <li data-messages={talk.messages} data-bytes={talk.bytes} data-from={talk.from}>
-          <strong class="numbers">{momentWords(talk.from)}</strong>: {count(talk.messages, "message")}, {count(
-            talk.bytes,
-            "byte",
-          )}{talk.records === 0 ? "" : `, ${count(talk.records, "record")} moved`}{talk.lost === 0
-            ? ""
-            : `, ${talk.lost} lost on the way`}.
+          <strong class="numbers">{momentWords(talk.from)}</strong>: {count(talk.messages, "message")},
+          {count(talk.bytes, "byte")}{moved}{talk.lost === 0 ? "" : `, ${talk.lost} lost on the way`}.
           <span class="soft">{talk.kinds.map((each) => `${each.count} ${each.kind}`).join(", ")}</span>
         </li>
       {/each}
@@ -388,15 +374,6 @@
 </section>
 
 <style>
-  .pair {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, 15rem), 1fr));
-    gap: var(--gap);
-  }
-  svg {
-    display: block;
-    width: 100%;
-  }
   .cell.equal {
     fill: var(--line);
   }
@@ -418,9 +395,7 @@
   .paper {
     fill: var(--fault-paper);
   }
-  .stripe {
-    fill: var(--fault);
-  }
+  .stripe,
   .pointer {
     fill: var(--fault);
   }
@@ -428,13 +403,10 @@
     padding-left: var(--gap);
     border-left: 1px solid var(--line);
   }
-  .keys {
-    overflow-wrap: anywhere;
-  }
   .keys button[aria-pressed="true"] {
     border-color: var(--act);
   }
-  tbody th {
+  th {
     font-weight: 400;
   }
 </style>

@@ -4,11 +4,11 @@
 -->
 <script lang="ts">
   import type { Actor, Key } from "../../../src/core/protocol/identifiers.ts";
-  import { versionGraph } from "../../../src/lab/views/version-graph.ts";
+  import { versionsIn } from "../../../src/lab/views/version-graph.ts";
   import { count } from "../../words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { type PlacedVersion, actorNames, layOut } from "./version-layout.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Scroll from "../../components/Scroll.svelte";
 
   let { session }: { session: LabSession } = $props();
 
@@ -16,13 +16,7 @@
   const HEIGHT = 92;
 
   const scene = $derived(session.scene);
-  const sets = $derived(
-    scene.nodes.flatMap(({ id }) => {
-      const { record, hints } = scene.world.recordsOf(id, session.key as Key);
-      return [...(record === undefined ? [] : [record]), ...hints.map(({ set }) => set)];
-    }),
-  );
-  const graph = $derived((void scene.number, versionGraph(scene.world.trace, session.key as Key, sets)));
+  const graph = $derived(versionsIn(scene.world, session.key as Key));
   const places = $derived(new Map(layOut(graph).map((place) => [place.operation, place])));
   const rows = $derived(Math.max(0, ...[...places.values()].map(({ row }) => row)) + 1);
   const columns = $derived(Math.max(0, ...[...places.values()].map(({ column }) => column)) + 1);
@@ -89,7 +83,7 @@
   </Scroll>
   <details>
     <summary>As a list</summary>
-    <ol class="list small">
+    <ol class="tight small">
       {#each graph.versions as version (version.operation)}
         <li>
           <strong>{version.value ?? "deleted"}</strong>, dot {clockWords(version.dots)}{version.clock === undefined
@@ -133,9 +127,5 @@
   .clock {
     fill: var(--soft);
     font-size: 12px;
-  }
-  .list {
-    display: grid;
-    gap: 0.25rem;
   }
 </style>

@@ -9,6 +9,7 @@
   import { FAMILIES, type Family } from "../bench/message-families.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { OPEN_FILTER, WIRE_FATES, type WireFate, type WireFilter, setIn, wireLog } from "./wire-log.ts";
+  import Choice from "./Choice.svelte";
 
   let { session, bytesOf }: { session: LabSession; bytesOf: (flight: number) => number | undefined } = $props();
 
@@ -30,15 +31,8 @@
 
   const scene = $derived(session.scene);
   const filter = $derived(session.wire);
-  const log = $derived(
-    (void scene.number,
-    wireLog(
-      filter.fate === "under way" ? scene.world.flightsUnderWay : scene.world.flights,
-      filter,
-      session.drawsAll,
-      pages * PAGE,
-    )),
-  );
+  const flights = $derived(filter.fate === "under way" ? scene.world.flightsUnderWay : scene.world.flights);
+  const log = $derived(wireLog(flights, filter, session.drawsAll, pages * PAGE));
   const set = $derived(setIn(filter));
   /** A node that is missing at this moment can still be selected. */
   const nodes = $derived([
@@ -52,34 +46,24 @@
   function toggle(family: Family): void {
     change({ families: new Set(ALL_FAMILIES.filter((each) => filter.families.has(each) !== (each === family))) });
   }
-  /** The empty choice means any node. */
-  function chosen(event: Event & { currentTarget: HTMLSelectElement }): NodeId | undefined {
-    return nodes.find((id) => id === event.currentTarget.value);
-  }
 </script>
 
-{#snippet nodeChoice(word: string, value: NodeId | undefined, testId: string, pick: (id: NodeId | undefined) => void)}
-  <label
-    >{word}
-    <select value={value ?? ""} onchange={(event) => pick(chosen(event))} data-testid={testId}>
-      <option value="">any node</option>
-      {#each nodes as id (id)}<option value={id}>{session.nameOf(id)}</option>{/each}
-    </select></label
-  >
+{#snippet nodeChoice(label: string, end: "from" | "to")}
+  {@const words = (id: NodeId | "") => (id === "" ? "any node" : session.nameOf(id))}
+  {@const pick = (id: NodeId | "") => change({ [end]: id || undefined })}
+  <Choice {label} of={["" as const, ...nodes]} {words} value={filter[end] ?? ""} {pick} testid="lab-wire-{end}" />
 {/snippet}
 
 <section class="stack" aria-label="The log of messages" data-testid="lab-wire">
   <div class="fields">
-    <label
-      >Outcome
-      <select
-        value={filter.fate}
-        onchange={(event) => change({ fate: WIRE_FATES.find((fate) => fate === event.currentTarget.value) ?? "any" })}
-        data-testid="lab-wire-fate"
-      >
-        {#each WIRE_FATES as fate (fate)}<option value={fate}>{FATES[fate]}</option>{/each}
-      </select></label
-    >
+    <Choice
+      label="Outcome"
+      of={WIRE_FATES}
+      words={(fate) => FATES[fate]}
+      value={filter.fate}
+      pick={(fate) => change({ fate })}
+      testid="lab-wire-fate"
+    />
     <label
       >Key contains
       <input
@@ -94,7 +78,7 @@
   <details bind:open={showsMore}>
     <summary>By kind and node</summary>
     <div class="stack">
-      <div class="kinds" role="group" aria-label="Kinds; if none is chosen, all except pings and gossip">
+      <div class="kinds row" role="group" aria-label="Kinds; if none is chosen, all except pings and gossip">
         {#each ALL_FAMILIES as family (family)}
           <button class="plain" aria-pressed={filter.families.has(family)} onclick={() => toggle(family)}>
             <svg viewBox="-8 -8 16 16" width="16" height="16" aria-hidden="true"
@@ -105,8 +89,8 @@
         {/each}
       </div>
       <div class="fields">
-        {@render nodeChoice("From", filter.from, "lab-wire-from", (from) => change({ from }))}
-        {@render nodeChoice("To", filter.to, "lab-wire-to", (to) => change({ to }))}
+        {@render nodeChoice("From", "from")}
+        {@render nodeChoice("To", "to")}
       </div>
       <label class="row"
         ><input
@@ -145,7 +129,7 @@
         : "No message fits. Of those that have ended, the latest two thousand are kept."}
     </p>
   {:else}
-    <ul class="list" data-testid="lab-flights">
+    <ul class="list tight" data-testid="lab-flights">
       {#each log.listed as { flight, family } (flight.id)}
         {@const size = bytesOf(flight.id)}
         <li>
@@ -183,8 +167,6 @@
 
 <style>
   .kinds {
-    display: flex;
-    flex-wrap: wrap;
     gap: 0.25rem;
   }
   .kinds button,
@@ -192,10 +174,6 @@
     border-color: var(--line);
     font-weight: 500;
     color: var(--ink);
-  }
-  .list {
-    display: grid;
-    gap: 0.25rem;
   }
   .list button {
     width: 100%;

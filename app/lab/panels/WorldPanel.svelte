@@ -1,9 +1,9 @@
 <!-- The world as a whole: a link to this run, cuts between groups, loss, the server, load, and a new cluster. -->
 <script lang="ts">
   import { untrack } from "svelte";
-  import type { LabOptions } from "../../../src/lab/worlds/options.ts";
   import { fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
+  import Choice from "./Choice.svelte";
 
   let { session }: { session: LabSession } = $props();
 
@@ -28,7 +28,7 @@
   let hot = $state(false);
 
   const LOAD = { bucket: "load", keys: 100, forMs: 600_000 } as const;
-  const load = $derived((void scene.number, scene.world.load));
+  const load = $derived(scene.world.load);
 
   const up = $derived(scene.nodes.filter(({ state }) => state !== "gone" && state !== "wiped"));
   const other = $derived(up.map(({ name }) => name).filter((name) => !sideA.includes(name)));
@@ -40,21 +40,10 @@
       capacity: 1,
       zone: `z${(i % Math.max(1, zones)) + 1}`,
     }));
-    const options: LabOptions = {
-      ...session.options,
-      seed,
-      // The server comes last, so that the ring is the same without it.
-      nodes: server ? [...nodes, { name: "srv", capacity: 0, zone: "srv" }] : nodes,
-      parameters: {
-        n,
-        r,
-        w,
-        partitions,
-        placement,
-        tokensPerNode: placement === 3 ? 0 : Math.max(1, Math.round(partitions / size)),
-      },
-    };
-    session.begin(options);
+    // The server comes last, so that the ring is the same without it.
+    if (server) nodes.push({ name: "srv", capacity: 0, zone: "srv" });
+    const tokensPerNode = placement === 3 ? 0 : Math.max(1, Math.round(partitions / size));
+    session.begin({ ...session.options, seed, nodes, parameters: { n, r, w, partitions, placement, tokensPerNode } });
   }
   function toggle(name: string): void {
     sideA = sideA.includes(name) ? sideA.filter((each) => each !== name) : [...sideA, name];
@@ -212,12 +201,7 @@
       <label>N, copies of each key <input type="number" min="1" max="9" bind:value={n} data-testid="lab-n" /></label>
       <label>R, answers to a get <input type="number" min="1" max="9" bind:value={r} data-testid="lab-r" /></label>
       <label>W, answers to a put <input type="number" min="1" max="9" bind:value={w} data-testid="lab-w" /></label>
-      <label>
-        Partitions, the parts of the ring
-        <select bind:value={partitions}
-          >{#each [8, 16, 32, 64, 128, 256] as count (count)}<option value={count}>{count}</option>{/each}</select
-        >
-      </label>
+      <Choice label="Partitions, the parts of the ring" of={[8, 16, 32, 64, 128, 256]} bind:value={partitions} />
       <label>
         Placement
         <select bind:value={placement} data-testid="lab-placement">
@@ -226,15 +210,10 @@
           <option value={3}>3: equal shares, equal partitions</option>
         </select>
       </label>
-      <label
-        >Seed of the random draws <input
-          type="number"
-          min="0"
-          max="4294967295"
-          bind:value={seed}
-          data-testid="lab-seed"
-        /></label
-      >
+      <label>
+        Seed of the random draws
+        <input type="number" min="0" max="4294967295" bind:value={seed} data-testid="lab-seed" />
+      </label>
     </div>
     <label class="row"
       ><input type="checkbox" bind:checked={server} data-testid="lab-with-server" /> with a server outside of the ring, which
@@ -255,9 +234,5 @@
     border-color: var(--fault);
     background: var(--fault-paper);
     color: var(--fault);
-  }
-  input[type="range"] {
-    width: 100%;
-    accent-color: var(--act);
   }
 </style>

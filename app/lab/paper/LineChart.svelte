@@ -15,23 +15,19 @@
     yOf,
   } from "./chart.ts";
 
-  let {
-    label,
-    places,
-    series,
-    axis,
-    ticks,
-  }: {
+  interface Props {
     label: string;
     places: readonly string[];
     series: readonly Series[];
     axis: Axis;
     ticks: readonly number[];
-  } = $props();
+  }
+  let { label, places, series, axis, ticks }: Props = $props();
 
   /** With more places than this, the dots are smaller. */
   const ROOMY = 12;
   const DASHES = ["", "8 4", "2 4", "10 3 2 3"];
+  const scale = $derived(places.length > ROOMY ? " scale(0.7)" : "");
 </script>
 
 {#snippet dot(at: number)}
@@ -56,9 +52,7 @@
         {#each each.values as value, place (place)}
           {#if value !== undefined}
             <g
-              transform="translate({xOf(place, places.length)} {yOf(value, axis)}){places.length > ROOMY
-                ? ' scale(0.7)'
-                : ''}"
+              transform="translate({xOf(place, places.length)} {yOf(value, axis)}){scale}"
               class="dot"
               data-value={value}
             >

@@ -5,7 +5,7 @@
 <script lang="ts">
   import type { LatencyFigures, PartOfDay } from "../../../src/paper/figures/latencies.ts";
   import LineChart from "./LineChart.svelte";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { figures }: { figures: LatencyFigures } = $props();
 
@@ -17,13 +17,10 @@
   const noon = $derived(served.byHour[NOON]!);
   const early = $derived(served.byHour[EARLY]!);
   const places = $derived(
-    served.parts.map((_, i) =>
-      i % served.byHour.length === 0
-        ? `day ${i / served.byHour.length + 1}`
-        : i % served.byHour.length === NOON
-          ? "12 h"
-          : "",
-    ),
+    served.parts.map((_, i) => {
+      const perDay = served.byHour.length;
+      return i % perDay === 0 ? `day ${i / perDay + 1}` : i % perDay === NOON ? "12 h" : "";
+    }),
   );
   const series = $derived([
     { name: "reads, 99.9%", values: served.parts.map(({ reads }) => reads.p999Ms) },
@@ -70,61 +67,49 @@
   axis={{ least: 0, most: 200, isLogarithmic: false }}
   ticks={[0, 50, 100, 150, 200]}
 />
-<Scroll label="Figure 4 in numbers">
-  <table data-testid="paper-hours">
-    <caption>Milliseconds that callers waited, by the time of day, all {served.days} days together</caption>
-    <thead
-      ><tr
-        ><th scope="col">Hours</th><th scope="col">Requests a second</th><th scope="col">Reads, mean</th><th scope="col"
-          >Reads, 99.9%</th
-        ><th scope="col">Writes, mean</th><th scope="col">Writes, 99.9%</th></tr
-      ></thead
-    >
-    <tbody class="numbers">
-      {#each served.byHour as part (part.fromHour)}
-        <tr>
-          <th scope="row">{hours(part)}</th>
-          {#each [part.perSecond, part.reads.meanMs, part.reads.p999Ms, part.writes.meanMs, part.writes.p999Ms] as value, i (i)}
-            <td>{value.toFixed(1)}</td>
-          {/each}
-        </tr>
+<Table
+  label="Figure 4 in numbers"
+  caption="Milliseconds that callers waited, by the time of day, all {served.days} days together"
+  columns={["Hours", "Requests a second", "Reads, mean", "Reads, 99.9%", "Writes, mean", "Writes, 99.9%"]}
+  numbers
+  data-testid="paper-hours"
+>
+  {#each served.byHour as part (part.fromHour)}
+    {@const { perSecond, reads, writes } = part}
+    <tr>
+      <th scope="row">{hours(part)}</th>
+      {#each [perSecond, reads.meanMs, reads.p999Ms, writes.meanMs, writes.p999Ms] as value, i (i)}
+        <td>{value.toFixed(1)}</td>
       {/each}
-    </tbody>
-  </table>
-</Scroll>
+    </tr>
+  {/each}
+</Table>
 <p>
   Where does the wave come from? From requests that queue at disks. Spread the same requests evenly, or send a quarter
   of them, and it is gone:
 </p>
-<Scroll label="Figure 4 without its wave">
-  <table data-testid="paper-controls">
-    <caption>Mean latency in milliseconds, from {hours(early)} and from {hours(noon)}</caption>
-    <thead
-      ><tr
-        ><th scope="col">Load</th><th scope="col">Reads, early</th><th scope="col">Reads, about noon</th><th scope="col"
-          >Writes, early</th
-        ><th scope="col">Writes, about noon</th></tr
-      ></thead
-    >
-    <tbody class="numbers">
-      {#each [served, ...controls] as { world, byHour } (world)}
-        <tr data-world={world}>
-          <th scope="row">{WORDS[world]}</th>
-          {#each ["reads", "writes"] as const as of (of)}
-            {#each [EARLY, NOON] as part (part)}<td>{byHour[part]![of].meanMs.toFixed(1)}</td>{/each}
-          {/each}
-        </tr>
+<Table
+  label="Figure 4 without its wave"
+  caption="Mean latency in milliseconds, from {hours(early)} and from {hours(noon)}"
+  columns={["Load", "Reads, early", "Reads, about noon", "Writes, early", "Writes, about noon"]}
+  numbers
+  data-testid="paper-controls"
+>
+  {#each [served, ...controls] as { world, byHour } (world)}
+    <tr data-world={world}>
+      <th scope="row">{WORDS[world]}</th>
+      {#each ["reads", "writes"] as const as of (of)}
+        {#each [EARLY, NOON] as part (part)}<td>{byHour[part]![of].meanMs.toFixed(1)}</td>{/each}
       {/each}
-    </tbody>
-  </table>
-</Scroll>
+    </tr>
+  {/each}
+</Table>
 <p class="small soft">
   What differs: we simulate {served.days} days instead of 30, and a day takes {dayMs / 60_000} minutes. Each hour has its
   full rate of requests, but takes only {dayMs / 24_000} seconds, while the nodes’ own work runs at its usual pace. We chose
   by hand how busy each hour is. The disks are simulated, too: each has one arm, which needs 5 to 15 ms for a request and
-  stalls at one in 200. So compare the wave, not the milliseconds. About noon the 99.9th percentile is {times(
-    noon.reads,
-  )} times the mean for reads and
+  stalls at one in 200. So compare the wave, not the milliseconds. About noon the 99.9th percentile is
+  {times(noon.reads)} times the mean for reads and
   {times(noon.writes)} times for writes, early in the morning {times(early.reads)} and {times(early.writes)}: less than
   the paper’s order of magnitude. The paper’s objects had many sizes, ours have one. And because a caller waits for only
   2 of 3 answers, one stalled disk is hardly ever noticed.

@@ -9,8 +9,9 @@
   import LineChart from "./LineChart.svelte";
   import PaperLatencies from "./PaperLatencies.svelte";
   import PaperVersions from "./PaperVersions.svelte";
-  import Scroll from "../bench/Scroll.svelte";
   import json from "./paper-results.json";
+  import Table from "../../components/Table.svelte";
+  import ShareBar from "./ShareBar.svelte";
 
   // A test checks that the file has this shape.
   const results = json as unknown as PaperResults;
@@ -33,7 +34,7 @@
 
 <svelte:head><title>The paper's results · Tabring Lab</title></svelte:head>
 
-<main class="stack" data-testid="paper">
+<main class="stack article" data-testid="paper">
   <header class="stack">
     <p class="brand"><a href="#/">Tabring</a></p>
     <h1>The paper's results, and ours</h1>
@@ -71,29 +72,20 @@
       axis={{ least: 1, most: 1_000, isLogarithmic: true }}
       ticks={[1, 10, 100, 1_000]}
     />
-    <Scroll label="Figure 5 in numbers">
-      <table>
-        <caption>Milliseconds from a put to its answer, over the whole run; and what a power failure lost</caption>
-        <thead
-          ><tr
-            ><th scope="col">Mode</th><th scope="col">Median</th><th scope="col">99%</th><th scope="col">99.9%</th><th
-              scope="col">Lost when the power failed</th
-            ></tr
-          ></thead
-        >
-        <tbody class="numbers">
-          {#each figure5 as each (each.mode)}
-            {@const loss = losses.find(({ mode, fault }) => mode === each.mode && fault === "power fails")}
-            <tr data-mode={each.mode} data-tail={each.p999Ms}>
-              <th scope="row">{each.mode}</th><td>{ms(each.p50Ms)}</td><td>{ms(each.p99Ms)}</td><td
-                >{ms(each.p999Ms)}</td
-              >
-              <td>{loss === undefined ? "" : `${loss.lost} of ${loss.acknowledged} puts`}</td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Figure 5 in numbers"
+      caption="Milliseconds from a put to its answer, over the whole run; and what a power failure lost"
+      columns={["Mode", "Median", "99%", "99.9%", "Lost when the power failed"]}
+      numbers
+    >
+      {#each figure5 as each (each.mode)}
+        {@const loss = losses.find(({ mode, fault }) => mode === each.mode && fault === "power fails")}
+        <tr data-mode={each.mode} data-tail={each.p999Ms}>
+          <th scope="row">{each.mode}</th><td>{ms(each.p50Ms)}</td><td>{ms(each.p99Ms)}</td><td>{ms(each.p999Ms)}</td>
+          <td>{loss === undefined ? "" : `${loss.lost} of ${loss.acknowledged} puts`}</td>
+        </tr>
+      {/each}
+    </Table>
     <p class="small soft">
       What differs: our disks are simulated. Now and then one stalls and delays the requests behind it, which causes our
       slowest puts. The paper shows a day with its peak; our load is even.
@@ -110,41 +102,22 @@
       <strong>Here:</strong> 30 nodes, N = 3, each placement with as many tokens as fit into the same metadata (what every
       node must know about the ring).
     </p>
-    <Scroll label="Figure 6 in numbers">
-      <table>
-        <caption>Share of the nodes out of balance: mean over clusters (lowest to highest)</caption>
-        <thead
-          ><tr
-            ><th scope="col">Placement</th><th scope="col">Keys</th><th scope="col">Low load</th><th scope="col"
-              >Eight times as much</th
-            ></tr
-          ></thead
-        >
-        <tbody class="numbers">
-          {#each figure6 as each (`${each.placement} ${each.keys}`)}
-            <tr
-              data-placement={each.placement}
-              data-keys={each.keys}
-              data-low={each.low.mean}
-              data-high={each.high.mean}
-            >
-              <th scope="row">{each.placement}</th>
-              <td>{each.keys === "zipf" ? "few are hot" : "all alike"}</td>
-              <td
-                ><svg class="bar" viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true"
-                  ><rect width={100 * each.low.mean} height="10" /></svg
-                >{percent(each.low.mean)} ({percent(each.low.least)} to {percent(each.low.most)})</td
-              >
-              <td
-                ><svg class="bar" viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true"
-                  ><rect width={100 * each.high.mean} height="10" /></svg
-                >{percent(each.high.mean)} ({percent(each.high.least)} to {percent(each.high.most)})</td
-              >
-            </tr>
+    <Table
+      label="Figure 6 in numbers"
+      caption="Share of the nodes out of balance: mean over clusters (lowest to highest)"
+      columns={["Placement", "Keys", "Low load", "Eight times as much"]}
+      numbers
+    >
+      {#each figure6 as each (`${each.placement} ${each.keys}`)}
+        <tr data-placement={each.placement} data-keys={each.keys} data-low={each.low.mean} data-high={each.high.mean}>
+          <th scope="row">{each.placement}</th>
+          <td>{each.keys === "zipf" ? "few are hot" : "all alike"}</td>
+          {#each [each.low, each.high] as { mean, least, most }, i (i)}
+            <td><ShareBar share={mean} minWidth="6rem" />{percent(mean)} ({percent(least)} to {percent(most)})</td>
           {/each}
-        </tbody>
-      </table>
-    </Scroll>
+        </tr>
+      {/each}
+    </Table>
     <p class="small soft">
       What differs: the paper measures half-hours of a day in production; we measure windows with a fixed number of
       requests. If few keys are hot, that is very popular, their owners are busy with every placement, and more requests
@@ -171,28 +144,21 @@
       axis={{ least: 0.3, most: 1, isLogarithmic: false }}
       ticks={[0.4, 0.6, 0.8, 1]}
     />
-    <Scroll label="Figure 8 in numbers">
-      <table>
-        <caption>Efficiency at so many bytes of metadata, 30 nodes, N = 3</caption>
-        <thead
-          ><tr
-            ><th scope="col">Bytes</th>{#each PLACEMENTS as placement (placement)}<th scope="col"
-                >Placement {placement}</th
-              >{/each}</tr
-          ></thead
-        >
-        <tbody class="numbers">
-          {#each sizes as size (size)}
-            <tr data-size={size}>
-              <th scope="row">{size}</th>
-              {#each PLACEMENTS as placement (placement)}
-                <td>{efficiency(size, placement)?.toFixed(3) ?? "none fits"}</td>
-              {/each}
-            </tr>
+    <Table
+      label="Figure 8 in numbers"
+      caption="Efficiency at so many bytes of metadata, 30 nodes, N = 3"
+      columns={["Bytes", ...PLACEMENTS.map((placement) => `Placement ${placement}`)]}
+      numbers
+    >
+      {#each sizes as size (size)}
+        <tr data-size={size}>
+          <th scope="row">{size}</th>
+          {#each PLACEMENTS as placement (placement)}
+            <td>{efficiency(size, placement)?.toFixed(3) ?? "none fits"}</td>
           {/each}
-        </tbody>
-      </table>
-    </Scroll>
+        </tr>
+      {/each}
+    </Table>
     <p class="small soft">
       What differs: the bytes are those of our own encoding, in which a token of placement 2 takes four. This is a large
       part of why it falls behind. With hardly one partition for each node, placement 3 cannot be even either, and is
@@ -210,28 +176,21 @@
       <strong>The paper:</strong> a client that knows the members can ask an owner directly. This saves a network hop and
       the load balancer.
     </p>
-    <Scroll label="Table 2">
-      <table>
-        <caption>Milliseconds: ours, and the paper's in brackets</caption>
-        <thead
-          ><tr
-            ><th scope="col">Coordination</th><th scope="col">Reads, 99.9%</th><th scope="col">Writes, 99.9%</th><th
-              scope="col">Reads, mean</th
-            ><th scope="col">Writes, mean</th></tr
-          ></thead
-        >
-        <tbody class="numbers">
-          {#each table2 as { coordination, reads, writes } (coordination)}
-            {@const paper = paperTable2[coordination]}
-            <tr data-coordination={coordination}>
-              <th scope="row">{coordination}</th>
-              <td>{ms(reads.p999)} ({paper.reads.p999})</td><td>{ms(writes.p999)} ({paper.writes.p999})</td>
-              <td>{ms(reads.mean)} ({paper.reads.mean})</td><td>{ms(writes.mean)} ({paper.writes.mean})</td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Table 2"
+      caption="Milliseconds: ours, and the paper's in brackets"
+      columns={["Coordination", "Reads, 99.9%", "Writes, 99.9%", "Reads, mean", "Writes, mean"]}
+      numbers
+    >
+      {#each table2 as { coordination, reads, writes } (coordination)}
+        {@const paper = paperTable2[coordination]}
+        <tr data-coordination={coordination}>
+          <th scope="row">{coordination}</th>
+          <td>{ms(reads.p999)} ({paper.reads.p999})</td><td>{ms(writes.p999)} ({paper.writes.p999})</td>
+          <td>{ms(reads.mean)} ({paper.reads.mean})</td><td>{ms(writes.mean)} ({paper.writes.mean})</td>
+        </tr>
+      {/each}
+    </Table>
     <p class="small soft">
       What differs: our load balancer takes no time, and the delays of messages are drawn from a fixed distribution.
       Client-driven coordination is faster here, too, but by less, because it saves only the hop.
@@ -240,31 +199,8 @@
 </main>
 
 <style>
-  main {
-    max-width: 64rem;
-    margin: 0 auto;
-    padding: var(--gap-l) var(--gap);
-    gap: var(--gap-l);
-    grid-template-columns: minmax(0, 1fr);
-  }
+  main,
   .card {
     grid-template-columns: minmax(0, 1fr);
-  }
-  .brand {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-style: italic;
-  }
-  .lead {
-    font-size: var(--lead);
-  }
-  .bar {
-    display: block;
-    width: 100%;
-    min-width: 6rem;
-    height: 0.6rem;
-  }
-  .bar rect {
-    fill: var(--act);
   }
 </style>

@@ -1,7 +1,8 @@
 <!-- Section 6.3 of the paper: how many versions of a cart reads see, and what causes them. -->
 <script lang="ts">
   import type { Cause, VersionCounts, VersionFigures } from "../../../src/paper/figures/versions-read.ts";
-  import Scroll from "../bench/Scroll.svelte";
+  import Table from "../../components/Table.svelte";
+  import ShareBar from "./ShareBar.svelte";
 
   let { figures, paper }: { figures: VersionFigures; paper: readonly number[] } = $props();
 
@@ -33,38 +34,27 @@
   writes, and is away for a quarter of a minute. A robot does the same without any pause. Nodes that fail: every 20 seconds
   one crashes, for 8 seconds. A cut: every 30 seconds two of six nodes are cut off, for 5 seconds.
 </p>
-<Scroll label="Versions in numbers">
-  <table>
-    <caption>Reads by the number of versions that they saw; those that saw several, by cause</caption>
-    <thead
-      ><tr
-        ><th scope="col">Who writes</th>{#each VERSIONS as word (word)}<th scope="col">{word}</th>{/each}<th scope="col"
-          >Several</th
-        ><th scope="col">Of reads</th>{#each causes as cause (cause)}<th scope="col">{CAUSES[cause]}</th>{/each}</tr
-      ></thead
-    >
-    <tbody class="numbers">
-      <tr class="paper" data-population="the paper">
-        <th scope="row">the paper's customers</th>
-        {#each paper as share (share)}<td>{share}%</td>{/each}
-        <td colspan="5">not told apart; the shares add up to 99.941%</td>
-      </tr>
-      {#each figures.counts as each (each.population)}
-        <tr data-population={each.population} data-saw={each.saw.join(" ")}>
-          <th scope="row">{each.population}</th>
-          {#each each.saw as count, i (i)}<td>{percent(count / readsOf(each))}</td>{/each}
-          <td
-            ><svg class="bar" viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true"
-              ><rect width={100 * severalOf(each)} height="10" /></svg
-            >{percent(severalOf(each))}</td
-          >
-          <td>{readsOf(each)}</td>
-          {#each causes as cause (cause)}<td>{each.because[cause]}</td>{/each}
-        </tr>
-      {/each}
-    </tbody>
-  </table>
-</Scroll>
+<Table
+  label="Versions in numbers"
+  caption="Reads by the number of versions that they saw; those that saw several, by cause"
+  columns={["Who writes", ...VERSIONS, "Several", "Of reads", ...Object.values(CAUSES)]}
+  numbers
+>
+  <tr class="paper" data-population="the paper">
+    <th scope="row">the paper's customers</th>
+    {#each paper as share (share)}<td>{share}%</td>{/each}
+    <td colspan="5">not told apart; the shares add up to 99.941%</td>
+  </tr>
+  {#each figures.counts as each (each.population)}
+    <tr data-population={each.population} data-saw={each.saw.join(" ")}>
+      <th scope="row">{each.population}</th>
+      {#each each.saw as count, i (i)}<td>{percent(count / readsOf(each))}</td>{/each}
+      <td><ShareBar share={severalOf(each)} minWidth="4rem" />{percent(severalOf(each))}</td>
+      <td>{readsOf(each)}</td>
+      {#each causes as cause (cause)}<td>{each.because[cause]}</td>{/each}
+    </tr>
+  {/each}
+</Table>
 <p class="small soft">
   How we tell the cause: for every two versions we know when their writers had read, and when their writes were
   answered. <em>Written at once</em>: neither could know of the other. <em>Read missed it</em>: the later writer read
@@ -82,15 +72,6 @@
 <style>
   .paper :is(th, td) {
     border-bottom-width: 2px;
-  }
-  .bar {
-    display: block;
-    width: 100%;
-    min-width: 4rem;
-    height: 0.6rem;
-  }
-  .bar rect {
-    fill: var(--act);
   }
   em {
     font-style: normal;

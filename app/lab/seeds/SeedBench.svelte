@@ -12,6 +12,6 @@
   const seeded = untrack(() => new SeedVisit(place));
 </script>
 
-<Bench run={undefined} lesson={undefined} predicted={[]} {seeded}>
+<Bench {seeded}>
   {#snippet status(session)}<SeedStatus {session} {seeded} />{/snippet}
 </Bench>

@@ -35,16 +35,16 @@
 </script>
 
 <section
-  class="card row status"
+  class="card row world-status"
   aria-label="The seed"
   data-testid="lab-seed-status"
   data-seed={seeded.place.seed}
   data-over={verdict !== undefined}
 >
-  <p class="grow">
+  <p>
     <strong>Seed {seeded.place.seed}</strong> of the simulator: {world.shape}.
     {#if verdict !== undefined}
-      <strong class:bad={world.failure !== undefined} data-testid="lab-seed-verdict"
+      <strong class:broken={world.failure !== undefined} data-testid="lab-seed-verdict"
         >{world.failure === undefined ? `Finished: ${verdict}.` : `Broken: ${verdict}`}</strong
       >
     {:else}
@@ -59,14 +59,7 @@
 </section>
 
 <style>
-  .status {
-    gap: var(--gap-s) var(--gap);
-  }
-  .grow {
-    flex: 1 1 20rem;
-    overflow-wrap: anywhere;
-  }
-  .bad {
+  .broken {
     color: var(--fault);
   }
 </style>

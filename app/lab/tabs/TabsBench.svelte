@@ -3,7 +3,6 @@
   import { onDestroy, untrack } from "svelte";
   import Bench from "../bench/Bench.svelte";
   import TabsStatus from "./TabsStatus.svelte";
-  import TabsTimeBar from "./TabsTimeBar.svelte";
   import { TabsVisit } from "./tabs-visit.ts";
 
   let { cluster }: { cluster: string } = $props();
@@ -13,7 +12,6 @@
   onDestroy(() => tabs.close());
 </script>
 
-<Bench run={undefined} lesson={undefined} predicted={[]} {tabs}>
+<Bench {tabs}>
   {#snippet status(session)}<TabsStatus {session} {tabs} />{/snippet}
-  {#snippet time(session)}<TabsTimeBar {session} />{/snippet}
 </Bench>

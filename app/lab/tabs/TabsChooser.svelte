@@ -10,7 +10,7 @@
 <svelte:head><title>Real tabs · Tabring Lab</title></svelte:head>
 
 <main class="stack" data-testid="lab-tabs-chooser">
-  <header>
+  <header class="row">
     <p class="brand"><a href="#/">Tabring</a></p>
     <h1>The lab on real tabs</h1>
     <WorldSwitch here="tabs" cluster={undefined} />
@@ -18,16 +18,12 @@
   {#await known then invites}
     {#if invites.length > 0}
       <p>Choose a cluster. Its tabs must be open in this browser; the lab asks them what they do.</p>
-      <ul class="known">
+      <ul class="snug">
         {#each invites as { cluster } (cluster)}
+          {@const href = fragmentOfPlace({ page: "tabs", cluster })}
           <li class="card row">
             <span class="name">{cluster}</span>
-            <a
-              class="button"
-              href={fragmentOfPlace({ page: "tabs", cluster })}
-              data-cluster={cluster}
-              aria-label="Look at {cluster}">Look at it</a
-            >
+            <a class="button" {href} data-cluster={cluster} aria-label="Look at {cluster}">Look at it</a>
           </li>
         {/each}
       </ul>
@@ -54,22 +50,11 @@
     padding: var(--gap);
   }
   header {
-    display: flex;
-    flex-wrap: wrap;
     align-items: baseline;
     gap: var(--gap-s) var(--gap);
   }
-  .brand {
-    font-family: var(--serif);
-    font-size: var(--lead);
-    font-style: italic;
-  }
   h1 {
     font-size: var(--title);
-  }
-  .known {
-    display: grid;
-    gap: var(--gap-s);
   }
   /* Gives the name its own line instead of breaking it beside the button. */
   .name {

@@ -16,10 +16,9 @@
   void rememberedInvites().then((known) => (invite = known.find(({ cluster }) => cluster === tabs.cluster)));
 
   const scene = $derived(session.scene);
-  const reporting = $derived((void scene.number, scene.nodes.filter(({ id }) => tabs.recording.reports(id))));
+  const reporting = $derived(scene.nodes.filter(({ id }) => tabs.recording.reports(id)));
   const hearsay = $derived(
-    (void scene.number,
-    scene.nodes.filter(({ id, state }) => state === "running" && !tabs.recording.reports(id)).map(({ name }) => name)),
+    scene.nodes.filter(({ id, state }) => state === "running" && !tabs.recording.reports(id)).map(({ name }) => name),
   );
   const missing = $derived((void scene.number, tabs.recording.missing));
 
@@ -28,11 +27,9 @@
     (void scene.number,
     tabs.recording.tabs.flatMap(({ id, name, faults }) => {
       const last = faults.at(-1)?.what;
-      const words =
-        last === undefined || !tabs.recording.reports(id) ? [] : faultWords(last, (node) => session.nameOf(node));
-      return last === undefined || words.length === 0
-        ? []
-        : [{ name, faults: last, words: `${name} ${listed(words)}` }];
+      if (last === undefined || !tabs.recording.reports(id)) return [];
+      const words = faultWords(last, session.nameOf);
+      return words.length === 0 ? [] : [{ name, faults: last, words: `${name} ${listed(words)}` }];
     })),
   );
 
@@ -47,8 +44,13 @@
   }
 </script>
 
-<section class="card row status" aria-label="The tabs" data-testid="lab-tabs-status" data-reporting={reporting.length}>
-  <p class="grow">
+<section
+  class="card row world-status"
+  aria-label="The tabs"
+  data-testid="lab-tabs-status"
+  data-reporting={reporting.length}
+>
+  <p>
     <strong>{tabs.cluster}</strong>:
     {#if reporting.length === 0}
       no tab reports. Open the cluster in another tab of this browser{scene.nodes.length === 0
@@ -71,7 +73,7 @@
       >{/if}
   </p>
   {#if faulty.length > 0}
-    <p class="grow faults" role="status" data-testid="lab-faults-on" data-count={faulty.length}>
+    <p class="bad" role="status" data-testid="lab-faults-on" data-count={faulty.length}>
       Faults set on purpose: {faulty.map(({ words }) => words).join("; ")}.
     </p>
     <button data-testid="lab-end-faults" onclick={endFaults}>End these faults</button>
@@ -82,17 +84,3 @@
     <button data-testid="lab-open-tab" onclick={openTab}>Open one more tab</button>
   {/if}
 </section>
-
-<style>
-  .status {
-    gap: var(--gap-s) var(--gap);
-  }
-  .faults {
-    color: var(--fault);
-    font-weight: 600;
-  }
-  .grow {
-    flex: 1 1 20rem;
-    overflow-wrap: anywhere;
-  }
-</style>

@@ -1,0 +1,22 @@
+<!-- Shows a part of the page whose code is loaded on demand, with a text while it loads and one if it fails to. -->
+<script lang="ts" generics="Given extends Record<string, unknown>">
+  import type { Component } from "svelte";
+
+  type Props = { code: Promise<{ default: Component<Given> }>; props: Given; waiting?: string; failed: string };
+  let { code, props, waiting, failed }: Props = $props();
+</script>
+
+{#await code}
+  {#if waiting !== undefined}<p role="status">{waiting}</p>{/if}
+{:then { default: Part }}
+  <Part {...props} />
+{:catch}
+  <p role="alert">{failed} Reload the page when the server is back.</p>
+{/await}
+
+<style>
+  p {
+    padding: var(--gap-l) var(--gap);
+    text-align: center;
+  }
+</style>
