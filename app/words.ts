@@ -69,7 +69,8 @@ const STATE_WORDS: Readonly<Record<StoreStatus["state"], string>> = {
 
 const BY_CODE: Readonly<Record<string, string>> = {
   "wrong-secret":
-    "This link does not belong to the cluster: the secret in it is wrong. Nothing was exchanged. Ask for the link again.",
+    "This link does not belong to the cluster: the secret in it is wrong. Nothing was exchanged. " +
+    "Ask for the link again.",
   "not-ready":
     "This node cannot do that now: it is starting, stopped, or handing data over. What was kept before is safe. " +
     "The line at the top of the page says more.",
@@ -131,9 +132,14 @@ export function openingWords(error: unknown): string {
 export function refusalWords(error: unknown): string {
   switch (errorCode(error)) {
     case "wrong-secret":
-      return "Somebody tried to link to this tab without knowing the cluster’s secret, and was turned away. No data was exchanged.";
+      return (
+        "Somebody tried to link to this tab without knowing the cluster’s secret, and was turned away. " +
+        "No data was exchanged."
+      );
     case "protocol-version":
-      return "A tab that runs another version of this page tried to link to this one, and was turned away. Reload both.";
+      return (
+        "A tab that runs another version of this page tried to link to this one, and was " + "turned away. Reload both."
+      );
     default:
       return "Another tab sent something that this one could not understand, and was turned away. It changed nothing.";
   }

@@ -76,8 +76,8 @@
       <QrCode text={link} label="The link for your class" />
       <LocalAddress />
       <label class="check">
-        <input type="checkbox" data-testid="teach-light" bind:checked={light} /> Join as light clients, which store no data
-        for others (best for phones)
+        <input type="checkbox" data-testid="teach-light" bind:checked={light} />
+        Join as light clients, which store no data for others (best for phones)
       </label>
     </div>
     <div class="stack">

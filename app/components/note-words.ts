@@ -35,7 +35,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
     `Wrote a new version of ${key} (number ${counter}${fresh ? ", as a fresh writer" : ""}).`,
   merged: ({ changed, key, purpose, siblings }) =>
     changed
-      ? `Received ${key} through a ${purpose === "write" ? "put" : purpose}${siblings > 1 ? `; it has ${siblings} versions now` : ""}.`
+      ? `Received ${key} through a ${purpose === "write" ? "put" : purpose}` +
+        `${siblings > 1 ? `; it has ${siblings} versions now` : ""}.`
       : `Received ${key} again, with nothing new.`,
   "read-repair": ({ key, to }) => `Repaired ${key} at ${shortNode(to)}, whose copy was out of date.`,
   "membership-changed": ({ change, node }) =>
@@ -43,7 +44,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
       ? "Leaves the cluster, after giving its data to the other nodes."
       : `Removed ${shortNode(node)} from the cluster.`,
   "grace-over": ({ node, silentMs }) =>
-    `Removes ${shortNode(node)}: neither this node nor most others have reached it for ${Math.round(silentMs / 1_000)} s.`,
+    `Removes ${shortNode(node)}: neither this node nor most others have reached it for ` +
+    `${Math.round(silentMs / 1_000)} s.`,
   "hint-entrusted": ({ key, target, to }) =>
     `Is leaving, so it passes the hint of ${key} for ${shortNode(target)} on to ${shortNode(to)}.`,
   "hint-kept": ({ key, target }) => `Keeps a write of ${key} for ${shortNode(target)}, which is away (a hint).`,
@@ -70,7 +72,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "peer-up": ({ peer }) => `Hears ${shortNode(peer)}.`,
   "peer-suspect": ({ peer }) => `Has not heard ${shortNode(peer)} for a while; asks others.`,
   load: ({ level, slow }) =>
-    `Tells the others how busy it is: level ${level}${slow.length > 0 ? `; sees ${slow.map(shortNode).join(", ")} answer late` : ""}.`,
+    `Tells the others how busy it is: level ${level}` +
+    `${slow.length > 0 ? `; sees ${slow.map(shortNode).join(", ")} answer late` : ""}.`,
   "tokens-swapped": ({ tokens }) => `Gave ${count(tokens, "token")} to other owners, to even out the load.`,
   "peer-gray": ({ peer }) => `Others hear ${shortNode(peer)}, this node does not.`,
   "peer-down": ({ peer }) => `Thinks that ${shortNode(peer)} is down.`,
@@ -78,7 +81,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
     `${shortNode(peer)} answers pings, but not requests. This node still asks it, but does not wait for it.`,
   "peer-prompt": ({ peer }) => `${shortNode(peer)} answers requests in time again.`,
   admission: ({ share, why }) =>
-    `Background work has ${Math.max(1, Math.round(share * 100))}% of its speed while people use this node: ${ADMISSION_WORDS[why]}.`,
+    `Background work has ${Math.max(1, Math.round(share * 100))}% of its speed while people use this node: ` +
+    `${ADMISSION_WORDS[why]}.`,
   "late-dropped": ({ from }) => `Dropped a late message from ${shortNode(from)}.`,
   "peer-limited": ({ peer }) => `Refused a request of ${shortNode(peer)}, which sends too many at once.`,
   "clock-jump": ({ gapMs }) => `Was asleep for ${Math.round(gapMs / 1_000)} s, and connects to the others again.`,
@@ -101,7 +105,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "protocol-shared": ({ version }) =>
     `All members can use version ${version} of the protocol now, which is the newest that they share.`,
   "older-peer": ({ peer, message }) =>
-    `${shortNode(peer)} runs an older version of this page: done without ${OLDER_WORDS[message] ?? "what it does not know"}.`,
+    `${shortNode(peer)} runs an older version of this page: done without ` +
+    `${OLDER_WORDS[message] ?? "what it does not know"}.`,
   "not-read": ({ by, message }) =>
     `${shortNode(by)} runs an older version of this page, which cannot read a ${message}, so none was sent.`,
   damaged: ({ key }) => `The copy of ${key} on this disk is damaged; the others still have it.`,
@@ -112,7 +117,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "caught-up": ({ keys, peer, records }) =>
     keys === 0
       ? `Asked ${shortNode(peer)} what had changed while one of the two was away: nothing.`
-      : `Caught up from the recent writes of ${shortNode(peer)}: it named ${count(keys, "key")}, and ${count(records, "record")} had to be fetched.`,
+      : `Caught up from the recent writes of ${shortNode(peer)}: it named ${count(keys, "key")}, and ` +
+        `${count(records, "record")} had to be fetched.`,
   "log-gap": ({ peer }) =>
     `The recent writes of ${shortNode(peer)} do not reach back far enough; their trees are compared instead.`,
   "leaf-corrected": () => "Checked its own records, found a wrong checksum, and corrected it.",

@@ -13,7 +13,11 @@ import { pause } from "./waiting.ts";
 import { sessionCodec, type Session } from "./records.ts";
 
 const RETRY_MS = 1_000;
-const NAMES = ["ada", "bela", "chidi", "dora", "emil", "fatma", "goran", "hana", "ines", "jonas", "kofi", "lena", "mina", "nils", "olga", "pavel", "rosa", "sana", "tomas", "yuki"]; // prettier-ignore
+// prettier-ignore
+const NAMES = [
+  "ada", "bela", "chidi", "dora", "emil", "fatma", "goran", "hana", "ines", "jonas",
+  "kofi", "lena", "mina", "nils", "olga", "pavel", "rosa", "sana", "tomas", "yuki",
+];
 
 export class SessionState {
   readonly #sessions: Bucket<Session>;

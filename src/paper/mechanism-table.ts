@@ -93,7 +93,10 @@ export function formatTable(rows: readonly Row[]): string {
 export function formatCounts(rows: readonly Row[]): string {
   const counts = countVerdicts(rows);
   const tests = new Set(rows.flatMap((row) => row.tests.map(nameOf)));
-  return `${rows.length} rows: ${verdicts.map((verdict) => `${counts[verdict]} ${verdict}`).join(", ")}; ${tests.size} tests`;
+  return (
+    `${rows.length} rows: ${verdicts.map((verdict) => `${counts[verdict]} ${verdict}`).join(", ")}; ` +
+    `${tests.size} tests`
+  );
 }
 
 /** Everything that is known about one row. */

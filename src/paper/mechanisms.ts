@@ -54,7 +54,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D1: {
     from: "Dynamo 4.1",
     title:
-      "get returns all conflicting versions and an opaque context, which the next put passes back; a context of another key is refused",
+      "get returns all conflicting versions and an opaque context, which the next put passes back; a context of " +
+      "another key is refused",
     source: [
       "src/store.ts",
       "src/wire/context.ts",
@@ -78,14 +79,16 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D4: {
     from: "Dynamo 4.2",
     title:
-      "consistent hashing: the first node clockwise from a key owns it, and a node that joins or leaves moves only its own share",
+      "consistent hashing: the first node clockwise from a key owns it, and a node that joins or leaves " +
+      "moves only its own share",
     source: ["src/core/ring/placement.ts", "src/core/ring/token-claims.ts", "src/core/ring/ring.ts"],
     invariants: ["placement"],
   },
   D5: {
     from: "Dynamo 4.2",
     title:
-      "virtual nodes: each node has many tokens, in proportion to its capacity, so that many others share the load of a lost node",
+      "virtual nodes: each node has many tokens, in proportion to its capacity, so that many others share " +
+      "the load of a lost node",
     source: ["src/core/ring/placement.ts", "src/core/ring/token-claims.ts"],
   },
   D6: {
@@ -96,7 +99,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["partition dropped in placement 1"],
     commands: ["paper:balance"],
     limits:
-      "Tokens are rounded to Q slots, so that nodes always store, compare and move one of Q equal parts. So a join never scans a whole disk or rebuilds a tree, which this strategy costs in the paper.",
+      "Tokens are rounded to Q slots, so that nodes always store, compare and move one of Q equal parts. So a join " +
+      "never scans a whole disk or rebuilds a tree, which this strategy costs in the paper.",
   },
   D7: {
     from: "Dynamo 6.2",
@@ -108,7 +112,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D8: {
     from: "Dynamo 6.2",
     title:
-      "strategy 3, the default: Q equal partitions, Q/S tokens for each node; a joining node takes tokens from others, and a leaving one distributes its own",
+      "strategy 3, the default: Q equal partitions, Q/S tokens for each node; a joining node takes tokens from " +
+      "others, and a leaving one distributes its own",
     source: [
       "src/core/ring/token-claims.ts",
       "src/core/ring/token-spacing.ts",
@@ -118,16 +123,20 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["partition held", "partition dropped"],
     invariants: ["placement"],
     limits:
-      "The coordination that the paper requires is a versioned claim for each token, merged by gossip. Tokens of a leaving node go to the nodes with the fewest, not to random ones. A partition is a range of keys in one store, not a file of its own.",
+      "The coordination that the paper requires is a versioned claim for each token, merged by gossip. Tokens of a " +
+      "leaving node go to the nodes with the fewest, not to random ones. A partition is a range of keys in one " +
+      "store, not a file of its own.",
   },
   D9: {
     from: "Dynamo 6.2, figure 8",
     title:
-      "load balancing efficiency by the size of the membership metadata, for the three strategies with 30 nodes and N=3",
+      "load balancing efficiency by the size of the membership metadata, for the three strategies " +
+      "with 30 nodes and N=3",
     source: ["src/paper/figures/balance.ts"],
     commands: ["paper:balance"],
     limits:
-      "The paper does not give its unit of size: both entries and encoded bytes are shown, and they rank the strategies slightly differently.",
+      "The paper does not give its unit of size: both entries and encoded bytes are shown, and they rank the " +
+      "strategies slightly differently.",
   },
   D10: {
     from: "Dynamo 6.2, figure 6",
@@ -139,7 +148,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     ],
     commands: ["paper:balance"],
     limits:
-      "The fair share depends on a node's capacity. The paper's 20% and 10% describe Amazon's traffic; the figures here come from random keys.",
+      "The fair share depends on a node's capacity. The paper's 20% and 10% describe Amazon's traffic; the figures " +
+      "here come from random keys.",
   },
   D11: {
     from: "Dynamo 4.2, 6.6",
@@ -158,7 +168,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D13: {
     from: "Dynamo 4.3",
     title:
-      "the preference list is longer than N, contains each node once, is the same everywhere, and spreads over data centres",
+      "the preference list is longer than N, contains each node once, is the same everywhere, and " +
+      "spreads over data centres",
     source: ["src/core/ring/ring.ts", "src/core/ring/token-spacing.ts"],
     limits: "A data centre is a zone here: by default one browser profile on one device.",
   },
@@ -181,16 +192,19 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D16: {
     from: "Dynamo 4.5",
     title:
-      "put: the coordinator creates a new version, stores it and sends it to the N highest-ranked reachable nodes; it is done when W have it",
+      "put: the coordinator creates a new version, stores it and sends it to the N highest-ranked reachable nodes; " +
+      "it is done when W have it",
     source: ["src/core/requests/put-coordinator.ts", "src/core/replica/replica.ts", "src/core/replica/mint.ts"],
     invariants: ["durable-before-ack", "no-lost-write", "unique-dots"],
     limits:
-      "The coordinator sends the record while it is storing it, and counts itself once it is durable. With more than N holders the quorums grow.",
+      "The coordinator sends the record while it is storing it, and counts itself once it is durable. With more than " +
+      "N holders the quorums grow.",
   },
   D17: {
     from: "Dynamo 4.5",
     title:
-      "get: the coordinator asks the N highest-ranked reachable nodes, and answers after R replies with all causally unrelated versions",
+      "get: the coordinator asks the N highest-ranked reachable nodes, and answers after R replies with all " +
+      "causally unrelated versions",
     source: ["src/core/requests/get-coordinator.ts"],
     points: ["siblings read", "get saw 2 versions"],
     invariants: ["no-fabrication", "strict-quorum"],
@@ -198,7 +212,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D18: {
     from: "Dynamo 5",
     title:
-      "each read is a state machine: send, wait, fail at the timeout, gather the versions, reconcile them, create the context",
+      "each read is a state machine: send, wait, fail at the timeout, gather the versions, reconcile " +
+      "them, create the context",
     source: ["src/core/requests/get-coordinator.ts", "src/core/requests/hedging.ts"],
     scenarios: ["quorum-lost-and-regained"],
     points: ["get failed", "put failed"],
@@ -207,7 +222,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D19: {
     from: "Dynamo 5",
     title:
-      "read repair: after the answer, the state machine sends the newest version to replicas that returned an older one",
+      "read repair: after the answer, the state machine sends the newest version to replicas that " +
+      "returned an older one",
     source: ["src/core/requests/get-coordinator.ts"],
     scenarios: ["read-repair-and-a-newer-write"],
     points: ["read repaired"],
@@ -216,12 +232,14 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D20: {
     from: "Dynamo 4.5, 6",
     title:
-      "R + W > N gives overlapping quorums; a request is as slow as the slowest of its R or W replicas; (3,2,2), (3,1,3), (3,3,1)",
+      "R + W > N gives overlapping quorums; a request is as slow as the slowest of its R or W replicas; " +
+      "(3,2,2), (3,1,3), (3,3,1)",
     source: ["src/core/requests/quorum.ts", "src/core/requests/request-quorum.ts"],
     scenarios: ["sloppy-quorum-is-not-strict"],
     invariants: ["strict-quorum", "read-your-writes"],
     limits:
-      "R + W > N is not strong consistency: stand-ins break the overlap, and concurrent writes become siblings even with it.",
+      "R + W > N is not strong consistency: stand-ins break the overlap, and concurrent writes become " +
+      "siblings even with it.",
   },
   D21: {
     from: "Dynamo 4.6",
@@ -234,7 +252,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D22: {
     from: "Dynamo 4.6",
     title:
-      "hinted handoff: a stand-in stores the replica with a hint for its owner, apart from its own data, delivers it, then deletes it",
+      "hinted handoff: a stand-in stores the replica with a hint for its owner, apart from its own data, " +
+      "delivers it, then deletes it",
     source: ["src/core/handoff/hinted-handoff.ts", "src/core/handoff/hint-index.ts"],
     scenarios: ["hinted-handoff", "hint-of-a-stand-in", "hint-after-a-join", "full-hint-store", "hint-removal-failed"],
     points: ["hint kept", "hint delivered", "hint entrusted", "hint re-routed", "hint refused"],
@@ -243,16 +262,19 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D23: {
     from: "Dynamo 4.4",
     title:
-      "vector clocks: a list of (node, counter); a version is an ancestor if all its counters are at most those of the other, otherwise both are siblings; versions are immutable",
+      "vector clocks: a list of (node, counter); a version is an ancestor if all its counters are at most those of " +
+      "the other, otherwise both are siblings; versions are immutable",
     source: ["src/paper/clocks/vector-clock.ts", "src/core/replica/dvvset.ts", "src/paper/clocks/clock-schedules.ts"],
     scenarios: ["false-siblings"],
     limits:
-      "The store uses dotted version vectors. Plain clocks run only in the lessons, because they lose a write if two clients use one coordinator.",
+      "The store uses dotted version vectors. Plain clocks run only in the lessons, because they lose a write if two " +
+      "clients use one coordinator.",
   },
   D24: {
     from: "Dynamo 4.4, figure 3",
     title:
-      "the example of versions D1 to D5: a context joins the clocks of all versions that were read, and a write with it replaces them all",
+      "the example of versions D1 to D5: a context joins the clocks of all versions that were read, and a write with " +
+      "it replaces them all",
     source: ["src/core/replica/dvvset.ts", "src/paper/clocks/clock-schedules.ts"],
     scenarios: ["figure-3"],
   },
@@ -265,7 +287,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D26: {
     from: "Dynamo 4.4",
     title:
-      "syntactic and semantic reconciliation; the merged cart never loses an added item, but removed items can come back",
+      "syntactic and semantic reconciliation; the merged cart never loses an added item, but " +
+      "removed items can come back",
     source: ["src/core/replica/dvvset.ts", "src/reconcile/cart-union.ts", "src/reconcile/cart-comparison.ts"],
     scenarios: ["cart-in-two-halves", "one-cart-two-checkouts"],
     points: ["three siblings merged"],
@@ -301,12 +324,14 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["trees evened out", "leaf corrected", "tree exchange failed"],
     invariants: ["convergence"],
     limits:
-      "A node of the tree is a 52-bit sum of the digests below it, which detects accidents but not forgeries. Trees are never rebuilt; the scrub corrects wrong sums.",
+      "A node of the tree is a 52-bit sum of the digests below it, which detects accidents but not forgeries. Trees " +
+      "are never rebuilt; the scrub corrects wrong sums.",
   },
   D30: {
     from: "Dynamo 4.8.1",
     title:
-      "membership changes only explicitly, and is stored on disk; an unreachable node stays a member, and no failure moves data; a tab that stays closed may be removed after a grace period",
+      "membership changes only explicitly, and is stored on disk; an unreachable node stays a member, and no failure " +
+      "moves data; a tab that stays closed may be removed after a grace period",
     source: [
       "src/core/membership/membership.ts",
       "src/core/membership/membership-change.ts",
@@ -319,26 +344,31 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     faults: ["leaves", "removals", "newcomers", "long-absences"],
     invariants: ["placement", "departure"],
     limits:
-      "Automatic removal is off by default. A departure is stored with its time and its author; joins have no time. The last 512 departures are kept.",
+      "Automatic removal is off by default. A departure is stored with its time and its author; joins have no time. " +
+      "The last 512 departures are kept.",
   },
   D31: {
     from: "Dynamo 4.8.1",
     title:
-      "gossip: each node reconciles its view with one random peer each second, so that news reaches all nodes after about log n rounds",
+      "gossip: each node reconciles its view with one random peer each second, so that news reaches all nodes " +
+      "after about log n rounds",
     source: ["src/core/membership/gossip.ts"],
     points: ["ring views differed"],
     invariants: ["convergence", "quiet"],
     limits:
-      "In addition to the round each second, a change is sent to three peers at once. The fan-out is a setting, by default 1.",
+      "In addition to the round each second, a change is sent to three peers at once. The fan-out is a " +
+      "setting, by default 1.",
   },
   D32: {
     from: "notes on Dynamo 4.8.1",
     title:
-      "gossip by versions in three messages: the versions, then newer entries and requests for others, then the requested entries",
+      "gossip by versions in three messages: the versions, then newer entries and requests for others, then " +
+      "the requested entries",
     source: ["src/core/membership/gossip.ts", "src/core/membership/membership.ts"],
     scenarios: ["claims-before-claimant"],
     limits:
-      "An entry contains tokens, held partitions, protocol versions and whether the tab is hidden. A digest is sent first, so that equal views cost one message. Load has messages of its own.",
+      "An entry contains tokens, held partitions, protocol versions and whether the tab is hidden. A digest is sent " +
+      "first, so that equal views cost one message. Load has messages of its own.",
   },
   D33: {
     from: "Dynamo 4.8.1",
@@ -349,7 +379,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D34: {
     from: "Dynamo 4.8.3",
     title:
-      "failure detection is local: each node judges its peers by their answers, and tries failed ones again from time to time",
+      "failure detection is local: each node judges its peers by their answers, and tries failed ones " +
+      "again from time to time",
     source: ["src/core/membership/failure-detector.ts", "src/core/load/slow-peers.ts"],
     scenarios: ["two-members-without-the-seed", "frozen-tab"],
     points: ["peer suspected", "peer slow", "peer prompt again"],
@@ -401,7 +432,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D39: {
     from: "Dynamo 6.1, figure 5",
     title:
-      "buffered writes: replicas write from a queue in memory, and one of N commits durably without delaying the coordinator",
+      "buffered writes: replicas write from a queue in memory, and one of N commits durably without " +
+      "delaying the coordinator",
     source: [
       "src/core/replica/write-buffer.ts",
       "src/core/requests/put-coordinator.ts",
@@ -414,7 +446,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["no-lost-write", "durable-before-ack"],
     commands: ["paper:durability"],
     limits:
-      "Figure 5 uses simulated disks. The buffer is off by default, has a maximum size, and is written to disk within a tenth of a second.",
+      "Figure 5 uses simulated disks. The buffer is off by default, has a maximum size, and is written to disk " +
+      "within a tenth of a second.",
   },
   D40: {
     from: "Dynamo 2.2, 6.1, figure 4",
@@ -428,12 +461,14 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     commands: ["paper:latencies", "bench", "paper:coordination"],
     invariants: ["statistics"],
     limits:
-      "The paper's 300 ms and 200 ms belong to its machines and are no goal here. Figure 4 shows three compressed days on simulated disks.",
+      "The paper's 300 ms and 200 ms belong to its machines and are no goal here. Figure 4 shows three compressed " +
+      "days on simulated disks.",
   },
   D41: {
     from: "Dynamo 6.4, table 2",
     title:
-      "client-driven coordination: a client fetches the membership from a random node every 10 s, and at once if it is outdated",
+      "client-driven coordination: a client fetches the membership from a random node every 10 s, and at " +
+      "once if it is outdated",
     source: ["src/core/light-client.ts", "src/core/membership/view-refresh.ts", "src/paper/figures/coordination.ts"],
     points: ["light client answered", "light client told that it is stale", "light client learned what changed"],
     commands: ["paper:coordination"],
@@ -462,7 +497,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D43: {
     from: "Dynamo 6.5",
     title:
-      "admission control: background work gets time slices depending on the latency of client requests, disks and queues",
+      "admission control: background work gets time slices depending on the latency of client " +
+      "requests, disks and queues",
     source: ["src/core/load/admission.ts"],
     scenarios: ["admission-control"],
     points: ["background work slowed down", "background work sped up", "background work waited"],
@@ -472,7 +508,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "Dynamo 7",
     title: "the outcome: 99.9995% of requests answered without a time-out, and no data loss",
     lesson:
-      "This is the result of two years at Amazon, which no test can repeat. But every cluster can measure the same: answered, refused and timed-out requests, for each node and in total.",
+      "This is the result of two years at Amazon, which no test can repeat. But every cluster can measure the same: " +
+      "answered, refused and timed-out requests, for each node and in total.",
     source: ["src/core/statistics/statistics.ts"],
     invariants: ["no-lost-write", "statistics"],
   },
@@ -480,14 +517,17 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "notes on Dynamo",
     title: "CAP, PACELC and BASE; relational stores, the GFS master and CRAQ as contrasts",
     lesson:
-      "When the network is cut, a store must choose. Dynamo accepts writes on both sides and shows two versions later; a store with one master refuses them on the smaller side. Even without a cut there is a trade-off: waiting for fewer replies is faster but may miss writes.",
+      "When the network is cut, a store must choose. Dynamo accepts writes on both sides and shows two versions " +
+      "later; a store with one master refuses them on the smaller side. Even without a cut there is a trade-off: " +
+      "waiting for fewer replies is faster but may miss writes.",
     source: ["docs/guarantees.md"],
     scenarios: ["cart-in-two-halves", "sloppy-quorum-is-not-strict", "quorum-lost-and-regained"],
   },
   D46: {
     from: "notes on Dynamo 4.8",
     title:
-      "outdated views are tolerated: a node that is asked for a key it no longer owns forwards the request to the owner",
+      "outdated views are tolerated: a node that is asked for a key it no longer owns forwards the " +
+      "request to the owner",
     source: ["src/core/requests/forwarding.ts", "src/core/node.ts"],
     points: [
       "request handed on",
@@ -511,12 +551,14 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["load told", "tokens moved off a hot node"],
     invariants: ["placement"],
     limits:
-      "An operator reviews and starts the plan, in placement 3 only. Tokens are swapped in pairs. A single hot partition stays hot at its N owners.",
+      "An operator reviews and starts the plan, in placement 3 only. Tokens are swapped in pairs. A single hot " +
+      "partition stays hot at its N owners.",
   },
   D48: {
     from: "Dynamo 2.3, 5",
     title:
-      "every node coordinates requests, tracks membership and failures, and stores data; all nodes are equal, and none is the master",
+      "every node coordinates requests, tracks membership and failures, and stores data; all nodes are equal, " +
+      "and none is the master",
     source: ["src/core/node.ts"],
     faults: ["crashes", "seed-outages", "closed-tabs"],
     invariants: ["served"],
@@ -524,7 +566,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D49: {
     from: "notes on Dynamo 4.4, 6",
     title:
-      "physical clocks: clock skew can be reduced but never removed, so the latest timestamp need not belong to the last write",
+      "physical clocks: clock skew can be reduced but never removed, so the latest timestamp need not " +
+      "belong to the last write",
     source: ["src/reconcile/last-write-wins.ts", "src/core/replica/mint.ts"],
     scenarios: ["last-write-wins-under-skew"],
     faults: ["skewed-clocks"],
@@ -534,27 +577,36 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "Dynamo 2.1, 2.3",
     title: "assumptions: one trusted administration, weak isolation, failures are normal, hosts differ",
     lesson:
-      "The same holds here, as the documentation says: everyone with the invite link is trusted, there is no isolation across keys, any tab may end at any time, and capacities differ.",
+      "The same holds here, as the documentation says: everyone with the invite link is trusted, there is no " +
+      "isolation across keys, any tab may end at any time, and capacities differ.",
     source: ["docs/guarantees.md"],
   },
   D51: {
     from: "Dynamo 6.6; notes on Dynamo",
     title:
-      "criticism: the complete routing table at each node, special seed nodes, attacks on hash rings, and a leaking abstraction",
+      "criticism: the complete routing table at each node, special seed nodes, attacks on hash rings, " +
+      "and a leaking abstraction",
     lesson:
-      "All of it applies here: the table limits a cluster to hundreds of nodes, the demo's server is the seed, members trust each other, and applications see siblings. In return, the cluster keeps running without the seed, outsiders must prove that they know the secret, and positions depend on keys, not on nodes.",
+      "All of it applies here: the table limits a cluster to hundreds of nodes, the demo's server is the seed, " +
+      "members trust each other, and applications see siblings. In return, the cluster keeps running without the " +
+      "seed, outsiders must prove that they know the secret, and positions depend on keys, not on nodes.",
     source: ["docs/guarantees.md"],
   },
   E1: {
     from: "DynamoDB 3",
     title: "tables, items with a partition key and a sort key, secondary indexes, transactions",
-    out: "This is another data model, and needs coordination across keys, which an always writable store cannot guarantee. The closest thing here is a bucket of keys.",
+    out:
+      "This is another data model, and needs coordination across keys, which an always writable store cannot " +
+      "guarantee. The closest thing here is a bucket of keys.",
   },
   E2: {
     from: "DynamoDB 3",
     title:
-      "a partition is a consensus group over three zones: Multi-Paxos, a leader with a lease, strong reads at the leader",
-    out: "Dynamo works without consensus: there is no leader and no lease, and any W reachable nodes accept a write. The price is siblings; with a leader it is the time without one.",
+      "a partition is a consensus group over three zones: Multi-Paxos, a leader with a lease, " +
+      "strong reads at the leader",
+    out:
+      "Dynamo works without consensus: there is no leader and no lease, and any W reachable nodes accept a write. " +
+      "The price is siblings; with a leader it is the time without one.",
   },
   E3: {
     from: "DynamoDB 4",
@@ -572,23 +624,29 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "DynamoDB 4.1.2",
     title: "adaptive capacity: throttled partitions get more capacity, by proportional control",
     lesson:
-      "It corrects limits that were distributed in advance and too evenly. Here nothing is distributed, so there is nothing to adapt. What remains is feedback: the share of background work is halved when clients wait too long, and grows in steps otherwise.",
+      "It corrects limits that were distributed in advance and too evenly. Here nothing is distributed, so there is " +
+      "nothing to adapt. What remains is feedback: the share of background work is halved when clients wait too " +
+      "long, and grows in steps otherwise.",
     source: ["src/core/load/admission.ts"],
   },
   E6: {
     from: "DynamoDB 4.2",
     title:
-      "global admission control: tokens are stored and refilled locally, servers may restart at any time, and further limits protect each node",
+      "global admission control: tokens are stored and refilled locally, servers may restart at any time, and " +
+      "further limits protect each node",
     source: ["src/core/load/peer-limits.ts"],
     points: ["peer limited"],
     limits:
-      "There is no account over all nodes: each refills by its own clock, so a peer may use its full share at every node. The further limit is `requestsMax` of a node.",
+      "There is no account over all nodes: each refills by its own clock, so a peer may use its full share at every " +
+      "node. The further limit is `requestsMax` of a node.",
   },
   E7: {
     from: "DynamoDB 4.4",
     title: "a hot partition is split by the requests for its keys; this does not help with a single hot key or a scan",
     lesson:
-      "Here the ring always has Q equal partitions, so that the position of a key depends only on its hash. With few popular keys their owners are hot in every placement, as the figure shows; a split does not help with a single hot key either.",
+      "Here the ring always has Q equal partitions, so that the position of a key depends only on its hash. With few " +
+      "popular keys their owners are hot in every placement, as the figure shows; a split does not help with a " +
+      "single hot key either.",
     source: ["src/paper/figures/balance.ts"],
     commands: ["paper:balance"],
   },
@@ -604,7 +662,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["log did not cover"],
     invariants: ["catch-up"],
     limits:
-      "The log has keys and digests without values, and exists only in memory: a restart begins a new one, and tells the peers. There are no automatic archives, only exports.",
+      "The log has keys and digests without values, and exists only in memory: a restart begins a new one, and tells " +
+      "the peers. There are no automatic archives, only exports.",
   },
   E10: {
     from: "DynamoDB 5.1",
@@ -621,7 +680,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["damaged record found", "read mended"],
     faults: ["flipped-bits"],
     limits:
-      "In messages, values and records have their own checksums; the rest is protected by DTLS, or by the encryption of a relayed link.",
+      "In messages, values and records have their own checksums; the rest is protected by DTLS, or by the " +
+      "encryption of a relayed link.",
   },
   E12: {
     from: "DynamoDB 5.3",
@@ -656,7 +716,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["archive finished", "looked back at an acknowledged put", "past not covered"],
     invariants: ["archive", "look-back"],
     limits:
-      "Consistent for each partition, not across them; points in time depend on the writers' clocks. A rewind works in place, a restore into any bucket or cluster.",
+      "Consistent for each partition, not across them; points in time depend on the writers' clocks. A rewind works " +
+      "in place, a restore into any bucket or cluster.",
   },
   E15: {
     from: "DynamoDB 6",
@@ -671,7 +732,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["no-lost-write", "durable-before-ack", "disk-monotonic"],
     commands: ["sim"],
     limits:
-      "A killed tab loses its memory and its unfinished transactions. Only the simulator also loses the caches of the operating system.",
+      "A killed tab loses its memory and its unfinished transactions. Only the simulator also loses the caches of " +
+      "the operating system.",
   },
   E16: {
     from: "DynamoDB 6.2",
@@ -703,7 +765,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["protocol"],
     commands: ["sim"],
     limits:
-      "The recorded older build runs in the simulator and over links within one process. Two builds in real tabs are not tested together.",
+      "The recorded older build runs in the simulator and over links within one process. Two builds in real tabs are " +
+      "not tested together.",
   },
   E19: {
     from: "DynamoDB 6.5",
@@ -723,7 +786,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "DynamoDB 3, 4.3",
     title: "separate services for metadata, routing, automatic administration and storage",
     lesson:
-      "Here each tab does all of this, and none administrates the others. A light client is a router without storage, each node repairs and places its own data, and people are told which nodes are out of balance.",
+      "Here each tab does all of this, and none administrates the others. A light client is a router without " +
+      "storage, each node repairs and places its own data, and people are told which nodes are out of balance.",
     source: ["src/core/node.ts", "src/core/light-client.ts"],
   },
   E22: {
@@ -732,7 +796,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: ["e2e/bench/closed-loop.ts", "e2e/bench/run.ts", "src/driver/request.ts"],
     commands: ["bench"],
     limits:
-      "Three tabs on one machine are compared with a minimal handwritten store, so only the ratios matter. Keys are uniform. There is no batch get.",
+      "Three tabs on one machine are compared with a minimal handwritten store, so only the ratios matter. Keys are " +
+      "uniform. There is no batch get.",
   },
 };
 

@@ -46,7 +46,8 @@ export class MalformedCartError extends TabringError {
   constructor(reason: string) {
     super(
       "malformed-cart",
-      `This version of the cart cannot be read: ${reason}. It was left unchanged and the other versions are safe. Reconcile without it, or find out who wrote it.`,
+      `This version of the cart cannot be read: ${reason}. It was left unchanged and the other versions are safe. ` +
+        "Reconcile without it, or find out who wrote it.",
     );
   }
 }
@@ -56,7 +57,8 @@ export class CartTooLargeError extends TabringError {
   constructor(bytes: number) {
     super(
       "cart-too-large",
-      `The cart has ${bytes} bytes, over the limit of ${CART_BYTES_MAX}. The change was not saved; the cart before it is safe. Continue with a new cart id.`,
+      `The cart has ${bytes} bytes, over the limit of ${CART_BYTES_MAX}. The change was not saved; the cart before ` +
+        "it is safe. Continue with a new cart id.",
     );
   }
 }

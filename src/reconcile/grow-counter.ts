@@ -57,7 +57,8 @@ export function encodeCounter(counter: GrowCounter): Uint8Array {
   const bytes = encodeJson(toJson(counter));
   if (bytes.length > COUNTER_BYTES_MAX)
     throw new MalformedCounterError(
-      `The counter has ${counter.size} writers, more than fit into ${COUNTER_BYTES_MAX} bytes. Nothing was written. Continue with a new key.`,
+      `The counter has ${counter.size} writers, more than fit into ${COUNTER_BYTES_MAX} bytes. Nothing was ` +
+        "written. Continue with a new key.",
     );
   return bytes;
 }
@@ -72,6 +73,7 @@ export function decodeCounter(bytes: Uint8Array): GrowCounter {
     if (isCanonical(toJson(counter), bytes)) return counter;
   }
   throw new MalformedCounterError(
-    "These bytes are not a sales counter of this version. They were left unchanged. Start again from zero, or find out who wrote them.",
+    "These bytes are not a sales counter of this version. They were left unchanged. Start again from zero, or " +
+      "find out who wrote them.",
   );
 }

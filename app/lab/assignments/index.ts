@@ -65,7 +65,9 @@ const owners = assignment("owners", "Whose key is it?", ({ names, key }) => ({
     moves: [],
     read: (world) => walkOf(world, key).owners,
   },
-  why: "The hash of a key, a number computed from its name, leads to a token on the ring. From there the walk goes clockwise until it has found N different nodes: the owners. Type the key into the Key panel to see it.",
+  why:
+    "The hash of a key, a number computed from its name, leads to a token on the ring. From there the walk goes " +
+    "clockwise until it has found N different nodes: the owners. Type the key into the Key panel to see it.",
 }));
 
 const hintKeeper = assignment("hint-keeper", "Who keeps the hint?", ({ draws, options, names, key }) => {
@@ -74,7 +76,9 @@ const hintKeeper = assignment("hint-keeper", "Who keeps the hint?", ({ draws, op
   const caller = draws.one(names.filter((name) => name !== away));
   return {
     panel: "key",
-    question: `Node ${away} crashes. Fifteen seconds later, when all nodes have noticed, somebody writes ${key} at ${caller}. Which node keeps the hint for ${away}, the write that it misses?`,
+    question:
+      `Node ${away} crashes. Fifteen seconds later, when all nodes have noticed, somebody writes ${key} at ` +
+      `${caller}. Which node keeps the hint for ${away}, the write that it misses?`,
     task: {
       by: "choosing",
       choices: [...asChoices(names), { id: "none", words: "none: the write fails" }],
@@ -85,7 +89,9 @@ const hintKeeper = assignment("hint-keeper", "Who keeps the hint?", ({ draws, op
         return keepers.length === 0 ? ["none"] : keepers;
       },
     },
-    why: "The first node after the owners in the walk replaces the one that is away. It keeps the write with a note for whom it is. It does not matter which node received the request.",
+    why:
+      "The first node after the owners in the walk replaces the one that is away. It keeps the write with a note for " +
+      "whom it is. It does not matter which node received the request.",
   };
 });
 
@@ -106,7 +112,10 @@ const lacking = assignment("lacking-owner", "Which owner lacks it?", ({ draws, o
     ],
     key: "carts/nobody",
     panel: "trace",
-    question: `${key} was written, then ${away} crashed, and ${key} was written again${backFor === 0 ? "" : `; ${away} came back ${backFor / 1_000} seconds ago`}. Which owners lack the last write now?`,
+    question:
+      `${key} was written, then ${away} crashed, and ${key} was written again` +
+      `${backFor === 0 ? "" : `; ${away} came back ${backFor / 1_000} seconds ago`}. Which owners ` +
+      "lack the last write now?",
     task: {
       by: "choosing",
       choices: [...asChoices(walk.owners), { id: "none", words: "none of them" }],
@@ -117,7 +126,9 @@ const lacking = assignment("lacking-owner", "Which owner lacks it?", ({ draws, o
         return lack.length === 0 ? ["none"] : lack;
       },
     },
-    why: "Another node keeps the missed write as a hint. It delivers the hint when it notices that the owner is back, which takes a moment.",
+    why:
+      "Another node keeps the missed write as a hint. It delivers the hint when it notices that the owner is back, " +
+      "which takes a moment.",
   };
 });
 
@@ -136,7 +147,8 @@ const versions = assignment("versions-found", "How many versions?", ({ draws, na
   }
   return {
     panel: "versions",
-    question: `One after the other: ${told.join("; ")}. How many versions of ${key} does a read at ${reader!} then find?`,
+    question:
+      `One after the other: ${told.join("; ")}. How many versions of ${key} does a read at ` + `${reader!} then find?`,
     task: {
       by: "choosing",
       choices: Array.from({ length: writes }, (_, i) => ({ id: String(i + 1), words: String(i + 1) })),
@@ -144,7 +156,9 @@ const versions = assignment("versions-found", "How many versions?", ({ draws, na
       moves: [...before, get(reader!, key), wait(1_000)],
       read: (world) => [String(lastFound(world, key).length)],
     },
-    why: "A write replaces only the versions that its writer had read. All others stay beside it, however late the write comes.",
+    why:
+      "A write replaces only the versions that its writer had read. All others stay beside it, however " +
+      "late the write comes.",
   };
 });
 
@@ -155,7 +169,9 @@ const quorum = assignment("acknowledged", "Is it acknowledged?", ({ draws, names
   const w = 1 + draws.below(3);
   return {
     panel: "request",
-    question: `The network is cut: ${[...side].sort().join(", ")} on one side, all others on the other. When both sides have noticed, somebody writes ${key} at ${caller} and waits for ${w} of N = 3 answers. What happens?`,
+    question:
+      `The network is cut: ${[...side].sort().join(", ")} on one side, all others on the other. When both sides have ` +
+      `noticed, somebody writes ${key} at ${caller} and waits for ${w} of N = 3 answers. What happens?`,
     task: {
       by: "choosing",
       choices: [
@@ -171,7 +187,9 @@ const quorum = assignment("acknowledged", "Is it acknowledged?", ({ draws, names
       ],
       read: (world) => [answers(world, key).at(-1)?.event.outcome === "ok" ? "ok" : "failed"],
     },
-    why: "A sloppy quorum counts the first reachable nodes of the walk, owners or not. So the write succeeds if this side has enough nodes, whichever they are.",
+    why:
+      "A sloppy quorum counts the first reachable nodes of the walk, owners or not. So the write succeeds if this " +
+      "side has enough nodes, whichever they are.",
   };
 });
 
@@ -180,7 +198,9 @@ const makeVersions = assignment("make-versions", "Make versions stand side by si
   return {
     before: [put(names[0]!, key, "the first", "none"), wait(1_000)],
     panel: "key",
-    question: `There is one version of ${key}. Make every disk that has the key hold exactly ${wanted} versions, side by side.`,
+    question:
+      `There is one version of ${key}. Make every disk that has the key hold exactly ${wanted} ` +
+      "versions, side by side.",
     task: {
       by: "doing",
       isDone: (world) => {

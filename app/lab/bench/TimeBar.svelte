@@ -67,8 +67,8 @@
     <p class="small soft" data-testid="lab-behind" data-present={isPresent}>
       {#if isPresent}This is the present. Real tabs cannot be stopped or taken back in time, but you can pause and
         replay this recording of them.
-      {:else}{spanWords(Math.max(0, scene.endsAt - scene.now))} behind the present. The tabs continue, and what you do happens
-        now.{/if}
+      {:else}{spanWords(Math.max(0, scene.endsAt - scene.now))}
+        behind the present. The tabs continue, and what you do happens now.{/if}
     </p>
   {:else if scene.upcoming > 0}
     <p class="small" role="status">

@@ -10,13 +10,19 @@ import { type Move, get, put, wait } from "../lessons/lesson.ts";
 
 /** Dune and Emma. */
 export const BOTH_HAVE =
-  '[1,"ada",[["dune",1],["emma",1]],[["aaaaaaaaaaaaaaa0",2]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]],["emma",[["aaaaaaaaaaaaaaa0",2,2]]]],"0102aad5aad5aad52a002801056974656d730464756e65017d012801056974656d7304656d6d61017d0100"]';
+  '[1,"ada",[["dune",1],["emma",1]],[["aaaaaaaaaaaaaaa0",2]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]],' +
+  '["emma",[["aaaaaaaaaaaaaaa0",2,2]]]],"0102aad5aad5aad52a002801056974656d730464756e65017d01' +
+  '2801056974656d7304656d6d61017d0100"]';
 /** Ulysses was added. */
 export const LAPTOP_HAS =
-  '[1,"laptop",[["dune",1],["emma",1],["ulysses",1]],[["aaaaaaaaaaaaaaa0",2],["bbbbbbbbbbbbbbb0",1]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]],["emma",[["aaaaaaaaaaaaaaa0",2,2]]],["ulysses",[["bbbbbbbbbbbbbbb0",1,1]]]],"0201bbf7eeddbbf72e002801056974656d7307756c7973736573017d0102aad5aad5aad52a002801056974656d730464756e65017d012801056974656d7304656d6d61017d0100"]';
+  '[1,"laptop",[["dune",1],["emma",1],["ulysses",1]],[["aaaaaaaaaaaaaaa0",2],["bbbbbbbbbbbbbbb0",1]],' +
+  '[["dune",[["aaaaaaaaaaaaaaa0",1,1]]],["emma",[["aaaaaaaaaaaaaaa0",2,2]]],["ulysses",[["bbbbbbbbbbbbbbb0",1,1]]]],' +
+  '"0201bbf7eeddbbf72e002801056974656d7307756c7973736573017d0102aad5aad5aad52a002801056974656d730464756e65017d01' +
+  '2801056974656d7304656d6d61017d0100"]';
 /** Emma was removed. */
 export const PHONE_HAS =
-  '[1,"phone",[["dune",1]],[["aaaaaaaaaaaaaaa0",2]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]]],"0102aad5aad5aad52a002801056974656d730464756e65017d012101056974656d7304656d6d610101aad5aad5aad52a010101"]';
+  '[1,"phone",[["dune",1]],[["aaaaaaaaaaaaaaa0",2]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]]],' +
+  '"0102aad5aad5aad52a002801056974656d730464756e65017d012101056974656d7304656d6d610101aad5aad5aad52a010101"]';
 
 /** The nodes of the reader, the phone and the laptop, and the two sides of the cut. */
 type Roles = Record<"reader" | "phone" | "laptop", string> & Record<"side" | "other", readonly string[]>;

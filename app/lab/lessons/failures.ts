@@ -36,7 +36,9 @@ function putTimes(world: LabWorld): readonly Millis[] {
 const quorums: Lesson = {
   id: "quorums",
   title: "A put that failed",
-  idea: "A key has N copies. A write waits for W of them and a read for R. If R + W > N, a read finds the last write. But a failed write is not undone.",
+  idea:
+    "A key has N copies. A write waits for W of them and a read for R. If R + W > N, a read finds the last write. " +
+    "But a failed write is not undone.",
   options: strict,
   before: [
     put("a", KEY, "old", "none", { w: 3 }),
@@ -51,7 +53,8 @@ const quorums: Lesson = {
   rounds: [
     round({
       question:
-        "Three nodes, N = 3, R = W = 2. a is cut off from the others, and somebody writes “new” at a. What is the answer?",
+        "Three nodes, N = 3, R = W = 2. a is cut off from the others, and somebody writes “new” at " +
+        "a. What is the answer?",
       choices: { ok: "It is written", failed: "It failed" },
       action: "We write at a, which no other node hears.",
       moves: [put("a", KEY, "new", "seen"), wait(8_000)],
@@ -67,11 +70,14 @@ const quorums: Lesson = {
       action: "We heal the cut, wait, and read.",
       moves: [{ do: "heal" }, wait(30_000), get("b", KEY), wait(1_000)],
       observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "after" : "before")),
-      why: "“Failed” only means that too few nodes confirmed the write. But a has it on its disk, and passes it on later. After a failed write, read the key or write it again.",
+      why:
+        "“Failed” only means that too few nodes confirmed the write. But a has it on its disk, and passes it on " +
+        "later. After a failed write, read the key or write it again.",
     }),
   ],
   simplified:
-    "With more nodes on its side, a would have found stand-ins for the missing owners (a sloppy quorum), and the write would have succeeded.",
+    "With more nodes on its side, a would have found stand-ins for the missing owners (a sloppy quorum), and the " +
+    "write would have succeeded.",
   section: "4.5 Execution of get and put operations",
   file: "src/core/requests/put-coordinator.ts",
 };
@@ -79,7 +85,9 @@ const quorums: Lesson = {
 const hints: Lesson = {
   id: "hinted-handoff",
   title: "Another node keeps it for you",
-  idea: "An owner is a node that should keep a key. When one is away, a stand-in keeps the write as a hint, and delivers it when the owner is back.",
+  idea:
+    "An owner is a node that should keep a key. When one is away, a stand-in keeps the write as a hint, and delivers " +
+    "it when the owner is back.",
   options: five,
   before: [{ do: "crash", node: "c" }, wait(15_000)],
   key: KEY,
@@ -98,10 +106,14 @@ const hints: Lesson = {
         );
         return {
           answer: last?.event.outcome === "ok" ? "yes" : "no",
-          seen: `The answer was ${last?.event.outcome ?? "nothing"}, confirmed by ${names.join(", ")}. ${hintsKept(world)} hint is kept.`,
+          seen:
+            `The answer was ${last?.event.outcome ?? "nothing"}, confirmed by ${names.join(", ")}. ` +
+            `${hintsKept(world)} hint is kept.`,
         };
       },
-      why: "This is a sloppy quorum: the next node along the ring stands in for c. It keeps the write apart from its own records, with a note that it is for c.",
+      why:
+        "This is a sloppy quorum: the next node along the ring stands in for c. It keeps the write apart from its " +
+        "own records, with a note that it is for c.",
     }),
     round({
       question: "c starts again. How many hints are left after half a minute?",
@@ -116,11 +128,14 @@ const hints: Lesson = {
           seen: `${left} hints are left; c ${has ? "has" : "does not have"} the key on its disk.`,
         };
       },
-      why: "The stand-in hears c again and delivers the hint. It deletes the hint only when c has confirmed that the write is on its disk, so one of the two always has it.",
+      why:
+        "The stand-in hears c again and delivers the hint. It deletes the hint only when c has confirmed that the " +
+        "write is on its disk, so one of the two always has it.",
     }),
   ],
   simplified:
-    "Here a hint waits for seconds. In practice it may wait for hours, and its keeper may crash meanwhile, so the hint is kept on disk.",
+    "Here a hint waits for seconds. In practice it may wait for hours, and its keeper may crash meanwhile, so the " +
+    "hint is kept on disk.",
   section: "4.6 Handling failures: hinted handoff",
   file: "src/core/handoff/hinted-handoff.ts",
 };
@@ -128,7 +143,9 @@ const hints: Lesson = {
 const repair: Lesson = {
   id: "read-repair",
   title: "A bit flips",
-  idea: "Copies can come to differ. A read notices this and repairs them. Copies that nobody reads are compared by Merkle trees, which are trees of checksums.",
+  idea:
+    "Copies can come to differ. A read notices this and repairs them. Copies that nobody reads are compared by " +
+    "Merkle trees, which are trees of checksums.",
   options: five,
   before: [
     put("a", KEY, "two books", "none", { w: 3 }),
@@ -144,7 +161,8 @@ const repair: Lesson = {
   rounds: [
     round({
       question:
-        "On the disk of d, one bit of the key’s record has flipped. Somebody reads with R = 3, so three nodes must answer. What does the reader get?",
+        "On the disk of d, one bit of the key’s record has flipped. Somebody reads with R = 3, so three nodes must " +
+        "answer. What does the reader get?",
       choices: { right: "The right value", wrong: "The wrong value", error: "An error" },
       action: "We read at a, and wait a moment.",
       moves: [{ do: "get", node: "a", key: KEY, r: 3 }, wait(5_000)],
@@ -155,14 +173,19 @@ const repair: Lesson = {
         const { damaged, record } = world.recordsOf(id, KEY as never);
         return {
           answer: last?.event.outcome !== "ok" ? "error" : found[0] === "two books" ? "right" : "wrong",
-          seen: `The reader got ${found.join(" and ") || "nothing"}. The record of d is ${damaged ? "still damaged" : record === undefined ? "missing" : "sound again"}.`,
+          seen:
+            `The reader got ${found.join(" and ") || "nothing"}. The record of d is ` +
+            `${damaged ? "still damaged" : record === undefined ? "missing" : "sound again"}.`,
         };
       },
-      why: "Each record has a checksum, a number computed from its content. A record that does not match its checksum does not count as an answer, but the other copies do. Then d gets the record again.",
+      why:
+        "Each record has a checksum, a number computed from its content. A record that does not match its checksum " +
+        "does not count as an answer, but the other copies do. Then d gets the record again.",
     }),
   ],
   simplified:
-    "Here one bit of one record is wrong. After the loss of a whole disk, the repair takes longer: it compares trees with each neighbour.",
+    "Here one bit of one record is wrong. After the loss of a whole disk, the repair takes longer: it compares trees " +
+    "with each neighbour.",
   section: "4.7 Handling permanent failures: replica synchronization",
   file: "src/core/requests/get-coordinator.ts",
 };
@@ -170,7 +193,9 @@ const repair: Lesson = {
 const gossip: Lesson = {
   id: "gossip",
   title: "How news spreads",
-  idea: "No node is in charge of the list of members. Every second, each node tells another one what it knows: this is gossip.",
+  idea:
+    "No node is in charge of the list of members. Every second, each node tells another one what it " +
+    "knows: this is gossip.",
   options: optionsWith({ nodes: nodesNamed(12), parameters: { partitions: 64 } }),
   before: [],
   key: KEY,
@@ -201,7 +226,9 @@ const gossip: Lesson = {
         const when = `The last node heard the first news ${(last / 1_000).toFixed(1)} s after the join.`;
         return { answer, seen: all ? `All know about it. ${when}` : "Not all know about it yet." };
       },
-      why: "Every node that has the news tells another one each second, so the number of informed nodes doubles each round. Thirteen nodes need about four rounds, a thousand about ten.",
+      why:
+        "Every node that has the news tells another one each second, so the number of informed nodes doubles each " +
+        "round. Thirteen nodes need about four rounds, a thousand about ten.",
     }),
   ],
   simplified:
@@ -213,7 +240,9 @@ const gossip: Lesson = {
 const gray: Lesson = {
   id: "gray-failure",
   title: "It only looks healthy",
-  idea: "An overloaded node may still answer pings (“are you there?”) and nothing else. Whoever waits for it is as slow as it is.",
+  idea:
+    "An overloaded node may still answer pings (“are you there?”) and nothing else. Whoever waits for it " +
+    "is as slow as it is.",
   options: five,
   before: [put("a", KEY, "two books", "none", { w: 3 }), wait(1_000), { do: "gray", node: "d", byMs: undefined }],
   key: KEY,
@@ -221,7 +250,8 @@ const gray: Lesson = {
   rounds: [
     round({
       question:
-        "d still answers pings, but no longer answers requests. Somebody reads at a with R = 3. When does the answer come?",
+        "d still answers pings, but no longer answers requests. Somebody reads at a with R = 3. When " +
+        "does the answer come?",
       choices: {
         never: "Never: d does not answer",
         stand: "Soon: another node is asked in d’s place",
@@ -237,7 +267,9 @@ const gray: Lesson = {
         if (ms === Infinity) return { answer, seen: "No answer came." };
         return { answer, seen: `The answer (${last?.event.outcome ?? ""}) came after ${Math.round(ms)} ms.` };
       },
-      why: "A node that answers pings does not count as down. So the coordinator, the node that handles the request, does not wait until it does: when a reply takes longer than usual, it asks the next node along the ring.",
+      why:
+        "A node that answers pings does not count as down. So the coordinator, the node that handles the request, " +
+        "does not wait until it does: when a reply takes longer than usual, it asks the next node along the ring.",
     }),
   ],
   simplified:
@@ -262,7 +294,8 @@ const amnesia: Lesson = {
   rounds: [
     round({
       question:
-        "Somebody clears the browser data of c, the first owner. On that computer a new node, x, starts. Somebody reads at x. What is found?",
+        "Somebody clears the browser data of c, the first owner. On that computer a new node, x, starts. Somebody " +
+        "reads at x. What is found?",
       choices: { nothing: "Nothing: its disk is empty", value: "The two books" },
       action: "We read at x.",
       moves: [get("x", KEY), wait(5_000)],
@@ -273,7 +306,10 @@ const amnesia: Lesson = {
         if (!isFound) return { answer: "nothing", seen: "The read found nothing." };
         return { answer: "value", seen: `The read found ${found.join(" and ")}.` };
       },
-      why: "A node’s identity is stored on its disk. With an empty disk it is a new node: it owns nothing yet, and asks the nodes that have the key. Under the old identity, its “nothing” would count as an answer, and its counters would start again.",
+      why:
+        "A node’s identity is stored on its disk. With an empty disk it is a new node: it owns nothing yet, and asks " +
+        "the nodes that have the key. Under the old identity, its “nothing” would count as an answer, and its " +
+        "counters would start again.",
     }),
   ],
   simplified: "The old c is still in the list of members: somebody has to remove it.",
@@ -304,7 +340,8 @@ const durability: Lesson = {
   rounds: [
     round({
       question:
-        "Three nodes, and no other to stand in. The disk of c is 400 times slower than usual. How much longer do writes with W = 2 take?",
+        "Three nodes, and no other to stand in. The disk of c is 400 times slower than usual. How much longer do " +
+        "writes with W = 2 take?",
       choices: { little: "Hardly", much: "They all wait for c" },
       action: "Twenty puts with W = 2.",
       moves: Array.from({ length: 20 }, (_, i) => [put("a", KEY, `${i}`, "own", { w: 2 }), wait(400)]).flat(),
@@ -317,7 +354,10 @@ const durability: Lesson = {
       action: "Twenty puts with W = 3.",
       moves: Array.from({ length: 20 }, (_, i) => [put("a", KEY, `more ${i}`, "own", { w: 3 }), wait(1_500)]).flat(),
       observe: lastTwentyPuts,
-      why: "All three must have it on disk, so each put is as slow as the slowest of them. With more nodes, a stand-in would soon replace c. Because a few slow requests are easily hidden in an average, Amazon looks at the 99.9th percentile: the time that all but one of a thousand requests meet.",
+      why:
+        "All three must have it on disk, so each put is as slow as the slowest of them. With more nodes, a stand-in " +
+        "would soon replace c. Because a few slow requests are easily hidden in an average, Amazon looks at the " +
+        "99.9th percentile: the time that all but one of a thousand requests meet.",
     }),
   ],
   simplified: "Twenty writes are too few for a measurement; npm run paper:durability makes thousands.",

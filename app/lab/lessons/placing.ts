@@ -29,7 +29,9 @@ function unevenness(world: LabWorld): number {
 const partitioning: Lesson = {
   id: "partitioning",
   title: "One more node",
-  idea: "The key and the list of nodes decide which nodes keep the key (consistent hashing). A new node takes its share from all others.",
+  idea:
+    "The key and the list of nodes decide which nodes keep the key (consistent hashing). A new node takes its " +
+    "share from all others.",
   options: optionsWith({ nodes: nodesNamed(5), parameters: { partitions: 64 } }),
   before: [],
   key: KEY,
@@ -52,7 +54,10 @@ const partitioning: Lesson = {
           seen: `${plan.moves.length} of ${64 * 3} copies would be made: ${Math.round(share * 100)}%; a sixth is 17%.`,
         };
       },
-      why: "Think of all keys as spread over a ring, which is cut into equal parts, the partitions. Each partition belongs to the node that has its token. A new node takes some tokens from every other node, and the keys of all other partitions stay where they are.",
+      why:
+        "Think of all keys as spread over a ring, which is cut into equal parts, the partitions. Each partition " +
+        "belongs to the node that has its token. A new node takes some tokens from every other node, and the keys of " +
+        "all other partitions stay where they are.",
     }),
   ],
   simplified:
@@ -69,7 +74,9 @@ function sixWith(placement: 1 | 2 | 3): Lesson["options"] {
 const placements: Lesson = {
   id: "placements",
   title: "Three ways to share out the tokens",
-  idea: "A token gives a node a part of the ring. Random tokens leave some nodes with much more than others; equal shares of equal parts do not (figure 8).",
+  idea:
+    "A token gives a node a part of the ring. Random tokens leave some nodes with much more than others; equal " +
+    "shares of equal parts do not (figure 8).",
   options: sixWith(1),
   before: [],
   key: KEY,
@@ -90,11 +97,14 @@ const placements: Lesson = {
         const least = shares.indexOf(Math.min(...shares));
         return { answer: (["one", "two", "three"] as const)[least]!, seen: `The busiest node has ${told.join(", ")}.` };
       },
-      why: "Random shares are uneven. Amazon began with random tokens and ended with equal partitions and equal numbers of tokens. That is the most even way, and nodes have the least to remember.",
+      why:
+        "Random shares are uneven. Amazon began with random tokens and ended with equal partitions and equal numbers " +
+        "of tokens. That is the most even way, and nodes have the least to remember.",
     }),
   ],
   simplified:
-    "This counts partitions, not requests, with six nodes and one seed. The command npm run paper:balance repeats the paper’s figure with many nodes.",
+    "This counts partitions, not requests, with six nodes and one seed. The command npm run paper:balance repeats " +
+    "the paper’s figure with many nodes.",
   section: "6.2 Ensuring uniform load distribution",
   file: "src/core/ring/placement.ts",
 };
@@ -102,7 +112,9 @@ const placements: Lesson = {
 const zones: Lesson = {
   id: "zones",
   title: "A whole zone loses power",
-  idea: "A zone is a group of nodes that may fail together, such as one building. The copies of a key are kept in different zones, so that no single power cut takes all.",
+  idea:
+    "A zone is a group of nodes that may fail together, such as one building. The copies of a key are kept in " +
+    "different zones, so that no single power cut takes all.",
   options: optionsWith({ nodes: nodesNamed(6, (place) => `z${(place % 3) + 1}`) }),
   before: [put("a", KEY, "two books", "none"), wait(500)],
   key: KEY,
@@ -134,7 +146,9 @@ const zones: Lesson = {
         const last = answers(world, KEY).at(-1);
         return {
           answer: last?.event.outcome === "ok" && found.length > 0 ? "yes" : "no",
-          seen: `The read ended with ${last?.event.outcome ?? "no answer"} and found ${found.join(", ") || "nothing"}; ${last?.event.report?.answered.length ?? 0} nodes answered.`,
+          seen:
+            `The read ended with ${last?.event.outcome ?? "no answer"} and found ${found.join(", ") || "nothing"}; ` +
+            `${last?.event.report?.answered.length ?? 0} nodes answered.`,
         };
       },
       why: "One copy was in the zone without power. The other two are enough for R = 2.",
@@ -168,7 +182,9 @@ const leaving: Lesson = {
           seen: `c is ${state}; the key is on the disks of ${holders.map(({ name }) => name).join(", ")}.`,
         };
       },
-      why: "The leaving node still serves its partitions until the new owners have copied them and said so. Then it clears its disk.",
+      why:
+        "The leaving node still serves its partitions until the new owners have copied them and said so. " +
+        "Then it clears its disk.",
     }),
   ],
   simplified: "Here it takes some seconds. With much data it takes as long as the copying.",

@@ -14,7 +14,9 @@ const five = optionsWith({ nodes: nodesNamed(5) });
 const clocks: Lesson = {
   id: "vector-clocks",
   title: "Who had seen what",
-  idea: "Each version records which versions its writer had seen. This tells which ones it replaces, and which ones stay beside it (figure 3).",
+  idea:
+    "Each version records which versions its writer had seen. This tells which ones it replaces, and which ones stay " +
+    "beside it (figure 3).",
   options: five,
   before: [put("a", KEY, "D1", "none"), wait(500), get("a", KEY), wait(500), put("a", KEY, "D2", "seen"), wait(500)],
   key: KEY,
@@ -22,7 +24,8 @@ const clocks: Lesson = {
   rounds: [
     round({
       question:
-        "Two people read D2. One writes D3 at c, the other D4 at d, and neither sees what the other writes. What does the next read find?",
+        "Two people read D2. One writes D3 at c, the other D4 at d, and neither sees what the other writes. What " +
+        "does the next read find?",
       choices: { last: "The one that was written last", both: "Both, D3 and D4", d2: "D2: neither was accepted" },
       action: "Both read, both write, then somebody reads.",
       moves: [
@@ -36,7 +39,9 @@ const clocks: Lesson = {
         wait(500),
       ],
       observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "D2" ? "d2" : "last")),
-      why: "Neither writer had seen the other’s version, so neither replaces the other. The store keeps both and returns both, because only the shop knows how to merge them.",
+      why:
+        "Neither writer had seen the other’s version, so neither replaces the other. The store keeps both and " +
+        "returns both, because only the shop knows how to merge them.",
     }),
     round({
       question: "The reader, who has seen both, writes D5. What is there now?",
@@ -44,11 +49,14 @@ const clocks: Lesson = {
       action: "The same reader writes, and reads again.",
       moves: [put("a", KEY, "D5", "seen"), wait(1_000), get("b", KEY), wait(500)],
       observe: byRead(KEY, (found) => (["one", "two", "three"] as const)[found.length - 1] ?? "one"),
-      why: "A read also returns a context: a note of what it saw. The next write hands it back, and replaces exactly those versions. Here the context covers both.",
+      why:
+        "A read also returns a context: a note of what it saw. The next write hands it back, and replaces exactly " +
+        "those versions. Here the context covers both.",
     }),
   ],
   simplified:
-    "The clocks name nodes and their starts, not the people who write. A writer who loses the context writes blindly, and the new version stays beside the old ones, as a sibling.",
+    "The clocks name nodes and their starts, not the people who write. A writer who loses the context writes " +
+    "blindly, and the new version stays beside the old ones, as a sibling.",
   section: "4.4 Data versioning, figure 3",
   file: "src/core/replica/dvvset.ts",
 };
@@ -56,7 +64,9 @@ const clocks: Lesson = {
 const dots: Lesson = {
   id: "dots",
   title: "Two blind writes at one node",
-  idea: "A blind write comes from somebody who has read nothing. One counter for each node cannot tell two of them apart: each version needs its own number, a dot.",
+  idea:
+    "A blind write comes from somebody who has read nothing. One counter for each node cannot tell two of them " +
+    "apart: each version needs its own number, a dot.",
   options: five,
   before: [],
   key: KEY,
@@ -75,11 +85,15 @@ const dots: Lesson = {
         wait(500),
       ],
       observe: byRead(KEY, (found) => (found.length === 2 ? "both" : "second")),
-      why: "With the paper’s clocks, Ben’s version [c:2] would replace Ada’s [c:1]. A confirmed write would be lost, though nobody had seen it. A dot says which write a version is, and the clock says what its writer had seen. Ben had seen nothing.",
+      why:
+        "With the paper’s clocks, Ben’s version [c:2] would replace Ada’s [c:1]. A confirmed write would be lost, " +
+        "though nobody had seen it. A dot says which write a version is, and the clock says what its writer had " +
+        "seen. Ben had seen nothing.",
     }),
   ],
   simplified:
-    "The paper does not say this. Riak, a database modelled on Dynamo, lost writes this way and then came to dotted version vectors.",
+    "The paper does not say this. Riak, a database modelled on Dynamo, lost writes this way and then came to " +
+    "dotted version vectors.",
   section: "4.4 Data versioning; and where it is wrong",
   file: "src/core/replica/dvvset.ts",
 };
@@ -95,7 +109,9 @@ function cartsFound(world: LabWorld): string {
 const cart: Lesson = {
   id: "cart",
   title: "The book that came back",
-  idea: "The store keeps both carts, and the shop must merge them. How it merges decides what is lost and what comes back.",
+  idea:
+    "The store keeps both carts, and the shop must merge them. How it merges decides what is lost " +
+    "and what comes back.",
   options: five,
   before: storyBegins(FIVE, KEY),
   key: KEY,
@@ -103,7 +119,8 @@ const cart: Lesson = {
   rounds: [
     round({
       question:
-        "The cart has Dune and Emma, and the network is cut. Ada’s laptop, on one side, adds Ulysses. Then her phone, on the other, takes Emma out. The network heals. Which carts are there?",
+        "The cart has Dune and Emma, and the network is cut. Ada’s laptop, on one side, adds Ulysses. Then her " +
+        "phone, on the other, takes Emma out. The network heals. Which carts are there?",
       choices: {
         phone: "The phone’s: Dune",
         laptop: "The laptop’s: Dune, Emma, Ulysses",
@@ -129,7 +146,9 @@ const cart: Lesson = {
         const answer = items.has("ulysses") ? "nothing" : items.has("emma") ? "emma" : "ulysses";
         return { answer, seen: `The last write has ${quantitiesWords(items)}.` };
       },
-      why: "The phone wrote last, and had never seen Ulysses. A book that somebody put into the cart is gone, and nobody is told.",
+      why:
+        "The phone wrote last, and had never seen Ulysses. A book that somebody put into the cart is " +
+        "gone, and nobody is told.",
     }),
     round({
       question: "The paper’s shop takes all books of all versions. Is Emma, which Ada took out, in the cart?",
@@ -140,29 +159,37 @@ const cart: Lesson = {
         const union = unionOf(lastFound(world, KEY));
         return { answer: union.has("emma") ? "yes" : "no", seen: `The union is ${quantitiesWords(union)}.` };
       },
-      why: "If only one version has a book, it was either added there or removed from the other. A union cannot tell which, and keeps the book.",
+      why:
+        "If only one version has a book, it was either added there or removed from the other. A union cannot tell " +
+        "which, and keeps the book.",
     }),
     round({
       question:
-        "A third way: each copy has a tag of its own, and a cart remembers which tags it has ever seen. What is in the merged cart now?",
+        "A third way: each copy has a tag of its own, and a cart remembers which tags it has ever seen. What is in " +
+        "the merged cart now?",
       choices: {
         wanted: "Dune and Ulysses, as Ada wanted",
         back: "Emma is back here, too",
         lost: "Ulysses is lost here, too",
       },
       action:
-        "We merge the tags of both carts. The panel beside this shows every way, including Yjs, a library for shared documents.",
+        "We merge the tags of both carts. The panel beside this shows every way, including Yjs, a library " +
+        "for shared documents.",
       moves: [],
       observe: (world) => {
         const items = observedOf(lastFound(world, KEY));
         const answer = items.has("emma") ? "back" : items.has("ulysses") ? "wanted" : "lost";
         return { answer, seen: `The merge has ${quantitiesWords(items)}.` };
       },
-      why: "The phone’s cart has seen Emma’s tag but no longer has it, so Emma was removed. It has never seen the tag of Ulysses, so Ulysses was added. The store merges versions by the same rule. Yjs has the same result here, but it keeps the number of copies as one field, so there it can differ.",
+      why:
+        "The phone’s cart has seen Emma’s tag but no longer has it, so Emma was removed. It has never seen the tag " +
+        "of Ulysses, so Ulysses was added. The store merges versions by the same rule. Yjs has the same result here, " +
+        "but it keeps the number of copies as one field, so there it can differ.",
     }),
   ],
   simplified:
-    "These are real carts of the shop. Each value has the cart in three forms, so that every way can merge the same conflict.",
+    "These are real carts of the shop. Each value has the cart in three forms, so that every way can " +
+    "merge the same conflict.",
   section: "4.4 Data versioning: “deleted items can resurface”",
   file: "src/reconcile/",
 };
@@ -170,7 +197,9 @@ const cart: Lesson = {
 const lastWrite: Lesson = {
   id: "last-write-wins",
   title: "The last write by a wrong clock",
-  idea: "“Last write wins” really means that the highest timestamp wins. So a wrong clock can decide, and nobody learns what was lost.",
+  idea:
+    "“Last write wins” really means that the highest timestamp wins. So a wrong clock can decide, and nobody " +
+    "learns what was lost.",
   options: five,
   before: [
     { do: "bucket", node: "a", bucket: "sessions", policy: "last-write-wins" },
@@ -182,7 +211,8 @@ const lastWrite: Lesson = {
   rounds: [
     round({
       question:
-        "The clock of b is five seconds fast. Somebody writes “old” at b, and two seconds later somebody else writes “new” at d. What does a read find?",
+        "The clock of b is five seconds fast. Somebody writes “old” at b, and two seconds later somebody else writes " +
+        "“new” at d. What does a read find?",
       choices: { fresh: "new: it was written last", stale: "old", both: "Both" },
       action: "Both write blindly, and somebody reads.",
       moves: [
@@ -194,11 +224,14 @@ const lastWrite: Lesson = {
         wait(1_000),
       ],
       observe: byRead(SESSION, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "fresh" : "stale")),
-      why: "Both writes were confirmed. One is gone without notice, and no log shows it. That is why “last write wins” is off by default here.",
+      why:
+        "Both writes were confirmed. One is gone without notice, and no log shows it. That is why “last write wins” " +
+        "is off by default here.",
     }),
   ],
   simplified:
-    "If two people write at the same time, an error of some milliseconds is enough. If a clock is wrong by more than ten seconds, the nodes notice: then the write that arrives later wins, with a warning.",
+    "If two people write at the same time, an error of some milliseconds is enough. If a clock is wrong by more than " +
+    "ten seconds, the nodes notice: then the write that arrives later wins, with a warning.",
   section: "6 Experiences: timestamp based reconciliation",
   file: "src/core/replica/mint.ts",
 };

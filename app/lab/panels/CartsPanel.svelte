@@ -181,12 +181,13 @@
     >
   </div>
   <p data-testid="lab-carts-found" data-found={found.texts.length} data-versions={versions.length}>
-    {#if found.how === "nothing"}Nobody has read <code>{session.key}</code> at {readerAt} yet.{:else}{readerAt} found {foundWords}
+    {#if found.how === "nothing"}Nobody has read <code>{session.key}</code> at {readerAt} yet.{:else}{readerAt} found
+      {foundWords}
       of <code>{session.key}</code>{/if}{versions.length === found.texts.length
       ? "."
       : `; the disks have ${versions.length} now.`}
-    {#if strangers > 0}{count(strangers, "of them is", "of them are")} no cart, and {strangers === 1 ? "is" : "are"} left
-      out.{/if}
+    {#if strangers > 0}{count(strangers, "of them is", "of them are")} no cart, and
+      {strangers === 1 ? "is" : "are"} left out.{/if}
   </p>
 
   {#if board !== undefined}

@@ -38,6 +38,7 @@
   const TRAFFIC = 60;
   const TRAFFIC_KEYS = 8;
   const TRAFFIC_PAUSE_MS = 20;
+  const LINE_WORDS = "The share of background work over the last minute, while it was looked at";
   const VERSION_WORDS = ["none", "1", "2", "3", "4 or more"];
   const WHY_WORDS = {
     idle: "there are no requests, so it is unlimited",
@@ -236,7 +237,7 @@
       viewBox="0 0 {WIDTH} {LINE_HEIGHT}"
       style:--letters="{letters}px"
       role="img"
-      aria-label="The share of background work over the last minute, while it was looked at; the list below says the same"
+      aria-label="{LINE_WORDS}; the list below says the same"
       data-testid="lab-share-line"
       data-samples={samples.length}
     >

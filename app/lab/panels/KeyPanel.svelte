@@ -79,8 +79,8 @@
 {:else}
   <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
     {#snippet caption()}
-      The walk of <code>{session.key}</code> around the ring, as {seenBy?.name} sees it: first the owners, then the fallbacks
-      that stand in for them
+      The walk of <code>{session.key}</code> around the ring, as {seenBy?.name}
+      sees it: first the owners, then the fallbacks that stand in for them
     {/snippet}
     {#each rows as row (row.node)}
       <tr class:fallback={row.role === "fallback"}>

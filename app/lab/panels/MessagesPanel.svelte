@@ -49,10 +49,10 @@
   }
 </script>
 
-<label class="row"
-  ><input type="checkbox" bind:checked={session.drawsAll} data-testid="lab-draw-all" /> Also draw pings (“are you there?”)
-  and gossip (news about members)</label
->
+<label class="row">
+  <input type="checkbox" bind:checked={session.drawsAll} data-testid="lab-draw-all" />
+  Also draw pings (“are you there?”) and gossip (news about members)
+</label>
 
 {#if can.has("catch")}
   <section class="card stack" aria-label="The next message" data-testid="lab-catch">

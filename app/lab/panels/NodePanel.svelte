@@ -49,7 +49,7 @@
     <dd>{value}</dd>
   </div>
 {/snippet}
-{#snippet action(words: string, act: LabAction, look = "", enabled = can.has(act.do))}
+{#snippet action(words: string, act: LabAction, { look = "", enabled = can.has(act.do) } = {})}
   <button data-act={act.do} class={look} disabled={!enabled} onclick={() => session.act(act)}>{words}</button>
 {/snippet}
 
@@ -89,13 +89,13 @@
       <legend>Process</legend>
       {#if isUp(node)}
         {@render action("Crash", { do: "crash", node: name })}
-        {@render action("Close the tab", { do: "close", node: name }, "", true)}
+        {@render action("Close the tab", { do: "close", node: name }, { enabled: true })}
         {#if node.state === "frozen"}{@render action("Unfreeze", { do: "thaw", node: name })}
         {:else}{@render action("Freeze", { do: "freeze", node: name, forMs: HOUR })}{/if}
         {#if node.hidden}{@render action("To the foreground", { do: "unhide", node: name })}
         {:else}{@render action("To the background", { do: "hide", node: name, throttleMs: 1_000 })}{/if}
       {:else if node.state === "down"}
-        {@render action("Start again", { do: "restart", node: name }, "primary", true)}
+        {@render action("Start again", { do: "restart", node: name }, { look: "primary", enabled: true })}
       {/if}
     </fieldset>
     {#if node.state !== "gone" && node.state !== "wiped"}
@@ -103,9 +103,9 @@
       {@const [full, slowDisk, skewed] = [node.diskFull, node.diskSlowness > 1, node.clockSkewMs !== 0]}
       <fieldset class="row">
         <legend>Network</legend>
-        {@render action("Cut off", { do: "cut", side: [name], other: others }, "", true)}
-        {@render action("Cut what it sends", { do: "cut-one-way", from: [name], to: others }, "", true)}
-        {@render action("Heal all cuts", { do: "heal" }, "", scene.cuts.length > 0)}
+        {@render action("Cut off", { do: "cut", side: [name], other: others }, { enabled: true })}
+        {@render action("Cut what it sends", { do: "cut-one-way", from: [name], to: others }, { enabled: true })}
+        {@render action("Heal all cuts", { do: "heal" }, { enabled: scene.cuts.length > 0 })}
         {@render action(slow ? "Usual speed" : "20 times slower", { do: "slow", node: name, factor: slow ? 1 : 20 })}
         {@render action(late ? "No added latency" : `Add ${ADDED_LATENCY_MS} ms each way`, {
           do: "latency",
@@ -133,7 +133,11 @@
           byMs: skewed ? 0 : -HOUR,
         })}
         {#if !node.isLight}
-          {@render action("Lose the disk", { do: "wipe", node: name, successor: session.freshName() }, "danger")}
+          {@render action(
+            "Lose the disk",
+            { do: "wipe", node: name, successor: session.freshName() },
+            { look: "danger" },
+          )}
         {/if}
       </fieldset>
     {/if}

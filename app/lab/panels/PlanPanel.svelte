@@ -93,8 +93,8 @@
         {:else if moves.swaps.length === 0}
           The load is even enough: no node is more than 15% above a fair share, or no swap helps.
         {:else}
-          {count(moves.swaps.length, "pair")} of tokens would change owners, by {count(moves.requests, "request")} of the
-          last
+          {count(moves.swaps.length, "pair")} of tokens would change owners, by {count(moves.requests, "request")}
+          of the last
           {Math.round(moves.spanMs / 1_000)} seconds.
         {/if}
       {/if}

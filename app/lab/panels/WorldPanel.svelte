@@ -215,10 +215,10 @@
         <input type="number" min="0" max="4294967295" bind:value={seed} data-testid="lab-seed" />
       </label>
     </div>
-    <label class="row"
-      ><input type="checkbox" bind:checked={server} data-testid="lab-with-server" /> with a server outside of the ring, which
-      introduces nodes and keeps no data</label
-    >
+    <label class="row">
+      <input type="checkbox" bind:checked={server} data-testid="lab-with-server" />
+      with a server outside of the ring, which introduces nodes and keeps no data
+    </label>
     <button class="primary" data-testid="lab-begin">Start this cluster</button>
     <p class="small soft">
       The same seed and the same actions give the same run, message for message. The new cluster replaces the present

@@ -59,9 +59,8 @@
     {:else}
       {count(reporting.length, "tab")} of this browser {reporting.length === 1 ? "reports" : "report"}.
       {#if hearsay.length > 0}
-        {listed(hearsay)}
-        {hearsay.length === 1 ? "is" : "are"} known only through other tabs: another browser, the server, or a tab that is
-        silent.
+        {`${listed(hearsay)} ${hearsay.length === 1 ? "is" : "are"}`} known only through other tabs: another browser, the
+        server, or a tab that is silent.
       {/if}
     {/if}
     {#if missing.untold > 0}<span class="small soft"

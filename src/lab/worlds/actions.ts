@@ -301,7 +301,8 @@ const DESCRIPTIONS: ForEachKind<string> = {
   load: ({ bucket, perSecond, readsPercent, keys, zipf, forMs }) =>
     perSecond === 0
       ? "the load is ended"
-      : `load on ${bucket}: ${perSecond} a second, ${readsPercent}% gets, of ${keys} keys${zipf ? ", few of them hot" : ""}, for ${forMs} ms`,
+      : `load on ${bucket}: ${perSecond} a second, ${readsPercent}% gets, of ${keys} keys` +
+        `${zipf ? ", few of them hot" : ""}, for ${forMs} ms`,
   move: ({ node, swaps }) => `${node} is told to swap tokens: ${swaps.map((swap) => swap.join("-")).join(", ")}`,
 };
 

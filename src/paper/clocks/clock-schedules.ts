@@ -40,7 +40,8 @@ export const figure3: ClockLesson = {
   title: "How versions branch and merge",
   source: "paper, section 4.4, figure 3",
   shows:
-    "Versions D1 to D5 at the replicas Sx, Sy and Sz. No two clients write through one coordinator without seeing each other, so plain clocks and dots give the same result.",
+    "Versions D1 to D5 at the replicas Sx, Sy and Sz. No two clients write through one coordinator without seeing " +
+    "each other, so plain clocks and dots give the same result.",
   nodes: ["Sx", "Sy", "Sz"],
   steps: [
     put("ada", "Sx", "D1", "A client writes a new object through Sx."),
@@ -67,9 +68,10 @@ export const oneCoordinator: ClockLesson = {
   title: "Two clients, one coordinator",
   source: "Preguiça, Baquero and others 2010; basho/riak_kv pull request 746",
   shows:
-    "Ada and Bob both read an empty cart and write through Sx. If Sx counts from what each has read, both writes get the clock [Sx:1] and one is taken for the other. " +
-    "If it counts from what it has itself, Bob's write gets [Sx:2], as if he had seen Ada's. Either way her write is lost. A dot tells the two writes apart. Clients " +
-    "with counters of their own can be told apart too, but then the clock contains every client that ever wrote.",
+    "Ada and Bob both read an empty cart and write through Sx. If Sx counts from what each has read, both writes get " +
+    "the clock [Sx:1] and one is taken for the other. If it counts from what it has itself, Bob's write gets [Sx:2], " +
+    "as if he had seen Ada's. Either way her write is lost. A dot tells the two writes apart. Clients with counters " +
+    "of their own can be told apart too, but then the clock contains every client that ever wrote.",
   nodes: ["Sx", "Sy"],
   steps: [
     { does: "get", client: "ada", node: "Sx" },
@@ -86,8 +88,8 @@ export const oneClockTwoValues: ClockLesson = {
   title: "One clock, two values",
   source: "the same, with a replication between the two writes",
   shows:
-    "Ada's write reaches Sy before Bob's arrives at Sx. If both have the clock [Sx:1], the replicas compare equal clocks and never notice " +
-    "that their values differ. If Bob's has [Sx:2], the exchange spreads the loss to Sy.",
+    "Ada's write reaches Sy before Bob's arrives at Sx. If both have the clock [Sx:1], the replicas compare equal " +
+    "clocks and never notice that their values differ. If Bob's has [Sx:2], the exchange spreads the loss to Sy.",
   nodes: ["Sx", "Sy"],
   steps: [
     put("ada", "Sx", "milk"),
@@ -109,8 +111,9 @@ export function explosion(rounds: number): ClockLesson {
     title: "Sibling explosion",
     source: "basho/riak_kv pull request 746; riak_cs issue 1006",
     shows:
-      "Ada and Bob take turns. Each reads after writing, but the other writes again before the next turn. One clock for the whole record cannot say which " +
-      "siblings a client has seen, so none is removed: each write adds one, without any failure. With dots there are never more than two.",
+      "Ada and Bob take turns. Each reads after writing, but the other writes again before the next turn. One clock " +
+      "for the whole record cannot say which siblings a client has seen, so none is removed: each write adds one, " +
+      "without any failure. With dots there are never more than two.",
     nodes: ["Sx"],
     steps: Array.from({ length: rounds }, (_, round) => [...turn("ada", round + 1), ...turn("bob", round + 1)]).flat(),
     methods: [oneForTheRecord, dots],
@@ -139,9 +142,10 @@ export function truncation(entriesMax = ENTRIES_USUAL, rounds = 5): ClockLesson 
     title: "A clock that was cut",
     source: "paper, section 4.4; basho/riak_core issue 613, riak_kv issue 1864",
     shows:
-      `A value is written through ${entriesMax + 1} coordinators, one after the other. A clock of at most ${entriesMax} entries forgets ${first}, the ` +
-      `oldest one. When ${first} returns with D01, the clocks say that D01 and its own descendant are concurrent. A client merges them, the clock gets too ` +
-      "long again, the same entry is cut, and D01 returns with the next exchange: the repair never ends.",
+      `A value is written through ${entriesMax + 1} coordinators, one after the other. A clock of at most ` +
+      `${entriesMax} entries forgets ${first}, the oldest one. When ${first} returns with D01, the clocks say that ` +
+      "D01 and its own descendant are concurrent. A client merges them, the clock gets too long again, the same " +
+      "entry is cut, and D01 returns with the next exchange: the repair never ends.",
     nodes,
     steps: [
       put("ada", first, "D01", `${first} coordinates the first write, replicates it, and disconnects.`),
@@ -158,8 +162,9 @@ export const lostDisk: ClockLesson = {
   title: "A name without its memory",
   source: "basho/riak_kv issue 679",
   shows:
-    "Sx has written twice, then loses its disk and counts from 1 again. Its new write is acknowledged, but Sy takes it for an old one and drops it. " +
-    "Dots alone do not help: a node that may have lost its memory also needs a new name.",
+    "Sx has written twice, then loses its disk and counts from 1 again. Its new write is acknowledged, but " +
+    "Sy takes it for an old one and drops it. Dots alone do not help: a node that may have lost its memory " +
+    "also needs a new name.",
   nodes: ["Sx", "Sy"],
   steps: [
     put("ada", "Sx", "milk"),

@@ -300,10 +300,13 @@ function verdictLines(unit: string, { sizes, strategy3Best, strategy2Worst }: Ve
 
 export function formatFigure8({ seeds, byEntries, byBytes }: Figure8): string {
   return [
-    `Figure 8: efficiency (mean requests per node / requests of the hottest node), S=${NODES}, N=${N}, ${seeds} clusters each: mean (least-most)`,
+    `Figure 8: efficiency (mean requests per node / requests of the hottest node), S=${NODES}, N=${N}, ${seeds} ` +
+      "clusters each: mean (least-most)",
     "",
-    "Unit of metadata: bytes at every node, as our codec encodes the tokens of all members (1, 2) or all claims with owners and versions (3).",
-    `Each size uses as many tokens (T per node) or partitions (Q) as fit. Placements 1 and 2 have ${RESOLUTION} slots; * marks more than a quarter in use,`,
+    "Unit of metadata: bytes at every node, as our codec encodes the tokens of all members (1, 2) or all claims " +
+      "with owners and versions (3).",
+    `Each size uses as many tokens (T per node) or partitions (Q) as fit. Placements 1 and 2 have ${RESOLUTION} ` +
+      "slots; * marks more than a quarter in use,",
     "where rounding to slots makes ranges more even than in the paper.",
     "",
     ...tableOf(byBytes),
@@ -318,12 +321,16 @@ export function formatFigure8({ seeds, byEntries, byBytes }: Figure8): string {
     ...plotOf(byEntries),
     "        entries of metadata",
     "",
-    'The paper: "strategy 3 achieves the best load balancing efficiency and strategy 2 has the worst load balancing efficiency". Here:',
+    'The paper: "strategy 3 achieves the best load balancing efficiency and strategy 2 has the worst load ' +
+      'balancing efficiency". Here:',
     ...verdictLines("bytes", verdictOf(byBytes)),
     ...verdictLines("entries", verdictOf(byEntries)),
-    "Strategy 3 is weak with hardly more than one partition per node: 32 partitions cannot be divided evenly among 30 nodes, and the ids of their",
-    "owners alone take 480 bytes. By entries, 1 and 2 are alike except for chance: with many more partitions than tokens, whole partitions",
-    "hardly differ from ranges. 2 is worse if several tokens share a partition, and by bytes, because each of its tokens takes 4.",
+    "Strategy 3 is weak with hardly more than one partition per node: 32 partitions cannot be divided evenly among " +
+      "30 nodes, and the ids of their",
+    "owners alone take 480 bytes. By entries, 1 and 2 are alike except for chance: with many more partitions than " +
+      "tokens, whole partitions",
+    "hardly differ from ranges. 2 is worse if several tokens share a partition, and by bytes, because each " +
+      "of its tokens takes 4.",
   ].join("\n");
 }
 
@@ -331,8 +338,10 @@ export function formatImbalance(rows: readonly Imbalance[]): string {
   const percent = ({ mean, least, most }: Spread) =>
     `${(100 * mean).toFixed(0)}% (${(100 * least).toFixed(0)}-${(100 * most).toFixed(0)})`.padStart(16);
   return [
-    `Nodes out of balance (more than ${100 * OUT_OF_BALANCE}% from the mean), S=${NODES}, N=${N}, ${KEYS} keys, ${COMPARED_BYTES} bytes of metadata; windows of ${LOW_REQUESTS} requests`,
-    `(low) and of ${PEAK} times as many (high). The paper, in production and over 30 minutes: 20% at low load, 10% at high load.`,
+    `Nodes out of balance (more than ${100 * OUT_OF_BALANCE}% from the mean), S=${NODES}, N=${N}, ${KEYS} keys, ` +
+      `${COMPARED_BYTES} bytes of metadata; windows of ${LOW_REQUESTS} requests`,
+    `(low) and of ${PEAK} times as many (high). The paper, in production and over 30 minutes: 20% at low ` +
+      "load, 10% at high load.",
     "",
     `${"".padEnd(24)}${"keys".padStart(10)}${"low load".padStart(16)}${"high load".padStart(16)}`,
     ...rows.map(({ placement, partitions, tokensPerNode, keys, low, high }) => {
@@ -340,6 +349,7 @@ export function formatImbalance(rows: readonly Imbalance[]): string {
       return `${`placement ${placement}, ${what}`.padEnd(24)}${keys.padStart(10)}${percent(low)}${percent(high)}`;
     }),
     "",
-    "zipf: the key of rank k is requested in proportion to 1/k. The owners of the most popular keys are then hot in every placement of the paper.",
+    "zipf: the key of rank k is requested in proportion to 1/k. The owners of the most popular keys are then hot " +
+      "in every placement of the paper.",
   ].join("\n");
 }

@@ -172,7 +172,8 @@ export function formatCoordination(figures: readonly CoordinationFigures[]): str
   });
   const head = ["p99.9 get", "p99.9 put", "mean get", "mean put"];
   return [
-    `Latency as callers see it, in milliseconds of virtual time: ${MEMBERS} members, N=3 R=2 W=2, ${figures[0]?.requests ?? 0} requests each`,
+    `Latency as callers see it, in milliseconds of virtual time: ${MEMBERS} members, N=3 R=2 W=2, ` +
+      `${figures[0]?.requests ?? 0} requests each`,
     row("", [...head, "p50 get", "p50 put"]),
     ...lines,
     "",

@@ -197,7 +197,8 @@ export function formatLatencies({ dayMs, partHours, served, controls }: LatencyF
     "",
   ];
   return [
-    `Latencies by the time of day, in milliseconds (${MEMBERS} nodes, N=3 R=2 W=2, a day in ${dayMs / 1_000} s, disks as in src/paper/figures/latencies.ts)`,
+    `Latencies by the time of day, in milliseconds (${MEMBERS} nodes, N=3 R=2 W=2, a day in ${dayMs / 1_000} s, ` +
+      "disks as in src/paper/figures/latencies.ts)",
     "",
     ...told(served),
     ...controls.flatMap(told),

@@ -287,10 +287,13 @@ export function formatVersions({ counts, seconds }: VersionFigures): string {
     return [population, ...shares, `${reads}`, `${failed}`, ...causes.map((cause) => `${because[cause]}`)];
   });
   return [
-    `Versions that reads of a cart saw, and why there were several (${seconds} s of virtual time, ${MEMBERS} nodes, N=3 R=2 W=2)`,
+    `Versions that reads of a cart saw, and why there were several (${seconds} s of virtual time, ` +
+      `${MEMBERS} nodes, N=3 R=2 W=2)`,
     alignedColumns([head, ...rows]),
     "",
-    "at once: each had read before the other was done. missed: a later read did not show a finished write. unanswered: a writer was never told that its write was done.",
-    `Section 6.3 of the paper: ${PAPER_VERSIONS.map((share) => `${share}%`).join(", ")}, from many writers at once and not from failures`,
+    "at once: each had read before the other was done. missed: a later read did not show a finished write. " +
+      "unanswered: a writer was never told that its write was done.",
+    `Section 6.3 of the paper: ${PAPER_VERSIONS.map((share) => `${share}%`).join(", ")}, from many writers at once ` +
+      "and not from failures",
   ].join("\n");
 }
