@@ -9,8 +9,10 @@
   const failed = "A part of the lab could not be loaded.";
 </script>
 
-{#if place.page === "free"}
-  <Bench run={place.run} />
+{#if place.page === "free" && place.run !== undefined}
+  <Loaded code={import("./bench/LinkedBench.svelte")} props={{ text: place.run }} waiting="Opening the lab…" {failed} />
+{:else if place.page === "free"}
+  <Bench />
 {:else if place.page === "tabs" && place.cluster === undefined}
   <Loaded code={import("./tabs/TabsChooser.svelte")} props={{}} {failed} />
 {:else if place.page === "tabs" && place.cluster !== undefined}

@@ -13,7 +13,7 @@ import type { Millis, NodeId, RequestId } from "../../src/core/protocol/identifi
 import { type LabAction, isRequest } from "../../src/lab/worlds/actions.ts";
 import { defaultLabOptions, type LabOptions } from "../../src/lab/worlds/options.ts";
 import { requestsIn } from "../../src/lab/views/request-waterfall.ts";
-import { type RunLink, encodeRun } from "../../src/lab/time/run-link.ts";
+import type { RunLink } from "../../src/lab/time/run-link.ts";
 import { Timeline } from "../../src/lab/time/timeline.ts";
 import type { LabTime } from "../../src/lab/time/lab-time.ts";
 import { LabError, type Flight, type LabNode, type LabWorld } from "../../src/lab/worlds/world.ts";
@@ -109,9 +109,9 @@ export class LabSession {
     return this.#run?.run.options ?? this.live?.options ?? this.seeded?.options ?? defaultLabOptions;
   }
 
-  /** This run at this moment, as text; empty if there is no run. */
-  get text(): string {
-    return this.#run === undefined ? "" : encodeRun({ run: this.#run.run, position: this.#run.now });
+  /** This run at this moment, if the visit shows one. */
+  get link(): RunLink | undefined {
+    return this.#run && { run: this.#run.run, position: this.#run.now };
   }
 
   /** Equal runs have equal hashes at the same moment. */

@@ -20,11 +20,12 @@
   import type { SeedVisit } from "../seeds/seed-visit.ts";
   import type { TabsVisit } from "../tabs/tabs-visit.ts";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
-  import { decodeRun } from "../../../src/lab/time/run-link.ts";
+  import type { RunLink } from "../../../src/lab/time/run-link.ts";
   import Table from "../../components/Table.svelte";
 
   interface Props {
-    run?: string | undefined;
+    /** Throws `LabError` if the link is broken. */
+    readRun?: () => RunLink;
     lesson?: Lesson;
     /** The predictions from the finished rounds of the lesson. */
     predicted?: readonly string[];
@@ -38,7 +39,7 @@
     /** Notes about this world, above the ring. */
     status?: Snippet<[session: LabSession]> | undefined;
   }
-  let { run, lesson, predicted = [], tabs, seeded, exercise, card, status }: Props = $props();
+  let { readRun, lesson, predicted = [], tabs, seeded, exercise, card, status }: Props = $props();
 
   // svelte-ignore state_referenced_locally
   const isRun = tabs === undefined && seeded === undefined;
@@ -97,9 +98,8 @@
     if (seeded !== undefined) return new LabSession(seeded);
     if (lesson !== undefined) return LabSession.forLesson(lesson, predicted.length);
     if (posed !== undefined) return LabSession.forLesson({ ...posed, rounds: [] }, 0);
-    if (run === undefined) return new LabSession();
     try {
-      return new LabSession(decodeRun(run));
+      return new LabSession(readRun?.());
     } catch (error) {
       if (!(error instanceof LabError)) throw error;
       broken = error.message;

@@ -4,6 +4,7 @@
   import { fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Choice from "./Choice.svelte";
+  import { encodeRun } from "../../../src/lab/time/run-link.ts";
 
   let { session }: { session: LabSession } = $props();
 
@@ -56,7 +57,7 @@
     const { seeded } = session;
     const place =
       seeded === undefined
-        ? `#/lab?run=${session.text}`
+        ? `#/lab?run=${encodeRun(session.link!)}`
         : fragmentOfPlace({ page: "seed", ...seeded.place, at: scene.now });
     const link = `${location.href.split("#")[0] ?? ""}${place}`;
     history.replaceState(history.state, "", link);
