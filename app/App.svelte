@@ -7,6 +7,9 @@
 
   let { openStore }: { openStore: OpenStore } = $props();
 
+  const lab = () => import("./lab/Lab.svelte");
+  const start = () => import("./Start.svelte");
+  const shop = () => import("./Shop.svelte");
   const failed = "A part of this page could not be loaded. Your data is safe in this browser.";
 
   let invite = $state.raw(parseInvite(location.hash));
@@ -35,12 +38,12 @@
 
 {#if labPlace !== undefined}
   {#key fragmentOfPlace(labPlace)}
-    <Loaded code={import("./lab/Lab.svelte")} props={{ place: labPlace }} waiting="Opening the lab…" {failed} />
+    <Loaded code={lab()} props={{ place: labPlace }} waiting="Opening the lab…" {failed} />
   {/key}
 {:else if invite === undefined}
-  <Loaded code={import("./Start.svelte")} props={{ open, broken }} {failed} />
+  <Loaded code={start()} props={{ open, broken }} {failed} />
 {:else}
   {#key `${invite.cluster} ${invite.secret}`}
-    <Loaded code={import("./Shop.svelte")} props={{ openStore, invite }} waiting="Opening the shop…" {failed} />
+    <Loaded code={shop()} props={{ openStore, invite }} waiting="Opening the shop…" {failed} />
   {/key}
 {/if}

@@ -23,7 +23,7 @@
 
 <dialog
   class="card"
-  {@attach (opened) => opened.showModal()}
+  {@attach (opened: HTMLDialogElement) => opened.showModal()}
   bind:this={dialog}
   onclose={close}
   aria-label={catalogue.titleOf(id)}

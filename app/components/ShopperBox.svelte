@@ -35,7 +35,7 @@
         autocomplete="off"
         placeholder={session.name}
         aria-invalid={refused}
-        {@attach (input) => input.focus()}
+        {@attach (input: HTMLInputElement) => input.focus()}
         bind:value={wanted}
       />
       <button class="primary" data-testid="shopper-save">That’s me</button>

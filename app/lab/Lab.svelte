@@ -6,22 +6,28 @@
 
   let { place }: { place: LabPlace } = $props();
 
+  const linked = () => import("./bench/LinkedBench.svelte");
+  const chooser = () => import("./tabs/TabsChooser.svelte");
+  const tabs = () => import("./tabs/TabsBench.svelte");
+  const seeds = () => import("./seeds/SeedBench.svelte");
+  const paperPage = () => import("./paper/PaperResults.svelte");
+  const learning = () => import("./LearnPages.svelte");
   const failed = "A part of the lab could not be loaded.";
 </script>
 
 {#if place.page === "free" && place.run !== undefined}
-  <Loaded code={import("./bench/LinkedBench.svelte")} props={{ text: place.run }} waiting="Opening the lab…" {failed} />
+  <Loaded code={linked()} props={{ text: place.run }} waiting="Opening the lab…" {failed} />
 {:else if place.page === "free"}
   <Bench />
 {:else if place.page === "tabs" && place.cluster === undefined}
-  <Loaded code={import("./tabs/TabsChooser.svelte")} props={{}} {failed} />
+  <Loaded code={chooser()} props={{}} {failed} />
 {:else if place.page === "tabs" && place.cluster !== undefined}
-  <Loaded code={import("./tabs/TabsBench.svelte")} props={{ cluster: place.cluster }} {failed} />
+  <Loaded code={tabs()} props={{ cluster: place.cluster }} {failed} />
 {:else if place.page === "seed"}
   {@const waiting = "Simulating up to the moment that you chose…"}
-  <Loaded code={import("./seeds/SeedBench.svelte")} props={{ place }} {waiting} {failed} />
+  <Loaded code={seeds()} props={{ place }} {waiting} {failed} />
 {:else if place.page === "paper"}
-  <Loaded code={import("./paper/PaperResults.svelte")} props={{}} waiting="Opening the paper’s results…" {failed} />
+  <Loaded code={paperPage()} props={{}} waiting="Opening the paper’s results…" {failed} />
 {:else if place.page === "lessons" || place.page === "lesson" || place.page === "assignment"}
-  <Loaded code={import("./LearnPages.svelte")} props={{ place }} waiting="Opening the lessons…" {failed} />
+  <Loaded code={learning()} props={{ place }} waiting="Opening the lessons…" {failed} />
 {/if}

@@ -39,3 +39,7 @@ test("a pair that is cut both ways is listed once, and marked as such", () => {
     { from: "c", to: "a", both: false },
   ]);
 });
+
+test("a small ring of one owner keeps its hole: the ends of both arcs differ after rounding", () => {
+  expect(new Set(sector(0, 1, 66, 92).match(/\d+\.\d+ \d+\.\d+/g)).size).toBe(4);
+});

@@ -59,7 +59,7 @@ export function onTheWay(from: Point, to: Point, share: number): Point {
 }
 
 export function text({ x, y }: Point): string {
-  return `${x.toFixed(1)} ${y.toFixed(1)}`;
+  return `${x.toFixed(2)} ${y.toFixed(2)}`;
 }
 
 /** Each pair of ends once. `both` is true if both ways are in the list. */

@@ -31,8 +31,8 @@
   <p class="small" data-testid="lab-spread" data-rounds={spread.rounds} data-nodes={spread.nodes.length}>
     The latest news began at {session.nameOf(spread.from)}, {momentWords(spread.beganAt)} into the run. It
     {digests.length === 1 ? "went" : "has gone so far"} to {count(spread.nodes.length, "node")} in
-    {spanWords(spread.endedAt - spread.beganAt)}: {count(spread.rounds, "round")} of gossip,
-    {count(spread.messages, "message")}.
+    {spanWords(spread.endedAt - spread.beganAt)}:
+    {count(spread.rounds, "round")} of gossip, {count(spread.messages, "message")}.
   </p>
 {/if}
 <Table

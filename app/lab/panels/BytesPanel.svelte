@@ -45,7 +45,7 @@
       label="On the disk of"
       of={names}
       value={keeper.node.name}
-      pick={(name) => (chosen = name)}
+      pick={(name: string) => (chosen = name)}
       testid="lab-keeper"
     />
     {#if stored === undefined}

@@ -1,5 +1,5 @@
 <!-- A labelled drop-down list. Bind its `value`, or pass `pick` if the value is derived from the choice. -->
-<script lang="ts" generics="Value">
+<script lang="ts" generics="Value extends string | number">
   interface Props {
     label: string;
     of: readonly Value[];

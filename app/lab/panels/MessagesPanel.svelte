@@ -61,8 +61,14 @@
       one of a kind.
     </p>
     <div class="row">
-      <Choice label="From" of={senders} value={from} pick={(name) => (chosenFrom = name)} testid="lab-catch-from" />
-      <Choice label="to" of={receivers} value={to} pick={(name) => (chosenTo = name)} testid="lab-catch-to" />
+      <Choice
+        label="From"
+        of={senders}
+        value={from}
+        pick={(name: string) => (chosenFrom = name)}
+        testid="lab-catch-from"
+      />
+      <Choice label="to" of={receivers} value={to} pick={(name: string) => (chosenTo = name)} testid="lab-catch-to" />
       <Choice label="the next" of={CATCHABLE_KINDS} words={kindWords} bind:value={kind} testid="lab-catch-kind" />
     </div>
     <div class="row">

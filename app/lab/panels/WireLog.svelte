@@ -59,9 +59,9 @@
     <Choice
       label="Outcome"
       of={WIRE_FATES}
-      words={(fate) => FATES[fate]}
+      words={(fate: WireFate) => FATES[fate]}
       value={filter.fate}
-      pick={(fate) => change({ fate })}
+      pick={(fate: WireFate) => change({ fate })}
       testid="lab-wire-fate"
     />
     <label

@@ -134,7 +134,7 @@ describe("the waterfall of a request", () => {
     play(of, { do: "put", node: counted[0]!, key: KEY, value: "milk", context: "none" }, 2_000);
     const [story] = stories(of);
     const toDead = story!.legs.find(({ role, to }) => role === "counted" && to === of.idOf(counted[2]!));
-    expect(toDead).toMatchObject({ lostBy: "dead-link", arrivedAt: undefined, repliedAt: undefined });
+    expect([toDead?.lostBy, toDead?.arrivedAt, toDead?.repliedAt]).toEqual(["dead-link", undefined, undefined]);
     const hint = story!.legs.find(({ role }) => role === "hint")!;
     expect(hint.hintFor).toBe(of.idOf(counted[2]!));
     expect(hint.sentAt - story!.askedAt).toBeGreaterThanOrEqual(400);
