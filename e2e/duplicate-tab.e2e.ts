@@ -18,12 +18,12 @@ test("a duplicated tab and its original have different ids, also after a reload"
   const slots = await original.page.evaluate(() => ({ ...sessionStorage }));
   expect(Object.keys(slots).length, "the identity leaves its mark in sessionStorage").toBeGreaterThan(0);
 
-  const [page] = await Promise.all([
+  const [page, copied] = await Promise.all([
     cluster.context.waitForEvent("page"),
-    // With an opener, as in a browser's "duplicate tab", so that sessionStorage is copied.
-    original.page.evaluate(() => void window.open(location.href)),
+    // With an opener, as in a browser's "duplicate tab", so that sessionStorage is copied. The copy is read
+    // at once, because the new page will change it.
+    original.page.evaluate(() => ({ ...window.open(location.href)!.sessionStorage })),
   ]);
-  const copied = await page.evaluate(() => ({ ...sessionStorage }));
   expect(copied, "the copy came along").toMatchObject(slots);
 
   const duplicate = cluster.adopt(page);

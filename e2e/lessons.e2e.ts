@@ -17,7 +17,8 @@ async function finish(lesson: Lesson, openPage: OpenPage, options: BrowserContex
     await page.getByTestId("lesson-do").click();
     const outcome = page.getByTestId("lesson-outcome");
     await outcome.or(page.getByTestId("lesson-finish")).first().waitFor();
-    if (await page.getByTestId("lesson-finish").isVisible()) await page.getByTestId("lesson-finish").click();
+    // In one step, because the button goes when the animation ends by itself.
+    await page.getByTestId("lesson-finish").evaluateAll((buttons: HTMLElement[]) => buttons[0]?.click());
     const answer = (await outcome.getAttribute("data-answer"))!;
     expect(Object.keys(round.choices)).toContain(answer);
     await expect(outcome).toHaveAttribute("data-right", String(answer === choice));
