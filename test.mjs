@@ -32,7 +32,7 @@ const count = (passed, failed) => ({ passed, failed });
 
 /** One command that passes or fails as a whole. */
 async function check(script, args, { patient = true } = {}) {
-  const { code } = await runTool(script, args, { patient, timeoutMs: 15 * MINUTE_MS });
+  const { code } = await runTool(script, args, { patient, timeoutMs: 30 * MINUTE_MS });
   return code === 0 ? count(1, 0) : count(0, 1);
 }
 
@@ -68,12 +68,12 @@ async function vitest() {
   );
 }
 
-async function simulator(first, seeds) {
+async function simulator(first, seeds, ...flags) {
   const range = ["--first", String(first), "--seeds", String(seeds)];
   const { code, output } = await runTool(
     "tsx/dist/cli.mjs",
-    ["src/sim/run.ts", ...range, "--minutes", String(SEED_MINUTES), "--json"],
-    { patient: true, timeoutMs: 20 * MINUTE_MS },
+    ["src/sim/run.ts", ...range, ...flags, "--minutes", String(SEED_MINUTES), "--json"],
+    { patient: true, timeoutMs: 45 * MINUTE_MS },
   );
   console.log(`The same seeds again: npm run sim -- ${range.join(" ")}`);
   const line = output
@@ -107,17 +107,17 @@ const installPackage = () => (installing ??= check("tsx/dist/cli.mjs", ["e2e/pac
 
 async function testsInTabs() {
   await installPackage();
-  const result = await playwright("tabs", "pages", "package");
+  const result = await playwright("shops", "pages", "stores", "package");
   await runTool("tsx/dist/cli.mjs", ["e2e/package/run.ts", "--clean"]);
   return result;
 }
 
 /**
  * Tests in tabs mostly wait for timers and for each other. So what only computes runs beside the other parts, at low
- * priority and without counting on any time: first the package, then the checks, then the simulator.
+ * priority and without counting on any time: first the package, then the checks and the simulator side by side.
  */
-const BESIDE = [
-  ["e2e", "the package installs and builds", installPackage],
+const PACKAGE = [["e2e", "the package installs and builds", installPackage]];
+const CHECKS = [
   ["check", "rules and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
   [
     "check",
@@ -131,9 +131,13 @@ const BESIDE = [
   ],
   ["check", "rules of the components", () => check("eslint/bin/eslint.js", ["--max-warnings", "0", "."])],
   ["check", "prettier", () => check("prettier/bin/prettier.cjs", ["--check", "--log-level", "warn", "."])],
-  ["sim", `simulator, ${FRESH_SEEDS} fresh seeds of ${TODAY} (UTC)`, () => simulator(FIRST_FRESH_SEED, FRESH_SEEDS)],
-  ["sim", `simulator, ${SIMULATOR_SEEDS} seeds`, () => simulator(FIRST_SEED, SIMULATOR_SEEDS)],
+  [
+    "sim",
+    `simulator, ${FRESH_SEEDS} fresh seeds of ${TODAY} (UTC)`,
+    () => simulator(FIRST_FRESH_SEED, FRESH_SEEDS, "--jobs", "1"),
+  ],
 ];
+const SEEDS = [["sim", `simulator, ${SIMULATOR_SEEDS} seeds`, () => simulator(FIRST_SEED, SIMULATOR_SEEDS)]];
 const AT_ONCE = { patient: false };
 const PARTS = [
   ["unit", "unit, property, contract and fence tests", vitest],
@@ -185,7 +189,7 @@ requireNode();
 // An end by a signal is an exit like others, and stops what runs beside.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(1));
 const chosen = process.argv.slice(2);
-const names = [...new Set([...BESIDE, ...PARTS].map(([part]) => part))];
+const names = [...new Set([...CHECKS, ...PARTS].map(([part]) => part))];
 const unknown = chosen.filter((name) => !names.includes(name));
 if (unknown.length > 0) {
   console.error(`There is no part ${unknown.join(", ")}. Parts: ${names.join(", ")}; without any, all run.`);
@@ -219,7 +223,14 @@ async function runParts(some) {
   }
 }
 
-await Promise.all([runParts(parts), runParts(BESIDE.filter(isChosen))]);
+async function runBeside() {
+  await runParts(PACKAGE.filter(isChosen));
+  await Promise.all([CHECKS, SEEDS].map((some) => runParts(some.filter(isChosen))));
+}
+
+const tuning = `--max-semi-space-size=64 --import=${new URL("./tool/tune-v8.js", import.meta.url).href}`;
+process.env.NODE_OPTIONS = `${tuning} ${process.env.NODE_OPTIONS ?? ""}`;
+await Promise.all([runParts(parts), runBeside()]);
 
 console.log(`\n${summary.map(({ line }) => line).join("\n")}`);
 const passed = summary.reduce((sum, result) => sum + result.passed, 0);

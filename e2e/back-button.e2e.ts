@@ -63,8 +63,9 @@ async function comeBack(tab: Tab): Promise<void> {
   expect(await tab.page.evaluate(() => window.told)).toContain("restored");
 }
 
-test("after the back button, a busy member and a light client still have the typed text and work as before", async () => {
+test("after the back button, a busy member and a light client have the typed text and still work", async () => {
   const member = await cluster.openTab();
+  await member.stocked();
   const other = await cluster.openTab();
   await cluster.settled();
   const light = await cluster.openTab(`${cluster.server.invite}&light`);
@@ -99,6 +100,7 @@ test("after the back button, a busy member and a light client still have the typ
 
 test("a member whose node another tab has taken over returns as a new node", async () => {
   const member = await cluster.openTab();
+  await member.stocked();
   const other = await cluster.openTab();
   await cluster.settled();
   const node = await member.node();

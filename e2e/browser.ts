@@ -79,7 +79,8 @@ export function chromiumLaunch(wanted: "shell" | "whole" = "shell"): LaunchOptio
   const found = findChromium();
   if (found === undefined)
     throw new Error(
-      `No Chromium was found. Run "npm test", which installs one where it can, or "npx playwright install chromium", or install Chrome or Chromium, or set ${CHROMIUM_PATH} to one.`,
+      `No Chromium was found. Run "npm test", which installs one where it can, ` +
+        `or "npx playwright install chromium", or install Chrome or Chromium, or set ${CHROMIUM_PATH} to one.`,
     );
   const shell = `${found.launch.executablePath}-headless-shell`;
   const takesShell = wanted === "shell" && !process.env[CHROMIUM_PATH] && existsSync(shell);
@@ -93,4 +94,11 @@ export function chromiumLaunch(wanted: "shell" | "whole" = "shell"): LaunchOptio
       "--disable-quic",
     ],
   };
+}
+
+/** For tests that measure nothing. Their tabs close before optimised code has paid for its compilation. */
+export function briefLaunch(...flags: readonly string[]): LaunchOptions {
+  const { args = [], ...launch } = chromiumLaunch();
+  const engine = "--no-turbofan --invocation-count-for-maglev=3000 --min-semi-space-size=16";
+  return { ...launch, args: [...args, `--js-flags=${engine}`, ...flags] };
 }

@@ -49,7 +49,7 @@ async function shownCart(tab: Tab): Promise<Record<string, string>> {
 }
 
 // Paper: D26.
-test("a cart changed on both sides of a cut has two siblings in every tab after the heal, and one cart when a tab has merged them", async () => {
+test("a cart changed on both sides of a cut has two siblings in every tab, until one tab merges them", async () => {
   const [ada, bela, chidi, dora, emil] = cluster.tabs as [Tab, Tab, Tab, Tab, Tab];
   const books = await ada.page
     .getByTestId("book")
@@ -121,7 +121,7 @@ test("a cart changed on both sides of a cut has two siblings in every tab after 
   for (const tab of cluster.tabs) expect(tab.uncaught).toEqual([]);
 });
 
-test("a cut-off tab keeps its cart with w = 1 and spreads it after the heal, and a closed node opens again", async () => {
+test("a cut-off tab keeps its cart with w = 1 and spreads it later, and a closed node opens again", async () => {
   const [ada, bela] = cluster.tabs as [Tab, Tab, ...Tab[]];
   const books = await ada.page
     .getByTestId("book")

@@ -33,8 +33,10 @@ async function linkOfCode(page: Page): Promise<string> {
   const code = generate(link);
   const { size, dark } = await drawnCode(page);
   expect(size).toBe(code.size);
+  const wrong: string[] = [];
   for (let y = 0; y < size; y++)
-    for (let x = 0; x < size; x++) expect(dark.has(`${x} ${y}`), `${x} ${y}`).toBe(code.get(x, y));
+    for (let x = 0; x < size; x++) if (dark.has(`${x} ${y}`) !== code.get(x, y)) wrong.push(`${x} ${y}`);
+  expect(wrong).toEqual([]);
   return link;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Real tabs and a real server for the tests. The server is a process, started as `npm start` does it. The
+ * Real tabs and a real server for the tests. The server is a process, with the code that `npm start` runs. The
  * tabs are pages of one browser profile on disk, so that IndexedDB, Web Locks and WebRTC are the browser's
  * own. Nothing here waits a fixed time.
  */
@@ -10,16 +10,19 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type BrowserContext, chromium, expect, type Page } from "@playwright/test";
 import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../src/api.ts";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
 import type { RequestReport } from "../src/core/protocol/message.ts";
-import { chromiumLaunch } from "./browser.ts";
-import { TEST_PAGES } from "./store-page/build.ts";
+import { briefLaunch } from "./browser.ts";
+import { TEST_PAGES, TEST_SERVER } from "./store-page/build.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const READY_MS = 30_000;
+/** On a busy machine, copying to a new member gives way to the reads of the shop. */
+const SETTLED_MS = 150_000;
 
 declare global {
   interface Window {
@@ -35,7 +38,12 @@ export async function waitUntil(
   condition: () => boolean | Promise<boolean>,
   { what, timeoutMs = READY_MS }: { readonly what: string; readonly timeoutMs?: number },
 ): Promise<void> {
-  await expect.poll(condition, { message: what, timeout: timeoutMs, intervals: [50, 100, 250] }).toBe(true);
+  // `expect.poll` would build an error with a mapped stack for each attempt.
+  const deadline = performance.now() + timeoutMs;
+  for (let pauseMs = 50; !(await condition()); pauseMs = Math.min(2 * pauseMs, 250)) {
+    if (performance.now() > deadline) throw new Error(`Gave up after ${timeoutMs} ms of waiting until ${what}.`);
+    await pause(pauseMs);
+  }
 }
 
 // ---- The server
@@ -69,7 +77,7 @@ export class ServerProcess {
   static async start(port: number, data: string, pages = TEST_PAGES): Promise<ServerProcess> {
     const process = spawn(
       globalThis.process.execPath,
-      ["--import", "tsx", "signaling/main.ts", "--port", String(port), "--data", data, "--static", pages],
+      [TEST_SERVER, "--port", String(port), "--data", data, "--static", pages],
       { cwd: ROOT, stdio: ["ignore", "pipe", "pipe"] },
     );
     // An interrupted run does not reach its `close`.
@@ -202,6 +210,11 @@ export class Tab {
   /** Waits until the shop has opened its store, which may still wait for its cluster. */
   async opened(): Promise<void> {
     await this.page.waitForFunction(() => window.tabring !== undefined, undefined, { timeout: READY_MS });
+  }
+
+  /** Waits until the shop's shelves are full. A tab that joins before that gets its data slowly. */
+  async stocked(): Promise<void> {
+    await expect(this.page.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready", { timeout: SETTLED_MS });
   }
 
   nodes(): Promise<readonly NodeInfo[]> {
@@ -368,14 +381,16 @@ export class Tabs {
    *
    * `members` is the number of members with data, by default the number of open tabs.
    */
-  async settled({ members = this.tabs.length, timeoutMs = READY_MS * 2 } = {}): Promise<void> {
+  async settled({ members = this.tabs.length, timeoutMs = SETTLED_MS } = {}): Promise<void> {
     let last = "";
     const isSettled = async (): Promise<boolean> => {
       const views = await Promise.all(
-        this.tabs.map(async (tab) => {
-          const status = await tab.status();
-          return status === undefined ? undefined : { status, nodes: await tab.nodes() };
-        }),
+        this.tabs.map(({ page }) =>
+          page.evaluate(() => {
+            const store = window.tabring?.store;
+            return store && { status: store.status, nodes: store.nodes() };
+          }),
+        ),
       );
       const tokensOf = (view: (typeof views)[number]): readonly number[] =>
         (view?.nodes ?? []).filter((info) => info.capacity > 0).map((info) => info.tokens);
@@ -477,7 +492,7 @@ export class Cluster extends Tabs {
  */
 export async function openTabs(): Promise<Tabs> {
   const profile = await mkdtemp(join(tmpdir(), "tabring-profile-"));
-  return new Tabs(await chromium.launchPersistentContext(profile, chromiumLaunch()), [profile]);
+  return new Tabs(await chromium.launchPersistentContext(profile, briefLaunch()), [profile]);
 }
 
 /** Starts a server on a free port, and a browser with a fresh profile and no tab of the cluster yet. */
@@ -485,7 +500,7 @@ export async function openBrowser(kind: TabKind = "shop"): Promise<Cluster> {
   const data = await mkdtemp(join(tmpdir(), "tabring-data-"));
   const profile = await mkdtemp(join(tmpdir(), "tabring-profile-"));
   const server = await ServerProcess.start(0, data);
-  const context = await chromium.launchPersistentContext(profile, chromiumLaunch());
+  const context = await chromium.launchPersistentContext(profile, briefLaunch());
   // The first, empty page stays open, because the browser ends with its last page.
   return new Cluster(server, context, [data, profile], kind);
 }
@@ -501,8 +516,8 @@ export async function openCluster({ tabs, shop = false, cart }: ClusterOptions):
     // One after another, because tabs that join together claim the same tokens and correct that later. The first tab
     // fills the shelves while it is alone, and has nothing else to do.
     for (let i = 0; i < tabs; i++) {
-      const { page } = await cluster.openTab(address);
-      if (shop) await expect(page.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready", { timeout: 60_000 });
+      const tab = await cluster.openTab(address);
+      if (shop) await tab.stocked();
       await cluster.settled();
     }
   } catch (error) {

@@ -32,7 +32,7 @@ function onDisks(): Promise<string[]> {
   });
 }
 
-test("the story ends in two versions, the page shows what each strategy loses and brings back, and a choice replaces both", async () => {
+test("the story ends in two versions, each strategy shows its outcome, and a choice replaces both", async () => {
   const isLoaded = () =>
     page.evaluate(() => performance.getEntriesByType("resource").some(({ name }) => name.includes("CartsPanel")));
   expect(await isLoaded()).toBe(false);
@@ -64,7 +64,7 @@ test("the story ends in two versions, the page shows what each strategy loses an
   expect(await onDisks()).toEqual(["dune:1 ulysses:1 walden:2"]);
 });
 
-test("two shoppers on two sides of a cut make a conflict by hand, and the union writes the removed book back", async () => {
+test("shoppers on two sides of a cut make a conflict, and the union writes the removed book back", async () => {
   await look(page, "Carts");
   const step = (by: string, book: string, by1: 1 | -1) =>
     shopper(by).locator(`[data-book="${book}"] [data-step="${by1}"]`).click();

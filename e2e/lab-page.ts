@@ -7,8 +7,11 @@
  * thrown, the test fails.
  */
 
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import AxeBuilder from "@axe-core/playwright";
 import {
+  type Browser,
   type BrowserContext,
   type BrowserContextOptions,
   type ConsoleMessage,
@@ -68,7 +71,7 @@ export const test = plainTest.extend<Fixtures, WorkerFixtures>({
     };
     await use(async (place, options) => {
       const key = JSON.stringify(options);
-      const context = spare.get(key)?.pop() ?? (await browser.newContext({ baseURL: files.address, ...options }));
+      const context = spare.get(key)?.pop() ?? (await newContext(browser, { baseURL: files.address, ...options }));
       used.push([key, context]);
       context.on("weberror", onError).on("console", onMessage);
       const page = await context.newPage();
@@ -91,13 +94,20 @@ export const test = plainTest.extend<Fixtures, WorkerFixtures>({
   },
 });
 
-/** Closes all pages of the context, and deletes what they have stored. */
+/** Its first page is empty and stays open. It keeps the site's process alive, with the scripts that it has compiled. */
+async function newContext(browser: Browser, options: BrowserContextOptions): Promise<BrowserContext> {
+  const context = await browser.newContext(options);
+  await (await context.newPage()).goto("/empty.html");
+  return context;
+}
+
+/** Closes the pages that a test has opened, and deletes what they have stored. */
 async function forget(context: BrowserContext, address: string): Promise<void> {
-  const last = await context.newPage();
-  for (const page of context.pages()) if (page !== last) await page.close();
-  const session = await context.newCDPSession(last);
+  const [empty, ...pages] = context.pages();
+  for (const page of pages) await page.close();
+  const session = await context.newCDPSession(empty!);
   await session.send("Storage.clearDataForOrigin", { origin: new URL(address).origin, storageTypes: "all" });
-  await last.close();
+  await session.detach();
 }
 
 /** Opens a panel. */
@@ -105,13 +115,24 @@ export async function look(page: Page, panel: string): Promise<void> {
   await page.getByRole("tab", { name: panel, exact: true }).click();
 }
 
-/** Lets this many simulated seconds pass. */
+/** Lets this many simulated seconds pass. Only the first click is by mouse, because that waits for several frames. */
 export async function pass(page: Page, seconds: number): Promise<void> {
-  for (let i = 0; i < seconds; i++) await page.getByTestId("lab-skip").click();
+  const skip = page.getByTestId("lab-skip");
+  await skip.click();
+  if (seconds === 1) return;
+  await skip.evaluate(async (button: HTMLElement, clicks) => {
+    for (let i = 0; i < clicks; i++) {
+      button.click();
+      // The page updates in a microtask.
+      await Promise.resolve();
+    }
+  }, seconds - 1);
 }
 
 /** The only rules that another theme can break. The other rules check the structure of the page. */
 const RULES_OF_COLOUR = ["color-contrast", "link-in-text-block"];
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 type Theme = "dark" | "light";
 
@@ -125,10 +146,13 @@ export async function demandNoViolations(
   within = "html",
   themes: readonly Theme[] = ["dark", "light"],
 ): Promise<void> {
+  await expect(page.getByText("Opening…"), "panels have loaded").toHaveCount(0);
+  // Once for each page. The builder would load its own copy twice for each check.
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(AXE);
   for (const colorScheme of themes) {
     await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
     // The pages have no frames, so axe can run in one go.
-    const axe = new AxeBuilder({ page })
+    const axe = new AxeBuilder({ page, axeSource: "undefined" })
       .setLegacyMode()
       .include(within)
       .options({ resultTypes: ["violations"] });

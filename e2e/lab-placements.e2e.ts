@@ -11,7 +11,7 @@ test.beforeEach(async ({ openLab }) => {
   page = await openLab();
 });
 
-test("for a chosen number of keys, the shares, the balance and the cost of a new node are those of the nodes", async () => {
+test("for a chosen number of keys, shares, balance and the cost of a join are those of the nodes", async () => {
   // The same options make the same world here and on the page.
   const world = new SimulatedWorld(defaultLabOptions);
   const { view } = world.viewOf(world.idOf("a"))!;

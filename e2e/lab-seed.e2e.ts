@@ -4,7 +4,7 @@
  */
 
 import { type Page, expect } from "@playwright/test";
-import { runSeed } from "../src/sim/swarm.ts";
+import { runSeed, SeedRun } from "../src/sim/swarm.ts";
 import { linkOfSeed } from "../src/sim/seed-link.ts";
 import { demandAccessible, look, type OpenPage, test } from "./lab-page.ts";
 
@@ -44,7 +44,7 @@ test("a seed opens by its link, runs to the simulator's own verdict, and can go 
 test("faults that a link leaves out of a seed do not happen", async ({ openPage }) => {
   const variant = { without: ["crashes"], dropActions: [0] };
   const page = await openSeed(openPage, linkOfSeed({ seed: 2, variant, at: 0 }));
-  const [, faults = ""] = runSeed(2, variant).shape.split("; ");
-  expect(faults).not.toBe(runSeed(2).shape.split("; ")[1]);
+  const [, faults = ""] = new SeedRun(2, variant).shape.split("; ");
+  expect(faults).not.toBe(new SeedRun(2).shape.split("; ")[1]);
   await expect(page.getByTestId("lab-seed-status")).toContainText(faults);
 });

@@ -6,7 +6,7 @@
 import { expect } from "@playwright/test";
 import { demandAccessible, look, pass, test } from "./lab-page.ts";
 
-test("without the server, puts succeed and a new node can join through a member, but one that knows only the server waits for it", async ({
+test("without the server, puts succeed and a new node joins through a member, or waits if it knows none", async ({
   openLab,
 }) => {
   const page = await openLab();

@@ -126,7 +126,7 @@ test("while a tab is frozen another one keeps its writes, and it gets them when 
   });
 });
 
-test("a full disk refuses writes that others keep, and the last write wins even by a clock that is an hour behind", async () => {
+test("a full disk refuses writes that others keep, and the last write wins even by a slow clock", async () => {
   const [writer, sick] = await ownersOf(cart);
   await choose(sick!.name);
   await press("disk-full");
@@ -175,7 +175,7 @@ test("a full disk refuses writes that others keep, and the last write wins even 
   expect((await writer!.tab.get("last/x")).values).toEqual(["second, by a clock that is behind"]);
 });
 
-test("the next write can be dropped, duplicated or delayed, the recording shows it, and a read repairs the dropped one", async () => {
+test("a dropped, duplicated or delayed write is recorded, and a read repairs the dropped one", async () => {
   await waitUntil(async () => (await cluster.hints()) === 0, { what: "no hint is left", timeoutMs: 60_000 });
   const [writer, reader] = await ownersOf(cart);
   const [from, to] = [await writer!.tab.node(), await reader!.tab.node()];
@@ -247,4 +247,45 @@ test("the tabs work without the server and find it again, and one button ends al
   const all = (): Promise<number[]> => Promise.all(cluster.tabs.map(async (tab) => (await faultsOf(tab)).length));
   await expect.poll(all).toEqual([4, 4, 4, 4]);
   await endFaults();
+});
+
+test("a cut leaves a hint that is delivered after the heal, and the lab closes and opens a tab", async () => {
+  const names = await tabsLab.names();
+  const [first, second] = await ownersOf(cart);
+  const [{ name: writer, tab: writerTab }, { name: away, tab: awayTab }] = [first!, second!];
+  const awayId = await awayTab.node();
+  const others = await lab.evaluate(
+    (away) => window.tabringLab!.scene.nodes.map(({ name }) => name).filter((name) => name !== away),
+    away,
+  );
+  expect(await act(lab, { do: "cut", side: [away], other: others })).toBe(true);
+  await waitUntil(() => awayTab.page.evaluate(() => window.tabring!.store.faults.current !== "none"), {
+    what: "the tab is cut",
+  });
+  await waitUntil(() => lab.evaluate(() => window.tabringLab!.scene.cuts.length > 0), { what: "the cut is drawn" });
+  await waitUntil(async () => (await writerTab.nodes()).find(({ node }) => node === awayId)?.reachability === "down", {
+    what: "the others take it for down",
+  });
+  await act(lab, { do: "put", node: writer, key: cart, value: "while away", context: "none" });
+  await tabsLab.look("Hints");
+  await expect(lab.getByTestId("lab-hints")).not.toHaveAttribute("data-count", "0", { timeout: 20_000 });
+  expect(await cluster.hints()).toBeGreaterThan(0);
+  await act(lab, { do: "heal" });
+  await expect(lab.getByTestId("lab-hints")).toHaveAttribute("data-count", "0", { timeout: 60_000 });
+  await waitUntil(async () => (await held(lab, [away], cart))[0]?.join() === "while away", {
+    what: "the hint has come home",
+    timeoutMs: 60_000,
+  });
+
+  // Actions that are not possible are grey, with a reason.
+  await tabsLab.look("Node");
+  await lab.locator(`[data-node="${names[0]}"]`).click();
+  await expect(lab.locator('[data-act="crash"]')).toBeDisabled();
+  await expect(lab.getByTestId("lab-limits")).toBeVisible();
+  await lab.locator('[data-act="close"]').click();
+  await expect(lab.locator(`[data-node="${names[0]}"]`)).toHaveAttribute("data-state", "down");
+  await expect(cluster.tabs[0]!.page.getByTestId("node-closed")).toBeVisible();
+  await lab.locator('[data-act="restart"]').click();
+  await expect(lab.locator(`[data-node="${names[0]}"]`)).toHaveAttribute("data-state", "running");
+  await cluster.settled({ members: 4 });
 });

@@ -4,12 +4,12 @@
  */
 
 import { type Page, expect, test } from "@playwright/test";
-import type { Key, NodeId } from "../src/core/protocol/identifiers.ts";
+import type { Key } from "../src/core/protocol/identifiers.ts";
 import { type Cluster, type Tab, inviteParts, openCluster, waitUntil } from "./cluster.ts";
 import { demandAccessible } from "./lab-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
-// The tests share a cluster. Each has a lab and a key of its own, and leaves three open tabs; the last leaves four.
+// The tests share a cluster. Each has a lab and a key of its own, and leaves three open tabs.
 let cluster: Cluster;
 let tabsLab: TabsLab;
 let lab: Page;
@@ -33,7 +33,7 @@ function look(panel: string): Promise<void> {
   return tabsLab.look(panel);
 }
 
-test("the lab shows the owners that the tabs see, draws every message of a put, and can show the past again", async () => {
+test("the lab shows the owners that the tabs see, draws every message of a put, and shows the past", async () => {
   const [first] = await namesOfTabs();
   for (const key of [cart, "carts/ada", "anything at all"]) {
     const lists = await Promise.all(cluster.tabs.map((tab) => tab.preferenceList(key)));
@@ -159,7 +159,18 @@ test("writes on both sides of a cut leave the same siblings in real tabs and in 
   await expect(lab.getByTestId("lab-siblings")).toHaveAttribute("data-count", "2");
 });
 
-test("links lead from the shop to its lab and to the simulation, and the lab notices tabs that open and close", async () => {
+test("axe finds nothing on the page, and nothing is wider than it", async () => {
+  await lab.getByTestId("lab-put").click();
+  for (const panel of ["Key", "Node", "Messages", "World"]) {
+    await look(panel);
+    await demandAccessible(lab, panel === "Key" ? undefined : "#panel");
+  }
+  await lab.goto(`${cluster.server.address}#/lab/tabs`);
+  await expect(lab.getByTestId("lab-tabs-chooser")).toBeVisible();
+  await demandAccessible(lab);
+});
+
+test("links lead from the shop to both worlds, and the lab notices tabs that open and close", async () => {
   const { cluster: name } = inviteParts(cluster.server.invite);
   const shop = cluster.tabs[0] as Tab;
   const [opened] = await Promise.all([
@@ -180,67 +191,4 @@ test("links lead from the shop to its lab and to the simulation, and the lab not
   await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "4", { timeout: 30_000 });
   await cluster.closeTab(cluster.tabs[3]!);
   await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "3", { timeout: 30_000 });
-});
-
-test("axe finds nothing on the page, and nothing is wider than it", async () => {
-  await lab.getByTestId("lab-put").click();
-  for (const panel of ["Key", "Node", "Messages", "World"]) {
-    await look(panel);
-    await demandAccessible(lab, panel === "Key" ? undefined : "#panel");
-  }
-  await lab.goto(`${cluster.server.address}#/lab/tabs`);
-  await expect(lab.getByTestId("lab-tabs-chooser")).toBeVisible();
-  await demandAccessible(lab);
-});
-
-test("a cut from the lab leaves a hint that is delivered after the heal, and the lab closes and opens a tab", async () => {
-  const names = await namesOfTabs();
-  // A fourth tab can be a stand-in.
-  await cluster.openTab();
-  await cluster.settled({ members: 4 });
-  await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "4");
-  const owners = (await cluster.tabs[0]!.preferenceList(cart)).flatMap(({ role, node }) =>
-    role === "owner" ? [node] : [],
-  );
-  const nameOf = (id: NodeId): Promise<string> =>
-    lab.evaluate((id) => window.tabringLab!.scene.nodes.find((node) => node.id === id)!.name, id);
-  const away = await nameOf(owners[1]!);
-  const writer = await nameOf(owners[0]!);
-  const others = await lab.evaluate(
-    (away) => window.tabringLab!.scene.nodes.map(({ name }) => name).filter((name) => name !== away),
-    away,
-  );
-  expect(await act(lab, { do: "cut", side: [away], other: others })).toBe(true);
-  const awayTab = await cluster.tabOf(owners[1]!);
-  await waitUntil(() => awayTab.page.evaluate(() => window.tabring!.store.faults.current !== "none"), {
-    what: "the tab is cut",
-  });
-  await waitUntil(() => lab.evaluate(() => window.tabringLab!.scene.cuts.length > 0), { what: "the cut is drawn" });
-  const writerTab = await cluster.tabOf(owners[0]!);
-  await waitUntil(
-    async () => (await writerTab.nodes()).find(({ node }) => node === owners[1])?.reachability === "down",
-    { what: "the others take it for down" },
-  );
-  await act(lab, { do: "put", node: writer, key: cart, value: "while away", context: "none" });
-  await look("Hints");
-  await expect(lab.getByTestId("lab-hints")).not.toHaveAttribute("data-count", "0", { timeout: 20_000 });
-  expect(await cluster.hints()).toBeGreaterThan(0);
-  await act(lab, { do: "heal" });
-  await expect(lab.getByTestId("lab-hints")).toHaveAttribute("data-count", "0", { timeout: 60_000 });
-  await waitUntil(async () => (await held(lab, [away], cart))[0]?.join() === "while away", {
-    what: "the hint has come home",
-    timeoutMs: 60_000,
-  });
-
-  // Actions that are not possible are grey, with a reason.
-  await look("Node");
-  await lab.locator(`[data-node="${names[0]}"]`).click();
-  await expect(lab.locator('[data-act="crash"]')).toBeDisabled();
-  await expect(lab.getByTestId("lab-limits")).toBeVisible();
-  await lab.locator('[data-act="close"]').click();
-  await expect(lab.locator(`[data-node="${names[0]}"]`)).toHaveAttribute("data-state", "down");
-  await expect(cluster.tabs[0]!.page.getByTestId("node-closed")).toBeVisible();
-  await lab.locator('[data-act="restart"]').click();
-  await expect(lab.locator(`[data-node="${names[0]}"]`)).toHaveAttribute("data-state", "running");
-  await cluster.settled({ members: 4 });
 });

@@ -27,7 +27,7 @@ declare global {
 }
 
 /** The gzipped size of the page, with the whole node and the simulator, which are more than half of it. */
-const PAGE_BYTES_MAX = 167_000;
+const PAGE_BYTES_MAX = 160_000;
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {
@@ -155,7 +155,7 @@ test("two blind writes stay side by side until a writer who has read both replac
   await expect(page.getByTestId("lab-versions").locator(".edge")).toHaveCount(2);
 });
 
-test("each fault button has its effect, and hints are kept while an owner is away and delivered when it is back", async () => {
+test("each fault button has its effect, and hints are kept until their owner is back", async () => {
   await look(page, "Node");
   await choose("c");
   await act("crash");
@@ -268,7 +268,7 @@ test("a plan shows what would move before it is made, and then that is what move
   );
 });
 
-test("going back and forth repeats the same run, an action in the past discards what followed, and a link opens the same moment", async ({
+test("going back or opening a link repeats the run, and an action in the past discards what followed", async ({
   openPage,
 }) => {
   await page.getByTestId("lab-put").click();

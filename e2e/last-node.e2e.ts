@@ -23,6 +23,7 @@ test("after its own node has left, a tab reopens the cluster with the data of a 
     const first = await browser.openTab(files.address);
     await first.page.getByTestId("start-same-browser").click();
     await waitUntil(async () => (await first.status())?.state === "online", { what: "the cluster is founded" });
+    await first.stocked();
     const second = await browser.openTab(await first.page.getByTestId("invite-link").inputValue());
     await browser.settled();
     await first.put("carts/last", "kept");

@@ -140,7 +140,7 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
 }
 
 // Paper: D12, D36.
-test("while tabs join, leave and are removed under load, no read fails and no acknowledged write is lost, and in the end every key is on exactly its owners", async () => {
+test("while members change under load, no read fails, no write is lost, and keys end on their owners", async () => {
   // Copying gives way to callers, down to a fiftieth of its speed if the disk is slow. That may take minutes,
   // and is correct.
   test.setTimeout(1_080_000);
@@ -215,7 +215,9 @@ test("while tabs join, leave and are removed under load, no read fails and no ac
     { what: "every key is on exactly its owners", timeoutMs: 60_000 },
   );
   console.log(
-    `${keys.length} keys, ${loads.reduce((sum, load) => sum + load.reads, 0)} reads and ${loads.reduce((sum, load) => sum + load.written, 0)} puts meanwhile; the leaver had ${plan.keys} keys to give (${plan.bytes} bytes)`,
+    `${keys.length} keys, ${loads.reduce((sum, load) => sum + load.reads, 0)} reads and ` +
+      `${loads.reduce((sum, load) => sum + load.written, 0)} puts meanwhile; ` +
+      `the leaver had ${plan.keys} keys to give (${plan.bytes} bytes)`,
   );
 
   // The dead tab is opened again. It learns that it was removed, hands over its data and leaves; after a

@@ -4,6 +4,8 @@
  */
 
 import { expect, test } from "@playwright/test";
+import { OUTCOMES } from "../src/core/load/slow-peers.ts";
+import type { NodeId } from "../src/core/protocol/identifiers.ts";
 import { Stage } from "./chaos/stage.ts";
 import { type Tab, waitUntil } from "./cluster.ts";
 
@@ -37,21 +39,25 @@ function writeTwice(tab: Tab, keys: readonly string[]): Promise<void> {
 
 /**
  * A coordinator, a caller that owns none of the keys, and keys for which the caller asks the coordinator to write.
+ * Both own `shared`, if the ring has such a key.
  */
-async function coordinatorAndCaller(): Promise<{ coordinator: Tab; caller: Tab; keys: string[] }> {
+async function coordinatorAndCaller(): Promise<{ coordinator: Tab; caller: Tab; keys: string[]; shared: string }> {
   const names = Array.from({ length: 50 * KEYS }, (_, n) => `keys/${n}`);
   const owners = await stage.tabs[0]!.page.evaluate((names) => window.chaos.ownersOf(names), names);
   const tabs = new Map(await Promise.all(stage.tabs.map(async (tab) => [await tab.node(), tab] as const)));
   const first = owners[0]![0]!;
-  const stranger = [...tabs.keys()].find((node) => !owners[0]!.includes(node))!;
+  const strangers = [...tabs.keys()].filter((node) => !owners[0]!.includes(node));
+  const sharedWith = (node: NodeId): string | undefined =>
+    names.find((_, n) => owners[n]!.includes(first) && owners[n]!.includes(node));
+  const stranger = strangers.find(sharedWith) ?? strangers[0]!;
   const keys = names.filter((_, n) => owners[n]![0] === first && !owners[n]!.includes(stranger)).slice(0, KEYS);
-  return { coordinator: tabs.get(first)!, caller: tabs.get(stranger)!, keys };
+  return { coordinator: tabs.get(first)!, caller: tabs.get(stranger)!, keys, shared: sharedWith(stranger) ?? keys[0]! };
 }
 
-test("a version that its only caller replaced or deleted while the coordinator was frozen does not return", async () => {
+test("a version that was replaced or deleted while the coordinator was frozen does not return", async () => {
   test.setTimeout(600_000);
   await stage.open();
-  const { coordinator, caller, keys } = await coordinatorAndCaller();
+  const { coordinator, caller, keys, shared } = await coordinatorAndCaller();
   expect(keys).toHaveLength(KEYS);
   const node = await coordinator.node();
   for (let first = 0; first < KEYS; first += KEYS_A_FREEZE) {
@@ -59,7 +65,7 @@ test("a version that its only caller replaced or deleted while the coordinator w
     await writeTwice(caller, keys.slice(first, first + KEYS_A_FREEZE));
     // The caller asks the coordinator first again only after it has answered some requests in time.
     const isPrompt = async (): Promise<boolean> => {
-      await caller.get(keys[0]!);
+      await Promise.all(Array.from({ length: OUTCOMES }, () => caller.get(shared)));
       return (await caller.nodes()).some((info) => info.node === node && !info.slow);
     };
     await waitUntil(isPrompt, { what: "the caller trusts the coordinator again" });

@@ -97,7 +97,7 @@ function readAll(tab: Tab, keys: readonly string[]): Promise<[string, string[]][
 }
 
 // Paper: E15.
-test("after tabs were killed in the middle of their writes, every acknowledged write is there and none is torn", async () => {
+test("after tabs were killed while writing, every acknowledged write is there and none is torn", async () => {
   test.setTimeout(240_000);
   const ids = await idsOf(cluster.tabs);
   for (const tab of cluster.tabs) await writeOn(tab);

@@ -25,6 +25,7 @@ async function founded(): Promise<Tab> {
   await expect(founder.page.getByTestId("start-cluster")).toHaveCount(0);
   await founder.page.getByTestId("start-same-browser").click();
   await waitUntil(async () => (await founder.status())?.state === "online", { what: "the cluster is founded" });
+  await founder.stocked();
   return founder;
 }
 
@@ -37,7 +38,7 @@ test("four tabs without a server share their data, through a conflict, a killed 
   await expect(founder.page.getByTestId("invite-code")).toHaveCount(0);
   // Opened at the same moment.
   await Promise.all([browser.openTab(invite), browser.openTab(invite), browser.openTab(invite)]);
-  await browser.settled({ timeoutMs: 90_000 });
+  await browser.settled();
   for (const tab of browser.tabs) {
     expect((await tab.status())?.seed).toBe("same-browser");
     await expect(tab.page.getByTestId("same-browser")).toBeVisible();
@@ -48,11 +49,13 @@ test("four tabs without a server share their data, through a conflict, a killed 
   await ada.put("carts/story", "tea");
   for (const tab of browser.tabs) expect((await tab.get("carts/story")).values).toEqual(["tea"]);
 
+  const { context } = await ada.get("carts/story");
   await browser.partition([ada, bela], [chidi, dora]);
-  const { context } = await ada.get("carts/story", { r: 1 });
   await ada.put("carts/story", "tea and milk", { context, w: 1 });
   await dora.put("carts/story", "tea and lemon", { context, w: 1 });
   await browser.heal();
+  // Until all links are back, two quorums need not overlap.
+  await browser.settled();
   for (const tab of browser.tabs)
     await waitUntil(async () => (await tab.get("carts/story")).values.length === 2, {
       what: "both versions are everywhere",
@@ -73,7 +76,7 @@ test("four tabs without a server share their data, through a conflict, a killed 
   );
   await ada.put("carts/meanwhile", "kept");
   const back = await browser.openTab(invite);
-  await browser.settled({ members: 4, timeoutMs: 90_000 });
+  await browser.settled({ members: 4 });
   expect(await back.node()).toBe(lost);
   expect((await back.get("carts/meanwhile")).values).toEqual(["kept"]);
 
@@ -82,7 +85,7 @@ test("four tabs without a server share their data, through a conflict, a killed 
   await expect(start.page.locator("[data-cluster]")).toContainText("this browser only");
   await start.page.getByRole("button", { name: /^Open / }).click();
   for (let i = 0; i < 3; i++) await browser.openTab(invite);
-  await browser.settled({ members: 4, timeoutMs: 90_000 });
+  await browser.settled({ members: 4 });
   expect(await idsOf(browser.tabs)).toEqual(ids);
   for (const tab of browser.tabs) {
     expect((await tab.get("carts/story")).values).toEqual(["tea with either"]);
@@ -91,7 +94,7 @@ test("four tabs without a server share their data, through a conflict, a killed 
   }
 });
 
-test("two tabs that found a cluster at the same moment form one, and a tab without a cluster to join waits and says why", async () => {
+test("two tabs that found a cluster at once form one, and a tab without a cluster says why it waits", async () => {
   const secret = "s".repeat(43);
   const link = `${files.address}#/shop?cluster=twins&secret=${secret}&same-browser`;
   const waiting = await browser.openTab(link);
@@ -101,7 +104,7 @@ test("two tabs that found a cluster at the same moment form one, and a tab witho
   const twins = await Promise.all([browser.openTab(files.address), browser.openTab(files.address)]);
   for (const { page } of twins) await page.evaluate(() => sessionStorage.setItem("tabring-founding-twins", "yes"));
   await Promise.all(twins.map(({ page }) => page.evaluate((address) => void location.assign(address), link)));
-  await browser.settled({ timeoutMs: 90_000 });
+  await browser.settled();
   await twins[0].put("carts/twins", "one cluster");
   for (const tab of browser.tabs) expect((await tab.get("carts/twins")).values).toEqual(["one cluster"]);
 });

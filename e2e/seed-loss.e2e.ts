@@ -10,7 +10,7 @@ test.beforeEach(async () => {
 test.afterEach(() => cluster.close());
 
 // Paper: D35, E19.
-test("without the server, reads and writes continue and lost links are made again, and a sixth tab joins when it is back", async () => {
+test("without the server, requests succeed and lost links return, and a sixth tab joins when it is back", async () => {
   const [first, second] = [cluster.tabs[0]!, cluster.tabs[1]!];
   await first.put("carts/seed-loss", "before");
   await cluster.server.kill();

@@ -21,7 +21,7 @@ function cartThatIs(owned: boolean, store: TabringStore): string {
   })!;
 }
 
-test("a cart that only closed nodes keep is shown as unread, not as empty; books can be added, but not bought", async () => {
+test("a cart that only closed nodes keep is unread, not empty; books can be added, but not bought", async () => {
   cluster = await MemoryCluster.of(4);
   const { clock, stores } = cluster;
   const [left, ...others] = stores as [TabringStore, ...TabringStore[]];

@@ -167,8 +167,10 @@ function table({ inFlight, tabring, floor, ratio }: Result): string {
 function profileTable({ durationMs, busy, sources, packages, functions }: Profile): string {
   const rows = functions
     .slice(0, FUNCTIONS_SHOWN)
-    .map(({ name, place, selfMs, share }) =>
-      `${selfMs.toFixed(0).padStart(6)} ms ${(share * 100).toFixed(1).padStart(5)} %  ${name.padEnd(32)} ${place}`.trimEnd(),
+    .map(
+      ({ name, place, selfMs, share }) =>
+        `${selfMs.toFixed(0).padStart(6)} ms ${(share * 100).toFixed(1).padStart(5)} %  ` +
+        `${name.padEnd(32)} ${place}`.trimEnd(),
     );
   const percent = (share: number): string => `${(share * 100).toFixed(0)} %`;
   const whole =
@@ -217,7 +219,9 @@ async function main(): Promise<void> {
       );
     else {
       say(
-        `YCSB ${workload.toUpperCase()}, ${plan.keys.toLocaleString("en")} uniform keys of ${VALUE_BYTES} bytes, N=${n} R=${r} W=${w}, ${setting.tabs} tabs of Chromium ${setting.browser} on ${setting.processors} processors; medians of ${plan.rounds} rounds of ${plan.roundMs / 1_000} s`,
+        `YCSB ${workload.toUpperCase()}, ${plan.keys.toLocaleString("en")} uniform keys of ${VALUE_BYTES} bytes, ` +
+          `N=${n} R=${r} W=${w}, ${setting.tabs} tabs of Chromium ${setting.browser} on ${setting.processors} ` +
+          `processors; medians of ${plan.rounds} rounds of ${plan.roundMs / 1_000} s`,
       );
       for (const result of results) say(table(result));
     }

@@ -7,6 +7,7 @@
  */
 
 import { fileURLToPath } from "node:url";
+import { buildServer } from "../store-page/build.ts";
 import { runChaos } from "./chaos.ts";
 import { USAGE, settingsOf, summary } from "./command-line.ts";
 
@@ -23,6 +24,7 @@ async function main(): Promise<number> {
   say(`Seed ${seed}, ${minutes} minutes.`);
   const logPath = fileURLToPath(new URL(`../../test-results/chaos-${seed}.jsonl`, import.meta.url));
   try {
+    await buildServer();
     const result = await runChaos({ minutes, seed, logPath, say, signal: stop.signal });
     process.stdout.write(`${json ? JSON.stringify(result) : summary(result)}\n`);
     return result.violations.length === 0 ? 0 : 1;
