@@ -233,7 +233,9 @@ export class NodeParts {
     this.channels = new ChannelRouter(env, this.detector, "member");
     this.sender = new PeerSender(env, this.detector, {
       mayReceive: (peer, message) =>
-        !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer),
+        message.kind === "gossip-news"
+          ? !this.membership.isFounding
+          : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer),
       sent: (peer, message) => this.slowPeers.onSent(peer, message),
     });
     this.gossip = new Gossip(env, this.membership, this.detector, { seeds: () => this.#reachableSeeds() });

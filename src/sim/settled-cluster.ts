@@ -37,7 +37,7 @@ const QUIET_MS: Millis = 10_000;
 const FOLLOWED_MS_MAX: Millis = 60_000;
 /** The number of keys that are written and read back at the end. */
 const READ_BACK_KEYS = 12;
-/** Each export and point-in-time read at rest ends within this time, even if members accept little from each other. */
+/** At rest, an export or point-in-time read takes this long for a partition at most. */
 const ARCHIVE_MS_MAX: Millis = 300_000;
 /** The number of point-in-time reads at rest. */
 const LOOKS_BACK = 3;
@@ -182,10 +182,11 @@ export class SettledCluster {
 
   *#endArchives(): Phase {
     const { simulator } = this.#env;
-    const until = simulator.now + ARCHIVE_MS_MAX;
-    while (this.#env.checkers.backups.unfinished > 0 && simulator.now < until) yield simulator.now + 1_000;
-    if (this.#env.checkers.backups.unfinished > 0)
-      throw new InvariantViolation("archive", "an export at rest does not end");
+    const { backups } = this.#env.checkers;
+    const from = simulator.now;
+    while (backups.unfinished > 0 && simulator.now < Math.max(from, backups.partEndedAt) + ARCHIVE_MS_MAX)
+      yield simulator.now + 1_000;
+    if (backups.unfinished > 0) throw new InvariantViolation("archive", "an export at rest does not end");
   }
 
   /** All nodes know the buckets, and puts at any node must follow them. */

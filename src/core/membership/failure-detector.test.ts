@@ -406,3 +406,12 @@ describe("light clients", () => {
     );
   });
 });
+
+test("a link is closed if the peer uses a later epoch than it was told", () => {
+  f.up(peer);
+  const told = f.epochSentTo(peer);
+  f.detector.onPong(peer, told, { kind: "pong", sequence: 1, epoch: 77 });
+  expect(f.detector.reachable(peer)).toBe(true);
+  f.detector.onPong(peer, told + 1, { kind: "pong", sequence: 1, epoch: 77 });
+  expect(f.env.effects).toContainEqual({ kind: "disconnect", peer });
+});

@@ -237,6 +237,8 @@ export class FailureDetector {
   onPong(from: NodeId, epoch: Epoch, message: Pong): void {
     const peer = this.#peers.get(from);
     if (peer?.linked !== true) return;
+    // The peer has adopted an epoch from before this node's disk was restored. Only a new link makes it forget that.
+    if (epoch > peer.ourEpoch) return this.#giveUp(peer);
     this.#used(peer, epoch);
     this.#adopt(peer, message.epoch);
     if (this.#health > 0) this.#health--;

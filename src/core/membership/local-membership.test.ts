@@ -107,3 +107,28 @@ test("a node that has left records when that was complete, not when it was decid
   const gone = memberOf(fixture.membership.ring!.view, SELF);
   expect(gone?.departure).toEqual({ standing: "left", by: SELF, at: 61_000 });
 });
+
+test("a founding lasts until it is on the disk", () => {
+  const fixture = new Fixture(undefined);
+  fixture.membership.found(view.parameters);
+  fixture.commit(true);
+  fixture.commit(false);
+  expect(fixture.membership.isFounding).toBe(true);
+  fixture.commit(true);
+  expect(fixture.membership.isFounding).toBe(false);
+});
+
+test("a disk that keeps refusing is asked again after a pause, not with each change", () => {
+  const fixture = new Fixture(metaOf(view));
+  const { membership, env } = fixture;
+  fixture.commit(true);
+  for (let i = 0; i < 50; i++) {
+    membership.setHidden(i % 2 === 0);
+    membership.persist();
+    membership.onFailed(fixture.waiting.at(-1)!.ticket);
+  }
+  expect(fixture.waiting).toHaveLength(8);
+  expect(env.pass(1_000)).toContain("persist");
+  membership.persist();
+  expect(fixture.waiting).toHaveLength(9);
+});

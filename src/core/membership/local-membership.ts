@@ -56,6 +56,8 @@ import { claimsAfterDepartures, claimsAfterGiving, claimsAfterJoin } from "../ri
 const FIRST_VERSIONS = 2 ** 20;
 /** How long to wait before a failed write is tried again. */
 const WRITE_AGAIN_MS = 1_000;
+/** After so many failed writes in a row, new changes wait for that time, too. */
+const FAILURES_MAX = 8;
 
 export interface LocalMembershipActions {
   /** The view has changed. This can happen in the middle of other work, so look at the view later. */
@@ -96,6 +98,8 @@ export class LocalMembership {
   #ring: Ring | undefined;
   #hidden = false;
   #changed = false;
+  #failures = 0;
+  #founded = false;
   /** The first write of this start, until it is durable. */
   #startStore: { readonly ticket: Ticket; readonly view: View | undefined } | undefined;
   /** Announcements that wait for the next meta write. Those that wait for a write in progress are in `#stores`. */
@@ -171,6 +175,14 @@ export class LocalMembership {
     return this.#unopened;
   }
 
+  /**
+   * This node has founded the cluster, and its disk does not say so yet. Nobody may join: after a crash the founder
+   * would join them, and all would wait for a holder.
+   */
+  get isFounding(): boolean {
+    return this.#founded && this.#durableView === undefined;
+  }
+
   /** True when this node will still know `node` after a crash. */
   remembers(node: NodeId): boolean {
     return this.#durableView !== undefined && memberOf(this.#durableView, node) !== undefined;
@@ -198,6 +210,8 @@ export class LocalMembership {
       view: this.#ring?.view,
       hidden: this.#hidden,
       changed: this.#changed,
+      failures: this.#failures,
+      isFounding: this.isFounding,
       startStore: this.#startStore,
       onceDurable: this.#onceDurable,
       stores: this.#stores,
@@ -241,6 +255,7 @@ export class LocalMembership {
       placement === 3
         ? Array.from({ length: partitions }, () => ({ owner: this.#env.self, version: 1 }))
         : unclaimed(partitions);
+    this.#founded = true;
     const founded = { parameters, members: [], claims, buckets: [] };
     this.#setView({ ...founded, members: [{ ...this.#newEntry(founded), holders: allHolders(partitions) }] });
   }
@@ -441,6 +456,7 @@ export class LocalMembership {
   /** Stores what has changed. Called at the end of each step. */
   persist(): void {
     if (!this.#changed) return;
+    if (this.#failures >= FAILURES_MAX && this.#env.timers.has("persist")) return;
     this.#changed = false;
     const ticket = this.#env.nextTicket();
     this.#stores.set(ticket, { announcements: this.#onceDurable.splice(0), view: this.#ring?.view });
@@ -457,6 +473,7 @@ export class LocalMembership {
     const writing = this.#stores.get(ticket);
     if (writing === undefined) return;
     this.#stores.delete(ticket);
+    this.#failures = 0;
     this.#durableView = writing.view;
     for (const announcement of writing.announcements) this.#announce(announcement);
   }
@@ -470,6 +487,7 @@ export class LocalMembership {
     const writing = this.#stores.get(ticket);
     if (writing === undefined) return false;
     this.#stores.delete(ticket);
+    this.#failures++;
     this.#onceDurable.unshift(...writing.announcements);
     this.#env.timers.set("persist", this.#env.now + WRITE_AGAIN_MS);
     return true;

@@ -6,6 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
+import { nextMergeMark } from "../membership/buckets.ts";
 import { type Member, type View, memberOf, noHolders } from "../membership/membership.ts";
 import { LEAVES_PER_PARTITION, MerkleForest } from "../repair/merkle-forest.ts";
 import { ReadActivation } from "./read-activation.ts";
@@ -688,4 +689,22 @@ describe("among holders of which none serves reads", () => {
     pass(fixture, 15_000);
     expect(fixture.opened).toEqual([0]);
   });
+});
+
+test("in a cluster that was once two, holders that serve no reads are compared with as well", () => {
+  const fixture = new Fixture(three);
+  fixture.see({ ...fixture.env.ring!.view, buckets: [nextMergeMark([], nodeNamed(1))] });
+  fixture.tell(5, [0]);
+  const round = (isKnownTo: (node: NodeId) => boolean): void => {
+    fixture.tick();
+    for (const { to, request } of fixture.questions())
+      fixture.answer(to, request, isKnownTo(to), to === nodeNamed(1) ? [] : [0]);
+    fixture.tick();
+    for (const { peer, serial } of fixture.begun()) fixture.activation.onExchanged(peer, serial, true);
+    fixture.tick();
+  };
+  round((node) => node === nodeNamed(1));
+  expect(fixture.opened).toEqual([]);
+  round(() => true);
+  expect(fixture.opened).toEqual([0]);
 });

@@ -12,6 +12,7 @@
  */
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
+import { MERGE_MARK, bucketNamed } from "../membership/buckets.ts";
 import { memberOf } from "../membership/membership.ts";
 import type { KnownReply } from "../protocol/message.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
@@ -169,6 +170,7 @@ export class ReadActivation {
     const open: Partition[] = [];
     for (const partition of unopened.keys()) {
       const { others, alreadyOpen, needed } = this.#needs(partition);
+      if (this.#awaitsMerging(partition, others)) continue;
       const through = alreadyOpen.filter((node) => this.#isCompared(node, partition)).length;
       const busy = others.some((node) => this.#peers.get(node)?.comparing?.failures.has(partition) === true);
       if ((this.#isOrphaned(partition, others, alreadyOpen) || through >= needed) && !busy) open.push(partition);
@@ -176,6 +178,16 @@ export class ReadActivation {
     if (open.length === 0) return;
     for (const peer of this.#peers.values()) for (const partition of open) peer.compared.delete(partition);
     this.#membership.opened(open);
+  }
+
+  /**
+   * In a cluster that was once two, a holder that serves no reads may be an old one that has restarted
+   * (`cluster-merge.ts`). It may have acknowledged writes that those which serve reads lack.
+   */
+  #awaitsMerging(partition: Partition, others: readonly NodeId[]): boolean {
+    if (bucketNamed(this.#env.ring?.view.buckets ?? [], MERGE_MARK) === undefined) return false;
+    const closed = others.filter((node) => this.#peers.get(node)?.unopened.has(partition) === true);
+    return closed.some((node) => this.#env.reachable(node) && !this.#isCompared(node, partition));
   }
 
   /**

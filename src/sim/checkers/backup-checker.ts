@@ -70,6 +70,10 @@ export class BackupChecker {
   readonly #exports = new Map<NodeId, Export>();
   /** Whether nodes keep the history of the bucket `carts`. */
   readonly #keepsPast: boolean;
+  /** Spans that a node takes for covered only because its clock was behind when it began to keep history. */
+  readonly #misdated: { readonly from: Millis; readonly until: Millis }[] = [];
+  readonly #older = new Set<NodeId>();
+  partEndedAt: Millis = 0;
 
   constructor(
     simulator: Simulator,
@@ -114,6 +118,13 @@ export class BackupChecker {
   lookBackAtRest(node: NodeId): void {
     this.#exports.delete(node);
     if (this.#keepsPast) this.#begin(node, PARTITIONS_AT_REST_MAX, true, true);
+  }
+
+  onStarted(node: NodeId): void {
+    const { now } = this.#simulator;
+    if (isOlder(this.#simulator.configOf(node))) this.#older.add(node);
+    else if (this.#older.delete(node))
+      this.#misdated.push({ from: now + this.#simulator.wallSkewOf(node), until: now });
   }
 
   onStep(node: NodeId, effects: readonly Effect[]): void {
@@ -198,6 +209,7 @@ export class BackupChecker {
         this.#simulator.after(pauseMs, () => this.#simulator.gatherMore(node, request));
         return;
       }
+      this.partEndedAt = this.#simulator.now;
       this.#judgePart(own, what.part);
       this.#next(own);
     });
@@ -255,6 +267,7 @@ export class BackupChecker {
       this.#recordChecker.judge(key, state, node, "finds in the past", true);
       if (state.siblings.some((sibling) => sibling.at > at))
         throw new InvariantViolation("look-back", `a point-in-time read of ${key} found a later write`);
+      if (this.#misdated.some(({ from, until }) => from <= moment && moment < until)) continue;
       for (const operation of operations) {
         const { acknowledged, forgiven, reaped, copiesLost } = operation;
         if (acknowledged === undefined || Math.ceil(acknowledged.at) > moment - 1) continue;

@@ -28,6 +28,7 @@ import { QuorumChecker } from "../checkers/quorum-checker.ts";
 export const CALLERS_MAX = 64;
 /** A reply may come this long after the request's timeout: timers fire late, and steps take turns. */
 const ANSWER_SLACK_MS: Millis = 3_000;
+const THROTTLE_MS_MAX = 60_000;
 const DEFAULT_TIMEOUT_MS: Millis = 5_000;
 
 export interface Workload {
@@ -175,6 +176,7 @@ export class Callers {
         undefined,
         (answer) => this.#simulator.put(writer, key, write, { prefer: first }, answer),
         (result) => {
+          if (this.#hasNoRoom(result)) return;
           if (result?.outcome !== "put")
             throw new InvariantViolation("answered", `a put of ${key} failed after all faults had ended`);
           this.#acknowledged(operation, result, write);
@@ -200,6 +202,7 @@ export class Callers {
       (answer) => this.#simulator.put(node, key, write, {}, answer),
       (result) => {
         if (result?.outcome === "failed" && result.failure.code === "too-many-siblings") return;
+        if (this.#hasNoRoom(result)) return;
         if (result?.outcome !== "put")
           throw new InvariantViolation("answered", `a put of ${key} failed after all faults had ended`);
         this.#acknowledged(operation, result, write);
@@ -214,6 +217,14 @@ export class Callers {
           );
       },
     );
+  }
+
+  /** The owners were too busy to coordinate, and the stand-in already keeps as many hints as it may. */
+  #hasNoRoom(result: ClientResult | undefined): boolean {
+    if (result?.outcome !== "failed" || result.failure.code !== "storage" || result.report === undefined) return false;
+    const { coordinator, hintedFor } = result.report;
+    const hints = this.#simulator.inspect(coordinator)?.hintsOwed ?? 0;
+    return hintedFor.length > 0 && hints >= this.#simulator.configOf(coordinator).hintsMax;
   }
 
   /** Makes one get with the cluster's defaults, checked like any other. */
@@ -556,6 +567,8 @@ export class Callers {
       // A frozen node receives its requests only when it thaws.
       if (simulator.stateOf(node) === "frozen" || simulator.now - simulator.thawedAt(node) <= patience)
         simulator.after(ANSWER_SLACK_MS, due);
+      // A hidden tab notices a timeout only when the browser fires its timer.
+      else if (simulator.isThrottled(node)) simulator.after(THROTTLE_MS_MAX, due);
       else throw new InvariantViolation("answered", `${simulator.nameOf(node)} never answered request ${request}`);
     };
     simulator.after(patience, due);

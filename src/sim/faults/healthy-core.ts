@@ -69,11 +69,16 @@ export class HealthyCore {
   }
 
   /**
-   * Whether this request must succeed. A node with room for only a few hints must refuse some writes. A get
-   * needs a quorum member in the core that can read the key's record.
+   * Whether this request must succeed. A node with room for only a few hints must refuse some writes. Owners
+   * that still copy the key cannot stand in. A get needs a quorum member in the core that can read the key's record.
    */
   #owes(core: readonly NodeId[], kind: "get" | "put", key: Key): boolean {
-    if (kind === "put") return this.#in.plan.config.hintsMax >= HINTS_ENOUGH;
+    if (kind === "put") {
+      const { config, parameters } = this.#in.plan;
+      const views = core.flatMap((node) => this.#in.simulator.viewOf(node) ?? []);
+      const joining = views.flatMap((view) => ringOf(view).listOf(key).joining);
+      return config.hintsMax >= HINTS_ENOUGH && core.filter((node) => !joining.includes(node)).length >= parameters.n;
+    }
     const view = this.#in.simulator.inspect(core[0]!)?.view;
     if (view === undefined) return false;
     const { counted } = ringOf(view).listOf(key);

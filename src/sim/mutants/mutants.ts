@@ -631,7 +631,8 @@ export const mutants = mutantsIn<Mutant>({
     "two-hints-become-one": {
       trap: "An acknowledged put has fewer copies than promised.",
       bug: "A node that already has a copy accepts the hint of a leaving node, so two copies become one.",
-      caughtBy: ["copies-kept"],
+      caughtBy: ["scenario"],
+      scenario: "stand-in-leaves",
       find: 'if (purpose === "hint" && (this.#env.mayStore(key) || this.#hints.targetsOf(key).size > 0))',
       replace: 'if (purpose === "hint" && this.#env.mayStore(key))',
     },
@@ -642,7 +643,8 @@ export const mutants = mutantsIn<Mutant>({
       bug:
         "A former owner still accepts writes while it releases the partition, " +
         "and then drops them without another comparison.",
-      caughtBy: ["copies-kept", "strict-quorum", "placement"],
+      caughtBy: ["scenario"],
+      scenario: "written-while-closing",
       find: "if (ring === undefined || this.#release.isClosing(ring.partitionOf(key))) return false;",
       replace: "if (ring === undefined) return false;",
       also: [
@@ -729,8 +731,8 @@ export const mutants = mutantsIn<Mutant>({
     "answer-lost-in-a-renewal": {
       trap: "A request is never answered.",
       bug: "A reply is dropped if the peer has renewed its epoch since it asked, as if it had restarted.",
-      caughtBy: ["served", "answered"],
-      theme: "deletes",
+      caughtBy: ["scenario"],
+      scenario: "answered-across-a-renewal",
       find: "if (ofOneStart(this.epochOf(to), asked)) this.send(to, message, lane);",
       replace: "if (ofOneStart(this.epochOf(to), asked)) this.send(to, message, lane, asked);",
     },
@@ -739,7 +741,8 @@ export const mutants = mutantsIn<Mutant>({
     "gossip-without-incarnations": {
       trap: "The others ignore what a restarted node says about itself.",
       bug: "Only the version decides which entry is newer, not the incarnation.",
-      caughtBy: ["placement", "convergence"],
+      caughtBy: ["scenario"],
+      scenario: "entry-of-a-later-start",
       find: "return a.incarnation > b.incarnation || (a.incarnation === b.incarnation && a.version > b.version);",
       replace: "return a.version > b.version;",
     },
@@ -800,7 +803,8 @@ export const mutants = mutantsIn<Mutant>({
     "tokens-of-the-gone-stay": {
       trap: "Partitions are left with too few owners.",
       bug: "No node takes over the tokens of a node that has left.",
-      caughtBy: ["convergence", "placement"],
+      caughtBy: ["scenario"],
+      scenario: "tokens-after-a-leave",
       find: "if (claims !== view.claims) this.#setView({ ...view, claims });\n  }\n\n  #updateSelf",
       replace:
         "if (claims !== view.claims && claims.length === 0) this.#setView({ ...view, claims });\n  }\n\n  #updateSelf",
@@ -936,7 +940,8 @@ export const mutants = mutantsIn<Mutant>({
     "removed-goes-empty-handed": {
       trap: "Data is lost that only a removed node had.",
       bug: "A removed node that returns discards its data.",
-      caughtBy: ["departure", "no-lost-write", "copies-kept"],
+      caughtBy: ["scenario"],
+      scenario: "removed-and-restarted",
       find: "if (isGone(own) && !this.#gone) this.onStarted();",
       also: [
         {
@@ -965,7 +970,8 @@ export const mutants = mutantsIn<Mutant>({
     "record-dropped-when-refused": {
       trap: "A write is lost while a partition changes owners.",
       bug: "A former owner takes a failed comparison for a successful one.",
-      caughtBy: ["copies-kept", "no-lost-write", "strict-quorum"],
+      caughtBy: ["scenario"],
+      scenario: "leaves-without-an-answer",
       find: "      if (!settled) {\n        this.#leaveRound(partition);\n        continue;\n      }\n",
       replace: "      if (!settled) missing.delete(owner);\n",
     },
@@ -985,7 +991,8 @@ export const mutants = mutantsIn<Mutant>({
     "grace-of-a-minority": {
       trap: "A node that is cut off removes the rest of the cluster.",
       bug: "Automatic removal does not require a majority.",
-      caughtBy: ["departure"],
+      caughtBy: ["scenario"],
+      scenario: "minority-removes-nobody",
       find: "return 2 * count > view.members.filter(stays).length;",
       replace: "return count > 0 && view.members.length > 0;",
     },
@@ -1001,7 +1008,8 @@ export const mutants = mutantsIn<Mutant>({
     "grace-adds-up": {
       trap: "A member with a weak connection is removed although it always returns.",
       bug: "Short absences are added up.",
-      caughtBy: ["departure"],
+      caughtBy: ["scenario"],
+      scenario: "often-away-briefly",
       find: "    const silences = new Map<NodeId, Millis>();",
       replace: "    const silences = new Map(this.#silences);",
       also: [
@@ -1313,8 +1321,8 @@ export const mutants = mutantsIn<Mutant>({
     "quorums-do-not-grow": {
       trap: "A read misses an acknowledged write.",
       bug: "R and W stay the same while a key has more than N holders, so two quorums need not overlap.",
-      caughtBy: ["strict-quorum", "answered"],
-      theme: "crowds",
+      caughtBy: ["scenario"],
+      scenario: "four-holders-of-three",
       find: "return holders <= n ? Math.min(asked, holders) : asked + holders - n;",
       replace: "return holders <= n ? Math.min(asked, holders) : asked;",
     },
@@ -1323,7 +1331,8 @@ export const mutants = mutantsIn<Mutant>({
     "equal-before-durable": {
       trap: "A copy is dropped although the other one is not durable.",
       bug: "A node reports its tree as equal while the records that make it equal are still on their way to the disk.",
-      caughtBy: ["copies-kept", "no-lost-write"],
+      caughtBy: ["scenario"],
+      scenario: "equal-only-in-memory",
       find: "    for (const leaf of this.#pending.keys()) if (Math.floor(leaf / width) === index) return false;\n",
     },
     "scrub-sees-nothing": {
