@@ -1,8 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { EPOCHS_PER_INCARNATION } from "../../core/membership/epochs.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import { AnswerChecker } from "./answer-checker.ts";
+
+const NEXT_START = EPOCHS_PER_INCARNATION + 21;
 
 describe("an answer", () => {
   const node = "n" as NodeId;
@@ -25,9 +28,16 @@ describe("an answer", () => {
     const checker = new AnswerChecker({ nameOf: (name) => name, inspect: () => undefined });
     checker.onStep(asker, started, [ping(11), question(1), question(2)]);
     checker.onStep(node, started, [answer(11, 1)]);
-    checker.onStep(asker, started, [ping(21), question(9)]);
+    checker.onStep(asker, started, [ping(NEXT_START), question(9)]);
     // Addressed to the old epoch, so no node accepts it.
-    checker.onStep(node, started, [answer(11, 2), answer(21, 9)]);
-    expect(() => checker.onStep(node, started, [answer(21, 2)])).toThrow(/late-frame: n answers asker/);
+    checker.onStep(node, started, [answer(11, 2), answer(NEXT_START, 9)]);
+    expect(() => checker.onStep(node, started, [answer(NEXT_START, 2)])).toThrow(/late-frame: n answers asker/);
+  });
+
+  test("may reach a node whose restored disk repeats an incarnation", () => {
+    const checker = new AnswerChecker({ nameOf: (name) => name, inspect: () => undefined });
+    checker.onStep(asker, started, [ping(11), question(1)]);
+    checker.onStep(asker, started, [ping(21)]);
+    expect(() => checker.onStep(node, started, [answer(21, 1)])).not.toThrow();
   });
 });

@@ -611,7 +611,8 @@ export const mutants = mutantsIn<Mutant>({
       bug:
         "A former owner acknowledges a write as soon as it has a hint for one owner. " +
         "If that owner has acknowledged the write too, two copies become one.",
-      caughtBy: ["copies-kept"],
+      caughtBy: ["scenario"],
+      scenario: "former-owner-keeps-hints",
       find:
         "        for (const owner of list.owners) this.#replica.keepHint(key, owner, set, { ...origin, hints }, " +
         "durability);\n",
@@ -827,7 +828,8 @@ export const mutants = mutantsIn<Mutant>({
     "change-told-before-it-is-durable": {
       trap: "A crash undoes a confirmed membership change.",
       bug: "A change is confirmed while it is still on its way to the disk.",
-      caughtBy: ["departure"],
+      caughtBy: ["scenario"],
+      scenario: "removed-on-a-slow-disk",
       find: '    this.#onceDurable.push({ what: "change-made", request });',
       replace: "    this.#node.changeMade(request, undefined);",
     },
@@ -1122,8 +1124,8 @@ export const mutants = mutantsIn<Mutant>({
     "opens-before-durable": {
       trap: "A new holder loses data in a crash and still serves reads.",
       bug: "Fetched records count before they are on the disk.",
-      caughtBy: ["placement", "strict-quorum"],
-      theme: "crowds",
+      caughtBy: ["scenario"],
+      scenario: "new-holder-on-a-slow-disk",
       find: "    return this.#forest.settledUpTo(compared.store) && !this.#forest.isDoubtful(partition);",
       replace: "    return compared.store >= 0;",
     },

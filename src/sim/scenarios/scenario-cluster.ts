@@ -191,10 +191,14 @@ export class ScenarioCluster {
     });
   }
 
-  remove(node: NodeId, at: NodeId): void {
+  remove(node: NodeId, at: NodeId, waits: boolean): void {
+    let answered = false;
     this.simulator.changeMembership(at, { kind: "remove", node, force: true, planned: undefined }, (refusal) => {
       if (refusal !== undefined) this.transcript.tell(at, `= does not remove it: ${refusal.code}`, true);
+      answered = true;
     });
+    const until = this.simulator.now + (waits ? SETTLE_MS_MAX : 0);
+    while (!answered && this.simulator.now < until) this.simulator.step();
   }
 
   settle(): void {

@@ -116,7 +116,8 @@ describe("the language", () => {
     expect(lost).toContain("put ok");
     runScenario(`${calm}drop a c replica-put\na put carts/bob milk\nwait 100ms\ncheck c disk carts/bob = nothing`);
     runScenario(
-      `${calm}hold a c replica-put\na put carts/bob milk\nwait 100ms\ncheck c disk carts/bob = nothing\nrelease a c\nwait 100ms\ncheck c disk carts/bob = milk`,
+      `${calm}hold a c replica-put\na put carts/bob milk\nwait 100ms\ncheck c disk carts/bob = ` +
+        "nothing\nrelease a c\nwait 100ms\ncheck c disk carts/bob = milk",
     );
     runScenario(`${calm}fail a commits 1 hints\na put carts/bob milk\ncheck a disk carts/bob = milk`);
     runScenario(`${calm}fail a commits 1 records\na put carts/bob milk\ncheck a disk carts/bob = nothing`);

@@ -109,7 +109,7 @@ class Scenario {
       restart: () => cluster.several(rest).forEach((node) => world.restart(node)),
       wipe: () => cluster.wipe(rest),
       leave: () => cluster.several(rest).forEach((node) => cluster.leave(node)),
-      remove: () => cluster.remove(cluster.node(rest[0]), cluster.node(rest[2])),
+      remove: () => cluster.remove(cluster.node(rest[0]), cluster.node(rest[2]), rest[3] === "confirmed"),
       freeze: () => world.freeze(cluster.node(rest[0]), duration(rest[1])),
       gray: () => world.network.makeGray(cluster.node(rest[0]), rest[1] === "never" ? Infinity : duration(rest[1])),
       hide: () => world.setVisibility(cluster.node(rest[0]), true, duration(rest[1])),

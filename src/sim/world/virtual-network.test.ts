@@ -50,7 +50,8 @@ function watched(of: ReturnType<typeof world>) {
   of.network.watch({
     sent: (flight, from, to, got, _at, copyOf) =>
       flights.set(flight, [
-        `${from}>${to} ${got.kind === "ping" ? got.sequence : got.kind}${copyOf === undefined ? "" : ` copy of ${copyOf}`}`,
+        `${from}>${to} ` +
+          `${got.kind === "ping" ? got.sequence : got.kind}${copyOf === undefined ? "" : ` copy of ${copyOf}`}`,
       ]),
     waits: (flight) => told(flight, "waits"),
     goesOn: (flight) => told(flight, "goes on"),
