@@ -39,7 +39,7 @@ async function cartThatIs(owned: boolean, tab: Tab): Promise<string> {
   throw new Error("No cart is like that.");
 }
 
-test("with one of four tabs open no cart looks empty or free, and everything is there when the others are back", async () => {
+test("with one of four tabs open no cart looks empty or free, and all is there when the others return", async () => {
   // A former owner keeps its copy, and answers for it, until the new owners have everything.
   const haveLetGo = async (): Promise<boolean> => {
     const all = await Promise.all(cluster.tabs.map((tab) => tab.status()));
@@ -115,7 +115,7 @@ test("with all disks full the page says so, keeps what was added, and stores it 
   await expect(page.getByTestId("cart-error")).toHaveCount(0);
 });
 
-test("a cart that this page cannot decode is not shown as empty, and only the shopper's choice replaces it", async () => {
+test("a cart that cannot be decoded does not look empty, and only the shopper's choice replaces it", async () => {
   const tab = cluster.tabs[0]!;
   const { page } = tab;
   await openCart(tab, "strange");

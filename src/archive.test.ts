@@ -51,7 +51,7 @@ async function filled(of: MemoryCluster): Promise<void> {
 }
 
 // Paper: E14.
-test("an archive can be restored into a cluster with other parameters, siblings included, and a second restore changes nothing", async () => {
+test("an archive restores its siblings under other parameters, and a second restore changes nothing", async () => {
   const here = await cluster(4, "here");
   await filled(here);
   const archive = await exported(here, here.stores[2]!);
@@ -123,7 +123,7 @@ test("one bucket can be restored into another bucket of the same cluster", async
   );
 });
 
-test('restored into its own cluster, an archive does not bring back replaced versions, except with "replace"', async () => {
+test("in its own cluster an archive brings back replaced versions only with `replace`", async () => {
   const here = await cluster(3, "here");
   await filled(here);
   const [store] = here.stores;

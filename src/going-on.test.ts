@@ -22,7 +22,7 @@ test("a node continues without members that will not come back, but only when it
   expect((await clock.during(second!.get("k"))).values).toEqual([utf8Encode("v")]);
 });
 
-test("a newcomer names the nodes that it waits for, and becomes a full member when it continues without them", async () => {
+test("a newcomer names the nodes that it waits for, and becomes a member when it goes on without them", async () => {
   cluster = await MemoryCluster.of(1);
   const { clock, stores } = cluster;
   const [first] = stores;

@@ -117,7 +117,7 @@ test("a light client that reaches no member says that none accepted its request"
   expect(error.message).toBe("The get needed 2 replies, but no node accepted it in time. Nothing was changed. Retry.");
 });
 
-test("fallback nodes without the key are not reported as too few: only an owner can say that a key is missing", async () => {
+test("fallbacks without the key are not called too few: only an owner can say that a key is missing", async () => {
   const [first] = await clusterOf(6);
   const key = keyOf(first, false);
   const owners = ownersOf(first.preferenceList(key));

@@ -179,7 +179,7 @@ test("a clock that is slightly ahead wins where the last write wins, and does no
   expect(() => ahead.faults.skewClock(86_400_001)).toThrow(InvalidFaultError);
 });
 
-test("when the next write to a replica is dropped, other replicas answer the put and a read repairs the missing one", async () => {
+test("if a write to one replica is dropped, the others answer the put and a read repairs that one", async () => {
   const { clock, stores } = await clusterOf(3);
   const [writer, missed] = stores as [TabringStore, TabringStore];
   const caught: string[] = [];

@@ -32,7 +32,7 @@ function watch(store: TabringStore): Seen {
   return { ...seen, stop };
 }
 
-test("an observer sees the request, the messages and the stored records, and nothing after it has stopped", async () => {
+test("an observer sees the request, its messages and its records, and nothing after it has stopped", async () => {
   cluster = await MemoryCluster.of(3);
   const { clock, stores } = cluster;
   const seen = stores.map(watch);

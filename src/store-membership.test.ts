@@ -123,7 +123,7 @@ test("with removeAfterMs a closed tab is removed; if it returns, it hands over w
 });
 
 // Paper: D47.
-test("tokens move off a busy node by plan and commit; every node keeps its number of tokens, and no data is lost", async () => {
+test("tokens move off a busy node by plan and commit; all keep their number, and no data is lost", async () => {
   const world = await filled(6);
   const [a, b] = world.stores;
   // Long after the last request no node is busy.

@@ -152,7 +152,7 @@ test("closing a store stops its canary", async () => {
   expect(() => a!.startCanary()).toThrow(NotReadyError);
 });
 
-test("a key with 25 siblings causes a warning; with 100 a put is refused unless it has the context of a read", async () => {
+test("25 siblings cause a warning; with 100 a put is refused unless it has the context of a read", async () => {
   const world = new World();
   const store = await world.open(1);
   const warnings: [string, string, number][] = [];
@@ -221,7 +221,7 @@ test("a light client reads and writes without being a member, and its status say
   expect(() => light.startCanary()).toThrow(InvalidClusterOptionsError);
 });
 
-test("a light client continues without a member that is gone, says when no member answers, and finds one that returns", async () => {
+test("a light client goes on without a lost member, says when none answers, and finds one that returns", async () => {
   const world = new World();
   const [a, b, c] = await world.cluster(3);
   const light = await world.open(9, true);

@@ -368,8 +368,11 @@ function badComments(files: Files): string[] {
       const place = `${path}:${at + 1}`;
       const note = PLANNING_NOTES.exec(line)?.[0];
       if (note !== undefined) return [`${place}: ${note} is not in the repository`];
-      if (!/^\s*(\/\/|\/?\*|<!--)/.test(line)) return [];
-      if (line.length > COLUMNS_MAX) return [`${place}: longer than ${COLUMNS_MAX} columns`];
+      const isComment = /^\s*(\/\/|\/?\*|<!--)/.test(line);
+      // Prettier decides where markup breaks, and recorded builds are minified.
+      const isWrapped = isComment || /\.(ts|mjs)$/.test(path);
+      if (isWrapped && line.length > COLUMNS_MAX) return [`${place}: longer than ${COLUMNS_MAX} columns`];
+      if (!isComment) return [];
       const documents = line.match(/[\w./-]+\.md\b/g) ?? [];
       const absent = documents.find((document) => !paths.some((known) => `/${known}`.endsWith(`/${document}`)));
       return absent === undefined ? [] : [`${place}: ${absent} is not in the repository`];
@@ -418,7 +421,8 @@ test("the tree is read", () => {
 describe("imports", () => {
   test("are found in all forms", () => {
     const text = `
-      import a from "./a.ts"; import type { B } from "../b.ts"; import { type C } from "./c.ts"; import "./d.ts"; import e from "yjs";
+      import a from "./a.ts"; import type { B } from "../b.ts"; import { type C } from "./c.ts";
+      import "./d.ts"; import e from "yjs";
       export * from "./f.ts"; export type { G } from "./g.ts"; const h = import("./h.ts"); type I = import("./i.ts").I;
       new Worker(new URL("./j.ts?worker", import.meta.url)); new URL("../k", import.meta.url); // import "./comment.ts"
       const text = 'import "./text.ts"';`;
@@ -535,7 +539,9 @@ test("every file is used", () => {
 });
 
 test("core/README.md lists every message, event, effect, answer and timer", () => {
-  const message = `interface A { readonly kind: "replica-put"; } interface B { readonly kind: "ping" } interface C { kind: "x" } type Message = A | B;`;
+  const message =
+    `interface A { readonly kind: "replica-put"; } interface B { readonly kind: "ping" } interface C { kind: ` +
+    `"x" } type Message = A | B;`;
   expect(unlisted(messageKinds(message), "`ping` and `replica-put-reply`")).toEqual(["replica-put"]);
   expect(unlisted(messageKinds(message), "`ping` and `replica-put`")).toEqual([]);
 

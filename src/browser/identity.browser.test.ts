@@ -65,7 +65,7 @@ async function remember(identity: Identity, value: Uint8Array): Promise<void> {
 }
 
 describe("claimIdentity", () => {
-  test("the first claim is new, and its id is the hash of a public key whose private key signs but cannot be exported", async () => {
+  test("the first claim is new; its id hashes a public key whose private key cannot be exported", async () => {
     const identity = await claim(freshCluster());
     expect(identity).toMatchObject({ slot: 0, origin: "new" });
     expect(identity.node).toMatch(/^[0-9a-f]{32}$/);
@@ -243,7 +243,7 @@ describe("claimFounding", () => {
     await next!();
   });
 
-  test("no node may found if another node of this browser is a member; one that has not met its cluster does not count", async () => {
+  test("no node may found once another node of this browser has met the cluster", async () => {
     const cluster = freshCluster();
     const [member, other] = [await claim(cluster), await claim(cluster)];
     await remember(member, encodeMeta({ incarnation: 1, view: undefined, unopened: [] }));
@@ -259,7 +259,7 @@ describe("claimFounding", () => {
   });
 });
 
-test("knownClusters lists clusters with a database, and forgetCluster keeps slots in use and other clusters", async () => {
+test("knownClusters lists those with a database; forgetCluster keeps slots in use and other clusters", async () => {
   const [kept, forgotten] = [freshCluster(), freshCluster()];
   await (await claim(kept)).release();
   const inUse = await claim(forgotten);

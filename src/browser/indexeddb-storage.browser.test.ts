@@ -53,7 +53,7 @@ describe("in a real browser", () => {
     expect(await indexedDB.databases()).toEqual([]);
   });
 
-  test("with a full quota a write is refused by name, acknowledged data stays, and small writes still work", async () => {
+  test("a full quota refuses a write by name; acknowledged data stays, and small writes still work", async () => {
     const databaseName = freshName();
     // The browser remembers for a while how much space there was, and forgets it with the data.
     await clearSiteData();

@@ -455,7 +455,7 @@ test("a message over the limit is refused by name, and the link stays", async ()
 });
 
 describe("without the server", () => {
-  test("links stay after cutServer, new ones go through members, and the node does not reconnect until it is undone", async () => {
+  test("until cutServer is undone, links stay, new ones go through members, and no seed is dialled", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [b, c]);
     for (const tab of [a, b, c]) tab.transport.setServerCut(true);
@@ -534,7 +534,7 @@ describe("without the server", () => {
 });
 
 describe("cuts", () => {
-  test("a node that is cut off from all loses its links at both ends and cannot connect until it is healed", async () => {
+  test("a node that is cut off loses its links at both ends and cannot connect until it is healed", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [b, c]);
     a.transport.setCut("all");
@@ -632,7 +632,7 @@ describe("the room", () => {
     expect(a.transport.present).toEqual([b.id, c.id]);
   });
 
-  test("without a seed a node greets up to three nodes until it has a link, and not those that refused it", async () => {
+  test("without a seed a node greets up to three nodes until it has a link, but none that refused it", async () => {
     const world = new World();
     const strangers = [await world.add(n2, { secret: sha256(utf8Encode("guess")) })];
     const a = await world.add(n1, { greet: true });

@@ -72,7 +72,7 @@ describe("the one value of several siblings", () => {
   });
 });
 
-test("a request passes on only the options that were given, so that the bucket's defaults apply to the rest", async () => {
+test("a request passes on only the given options, so that the bucket's defaults apply to the rest", async () => {
   const plain = await carts([]);
   const tuned = await carts([], undefined, { r: 1, pr: 1, w: 2, pw: 2, policy: "siblings" });
   const [gets, puts] = [vi.spyOn(Driver.prototype, "get"), vi.spyOn(Driver.prototype, "put")];

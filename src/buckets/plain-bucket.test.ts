@@ -36,7 +36,7 @@ test("saving twice leaves the second value, also without waiting for the first",
   expect(await during(notes.get("today"))).toMatchObject({ value: "bread", values: ["bread"] });
 });
 
-test("of two tabs that write at once the last one is read, and the other value stays until somebody writes", async () => {
+test("of two simultaneous writes the last one is read, and the other stays until somebody writes", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
   await during(hers.put("today", "tea"));
@@ -67,7 +67,7 @@ test("a deleted key is gone, also if another tab wrote it since this one looked"
   expect(await during(his.get("tomorrow"))).toMatchObject({ value: undefined, values: [] });
 });
 
-test("updates at the same moment all count: in one store, and on five devices and a phone with a slow network", async () => {
+test("simultaneous updates all count: in one store, and on five devices and a phone on a slow network", async () => {
   const [ada, bob] = await open(5);
   await cluster.open(9, true);
   const add = (count = 0) => count + 1;
@@ -169,7 +169,7 @@ test("a first value is written once, and never hides one that others have", asyn
   expect((await during(his.get("welcome"))).value).toBe("Hello, Bob");
 });
 
-test("a first value neither returns after its delete, nor hides an earlier edit that its tab could not see", async () => {
+test("a first value neither returns after its delete, nor hides an edit that its tab could not see", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
   await during(hers.create("gone", "Hello"));
@@ -221,7 +221,7 @@ test("both spellings stay reachable where an older program wrote both", async ()
   }
 });
 
-test("an update that is retried with its operation id counts once, and loses no write that came in between", async () => {
+test("an update that is retried with its operation id counts once, and loses no write in between", async () => {
   const [ada, bob] = await open(3);
   const options = { codec: json<string[]>(), reconcile: (lists: readonly string[][]) => lists.flat().sort() };
   const [hers, his] = [ada.bucket("lists", options), bob.bucket("lists", options)];

@@ -204,7 +204,7 @@ describe("section 4.5, quorums", () => {
 
 // Paper: D27.
 describe("section 6, usage patterns", () => {
-  test("are three buckets: carts with business logic, sessions with last write wins, a catalogue for fast reads", () => {
+  test("are three buckets: carts that merge, sessions where the last write wins, and a fast catalogue", () => {
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
     const set = (name: string, properties: Partial<BucketProperties>): BucketEntry => ({
       name,

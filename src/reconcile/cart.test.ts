@@ -57,7 +57,7 @@ test("the three forms show the same quantities after any edit or merge, and the 
   );
 });
 
-test("the default strategy gives the same bytes for any order of siblings, and merging again changes no quantity", () => {
+test("the default strategy gives the same bytes in any order, and merging again changes no quantity", () => {
   fc.assert(
     fc.property(edits, edits, (common, rest) => {
       const [a, b] = apart(common, rest) as [Cart, Cart];

@@ -46,7 +46,7 @@ describe.each(assignments)("$id", (assignment) => {
   });
 });
 
-test("the answers follow the protocol: the first fallback keeps the hint, N nodes own a key, W reachable nodes accept a put", () => {
+test("the answers follow the protocol: who keeps a hint, who owns a key, and when a put is accepted", () => {
   for (const seed of SEEDS.slice(0, 4)) {
     const hint = assignmentNamed("hint-keeper")!.pose(seed);
     const world = played(hint.options, []);

@@ -76,7 +76,7 @@ function read(entries: readonly { address: string; record: ReadRecord }[], done 
   return given.at(-1)!.page;
 }
 
-test("a page contains the partition's records, goes to the requester's epoch, and says where the next page begins", () => {
+test("a page has the partition's records, goes to the requester's epoch, and says where the next begins", () => {
   ask();
   expect(source.size).toBe(1);
   const [ada, ben] = [freshWrite(), freshWrite()];
@@ -125,7 +125,7 @@ test("a page is no larger than either the requester or this node allows", () => 
   expect(bytes(transferPageBytesMax + 1)).toEqual([transferPageBytesMax]);
 });
 
-test("records come only from a node that serves reads, before and after the scan; hints and history from any member", () => {
+test("records come only from a node that serves reads throughout; hints and history from any member", () => {
   answers.clear();
   ask();
   expect(given.map(({ page }) => page.outcome)).toEqual(["refused"]);
@@ -190,7 +190,7 @@ test("records with another prefix or a known digest are not sent, and the next p
   expect(read([entry(at(ADA), ada), entry(at(BEN), ben)], false)).toMatchObject({ records: [], next: at(BEN) });
 });
 
-test("hints and history use their own addresses, and only records that may have been current at the time are sent", () => {
+test("hints and history use their own addresses, and only what may have been current at the time is sent", () => {
   const set = freshWrite();
   ask({ store: "hints", prefix: ADA });
   expect(read([entry(hintAddress(ADA, positionOf(ADA), OTHER), set)]).records).toEqual([{ key: ADA, set }]);

@@ -115,7 +115,7 @@ test("it reads all hints first, then one quorum member's records, then the diffe
   expect(f.gather.size).toBe(0);
 });
 
-test("it tolerates fewer than w silent members; with more it starts again, and reports them when the time is over", () => {
+test("with w or more silent members it starts again, and reports them when the time is over", () => {
   const f = new Fixture();
   f.env.down.add(D);
   f.gather.onPeerDown(D);
@@ -142,7 +142,7 @@ test("it tolerates fewer than w silent members; with more it starts again, and r
   expect(g.given.at(-1)).toMatchObject({ outcome: "done", part: { unread: [C, D], coversW: 3 } });
 });
 
-test("with few quorum members and one of them unread, it promises only writes whose quorum meets those that were read", () => {
+test("with one of few members unread, it promises only writes whose quorum meets those that were read", () => {
   // Three of the five planned replicas. Others may have joined since, and a single acknowledgement says
   // nothing about them.
   const old = new Ring(viewOf({ ...SHAPE, nodes: 3, n: 5, r: 3, w: 3 }));

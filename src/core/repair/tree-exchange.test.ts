@@ -405,7 +405,7 @@ describe("during an exchange", () => {
     });
 
   // Paper: D29.
-  test("a settled exchange has carried all that was durable when it began, whatever is written or fails meanwhile", () => {
+  test("a settled exchange has carried all that was durable when it began, whatever happens meanwhile", () => {
     let settled = 0;
     let failed = 0;
     fc.assert(

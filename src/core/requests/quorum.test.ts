@@ -187,7 +187,7 @@ describe("quorumOf", () => {
   });
 
   // Paper: D36.
-  test("a new holder that has compared with as many as read activation demands meets every quorum of the others", () => {
+  test("a new holder that has compared as read activation demands meets every quorum of the others", () => {
     for (const { n, r, w } of cases)
       for (let others = 1; others <= n + 2; others++) {
         const through = others - quorumOf(Math.min(r, w), n, others) + 1;

@@ -143,7 +143,7 @@ test("a caller that has given up is told nothing", () => {
   expect(asker.told().map(({ request }) => request)).toEqual([71]);
 });
 
-test("whatever the others do, each caller gets one report in time that lists every member as answered or silent", () => {
+test("whatever the others do, each caller gets one report in time, with every member answered or silent", () => {
   const act = fc.oneof(
     fc.record({ do: fc.constantFrom("answer", "down", "up"), which: fc.nat(30) }),
     fc.record({ do: fc.constantFrom("start", "abandon"), which: fc.nat(3) }),

@@ -174,7 +174,7 @@ class Tabs {
   }
 }
 
-test("the recording of a put and a get has their messages and answers, the stored records, and the owners of the key", () => {
+test("the recording of a put and a get has their messages, answers, stored records and owners", () => {
   const tabs = new Tabs(["a", "b", "c"]);
   tabs.pass(300);
   const [a, b, c] = tabs.ids as [NodeId, NodeId, NodeId];
@@ -205,7 +205,7 @@ test("the recording of a put and a get has their messages and answers, the store
   expect(world.planAt(a, { kind: "leave", node: c })?.moves).toEqual([]);
 });
 
-test("for any clocks and batches, each message is received once, after its sending, and no node's trace goes back in time", () => {
+test("for any clocks and batches, a message is received once, after it is sent, and time never goes back", () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 1_000 }),
@@ -288,7 +288,7 @@ test("a cut is shown and loses messages, and a hint is delivered after it heals"
   expect(tabs.world.viewOf(a)?.peers.find(({ node }) => node === c)?.reachability).toBe("up");
 });
 
-test("a node that does not report is known from the others: messages to it are unseen, messages from it are recorded", () => {
+test("if a node does not report, messages to it are unseen and messages from it are recorded", () => {
   const tabs = new Tabs(["a", "b", "c"]);
   const [a, , c] = tabs.ids as [NodeId, NodeId, NodeId];
   tabs.mute.add(c);
@@ -450,7 +450,7 @@ test("with added latency a slow message does not count as lost, and the node sho
   ]);
 });
 
-test("records from before the recording are requested when a view needs them, and are then known for the past too", () => {
+test("records from before the recording are requested when needed, and are then known for the past too", () => {
   const tabs = new Tabs(["a", "b", "c"]);
   const [a] = tabs.ids as [NodeId];
   tabs.put(a, "carts/old", "older than the lab");

@@ -51,7 +51,7 @@ class Pings {
   }
 }
 
-test("while following it shows the present, as far as it is recorded; while holding it stays, and the recording continues", () => {
+test("while following it shows the recorded present; while holding it stays, and the recording continues", () => {
   const pings = new Pings();
   const { time } = pings;
   pings.pass(100);

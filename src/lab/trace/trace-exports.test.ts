@@ -88,7 +88,7 @@ describe("Chrome's trace", () => {
     readonly args?: Record<string, unknown>;
   }
 
-  test("has a process for each node, a span for each request, and a flow between two slices for each received message", () => {
+  test("has a process for each node, a span for each request, and a flow for each received message", () => {
     const { of, nameOf } = lived();
     const { traceEvents: events } = JSON.parse(toChromeTrace(of.trace, nameOf)) as { traceEvents: Event[] };
     const names = events

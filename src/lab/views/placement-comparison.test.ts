@@ -41,7 +41,7 @@ const views = fc
   })
   .map(({ nodes, placement, partitions, zones }) => viewOf(nodes, placement, partitions, zones));
 
-test("shares add up to one, the current placement uses the view as it is, and a cluster can start with each of the three", () => {
+test("shares add up to one, the current placement uses the view as it is, and each can start a cluster", () => {
   fc.assert(
     fc.property(views, fc.nat(), (view, seed) => {
       const all = comparePlacements({ view, keys: [], newcomer, seed });

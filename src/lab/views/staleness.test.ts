@@ -53,7 +53,7 @@ describe("the model", () => {
     );
   });
 
-  test("with coordinators among the owners it may be higher, because clients at two owners each ask their own node first", () => {
+  test("with coordinators among the owners it may be higher, because clients ask their own node first", () => {
     const options = { waitMs: 0, trials: 500, seed: 2, coordinators: "owners" } as const;
     const choice = { n: 3, r: 1, w: 1 };
     expect(predict(choice, even(3), options).stale).toBe(500);

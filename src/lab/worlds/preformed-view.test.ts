@@ -4,7 +4,7 @@ import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { Ring, tokenCounts } from "../../core/ring/ring.ts";
 import { standingView } from "./preformed-view.ts";
 
-test("an existing cluster has even shares by capacity, and all owners hold their partitions and are quorum members", () => {
+test("an existing cluster has even shares by capacity, and all owners hold their partitions", () => {
   const nodes = Array.from({ length: 12 }, (_, i) => ({
     node: (i + 1).toString(16).padEnd(32, "0") as NodeId,
     capacity: i === 0 ? 0 : i % 3 === 0 ? 2 : 1,

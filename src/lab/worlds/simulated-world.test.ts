@@ -254,7 +254,7 @@ describe("an action", () => {
     expect(Math.abs(tookMs(500) - tookMs(0) - 500)).toBeLessThanOrEqual(defaultLabOptions.jitterMs);
   });
 
-  test("with the server down the nodes keep running; a new node that knows a member joins at once, one that knows only the server joins later", () => {
+  test("with the server down a newcomer that knows a member joins at once, and any other joins later", () => {
     const of = world({ nodes: [...defaultLabOptions.nodes, { name: "srv", capacity: 0, zone: "srv" }] });
     const without = world();
     expect([without.serverDown, codeOf(() => without.act({ do: "server", down: true }))]).toEqual([

@@ -77,7 +77,7 @@ describe("two clients, one coordinator", () => {
     }
   });
 
-  test("with client counters, the clock contains every client that ever wrote, and a client that forgets its counter loses a write", () => {
+  test("with client counters, the clock names every writer, and one that forgets its counter loses a write", () => {
     const clients = Array.from({ length: 40 }, (_, i) => `client-${String(i).padStart(2, "0")}`);
     const visits: Schedule = {
       nodes: ["Sx"],

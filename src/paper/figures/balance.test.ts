@@ -73,7 +73,7 @@ describe("figure 8", () => {
   });
 
   // Paper: D7, D9.
-  test("strategy 2 is the worst if there are so many tokens that they share partitions; otherwise it is like strategy 1", () => {
+  test("strategy 2 is the worst if tokens share partitions; otherwise it is like strategy 1", () => {
     for (const size of [2_048, 4_096]) expect(verdictOf(figure.byEntries).strategy2Worst).toContain(size);
     for (const size of [128, 256, 512])
       expect(Math.abs(mean(figure.byEntries, size, 1) - mean(figure.byEntries, size, 2))).toBeLessThan(0.08);
@@ -104,7 +104,7 @@ describe("figure 8", () => {
 });
 
 // Paper: D10, E7.
-test("with even keys few nodes are out of balance in placement 3 and many in 1 and 2; with skewed keys many are in all three", () => {
+test("with even keys only placement 3 keeps most nodes in balance; with skewed keys none does", () => {
   const rows = measureImbalance(3);
   const row = (placement: PlacementStrategy, keys: "uniform" | "zipf") =>
     rows.find((one) => one.placement === placement && one.keys === keys)!;

@@ -5,7 +5,7 @@ import { PAPER_TABLE_2, drawWay, formatCoordination, measureCoordination } from 
 const REQUESTS = 8_000;
 
 // Paper: D41.
-test("client-driven coordination is better than server-driven, in the mean and in the tail, for reads and writes (table 2)", () => {
+test("client-driven reads and writes beat server-driven ones, in the mean and in the tail (table 2)", () => {
   const server = measureCoordination("server-driven", REQUESTS, 1);
   const client = measureCoordination("client-driven", REQUESTS, 1);
   for (const row of ["reads", "writes"] as const) {
