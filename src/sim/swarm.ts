@@ -152,6 +152,7 @@ export class SeedRun {
       newer: config,
       sometimes: this.#sometimes,
       mayChange: (node) => this.#faultInjector.mayStart(node),
+      whenAwake: (run) => this.#faultInjector.whenAwake(run),
     });
     this.#ambushes = Prng.fromNumber(seed ^ AMBUSHES);
     this.#foundings = Prng.fromNumber(seed ^ FOUNDINGS);

@@ -111,6 +111,8 @@ interface MixedOptions {
   readonly newer: Config;
   readonly sometimes: Sometimes;
   mayChange(node: NodeId): boolean;
+  /** Runs it now, or when the computer wakes up. */
+  whenAwake(run: () => void): void;
 }
 
 export class MixedVersions {
@@ -223,9 +225,11 @@ export class MixedVersions {
     else this.#options.sometimes.reached("downgrade refused");
     if (to === "newer") this.#options.sometimes.reached("upgraded");
     else if (isOlder(simulator.configOf(node))) this.#options.sometimes.reached("downgraded");
-    simulator.after(downMs, () => {
-      if (!this.#ended) simulator.restart(node);
-    });
+    simulator.after(downMs, () =>
+      this.#options.whenAwake(() => {
+        if (!this.#ended) simulator.restart(node);
+      }),
+    );
   }
 
   #newerLike({ capacity, zone }: Config): Config {
