@@ -2,6 +2,7 @@
  * Checks that nothing from before a restart has an effect after it, and that clients get one answer:
  * - A node drops every message to an epoch that it has declared over.
  * - A restarted node gets no answers to requests from before its restart, because it may reuse their ids.
+ * - Each start has later epochs than the one before, unless the disk was restored.
  * - A client's request is answered once.
  */
 
@@ -26,8 +27,11 @@ export class AnswerChecker {
   readonly #asked = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
   /** The epochs of the earlier starts of each node. */
   readonly #earlier = new Map<NodeId, readonly Epoch[]>();
+  readonly #wasRestored: (node: NodeId) => boolean;
 
-  constructor(world: Pick<Watched, "nameOf" | "inspect">) {
+  /** `wasRestored`: whether the node's disk has ever returned to an older state. */
+  constructor(world: Pick<Watched, "nameOf" | "inspect">, wasRestored: (node: NodeId) => boolean = () => false) {
+    this.#wasRestored = wasRestored;
     this.#world = world;
   }
 
@@ -74,6 +78,9 @@ export class AnswerChecker {
   }
 
   #onTold(node: NodeId, peer: NodeId, epoch: Epoch, gently: boolean): void {
+    const last = this.#earlier.get(node)?.at(-1);
+    if (last !== undefined && (epoch < last || ofOneStart(epoch, last)) && !this.#wasRestored(node))
+      throw new InvariantViolation("late-frame", `${this.#world.nameOf(node)} uses the epochs of an earlier start`);
     const told = this.#told.get(node);
     const known = told?.get(peer);
     if (known === undefined || (epoch > known.asked && !gently)) told?.set(peer, { asked: epoch, oldest: epoch });

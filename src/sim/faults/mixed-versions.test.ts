@@ -133,7 +133,12 @@ function world(): { readonly simulator: Simulator; readonly judge: MixedVersions
       unread: (to, from, kind) => judge.onUnread(from, to, kind),
     },
   });
-  const options = { newer: defaultConfig, sometimes: new Sometimes(), mayChange: () => true };
+  const options = {
+    newer: defaultConfig,
+    sometimes: new Sometimes(),
+    mayChange: () => true,
+    whenAwake: () => undefined,
+  };
   const judge = new MixedVersions(simulator, { ...ONE_VERSION, isMixed: true }, options);
   return { simulator, judge };
 }

@@ -696,7 +696,7 @@ export const mutants = mutantsIn<Mutant>({
     "epochs-come-again": {
       trap: "Messages from before a restart are accepted.",
       bug: "Epochs start from 1 at each start of the node.",
-      caughtBy: ["served", "convergence"],
+      caughtBy: ["late-frame"],
       find: "this.#lastEpoch = incarnation * EPOCHS_PER_INCARNATION + env.random.below(EPOCHS_PER_INCARNATION / 2);",
       replace: "this.#lastEpoch = incarnation - incarnation;",
     },
@@ -780,7 +780,7 @@ export const mutants = mutantsIn<Mutant>({
     "incarnation-not-counted-up": {
       trap: "The others ignore what a restarted node says about itself.",
       bug: "A restarted node keeps its old incarnation.",
-      caughtBy: ["convergence"],
+      caughtBy: ["late-frame"],
       find: "this.#incarnation = Math.max(meta?.incarnation ?? 0, known) + 1;",
       replace: "this.#incarnation = Math.max(meta?.incarnation ?? 1, known);",
     },
