@@ -70,7 +70,7 @@ export class SeedCheckers {
     this.backups = new BackupChecker(simulator, history, this.records, archives, sometimes, keepsPast);
     const followers = Prng.fromNumber(seed ^ FOLLOWERS);
     this.followers = new FollowChecker(simulator, history, this.records, followers, sometimes);
-    this.#answers = new AnswerChecker(simulator, (node) => this.budget.restored.has(node));
+    this.#answers = new AnswerChecker(simulator);
     this.#removals = new RemovalChecker(simulator);
     this.#catchUp = new CatchUpChecker(simulator);
   }

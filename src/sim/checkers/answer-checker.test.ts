@@ -35,7 +35,7 @@ describe("an answer", () => {
   });
 
   test("may reach a node whose restored disk repeats an incarnation", () => {
-    const checker = new AnswerChecker({ nameOf: (name) => name, inspect: () => undefined }, () => true);
+    const checker = new AnswerChecker({ nameOf: (name) => name, inspect: () => undefined });
     checker.onStep(asker, started, [ping(11), question(1)]);
     checker.onStep(asker, started, [ping(21)]);
     expect(() => checker.onStep(node, started, [answer(21, 1)])).not.toThrow();

@@ -2,7 +2,7 @@
  * Checks that nothing from before a restart has an effect after it, and that clients get one answer:
  * - A node drops every message to an epoch that it has declared over.
  * - A restarted node gets no answers to requests from before its restart, because it may reuse their ids.
- * - Each start has later epochs than the one before, unless the disk was restored.
+ * - Each start has later epochs than the one before, where disks keep all starts.
  * - A client's request is answered once.
  */
 
@@ -27,11 +27,11 @@ export class AnswerChecker {
   readonly #asked = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
   /** The epochs of the earlier starts of each node. */
   readonly #earlier = new Map<NodeId, readonly Epoch[]>();
-  readonly #wasRestored: (node: NodeId) => boolean;
+  readonly #startsAreKept: boolean;
 
-  /** `wasRestored`: whether the node's disk has ever returned to an older state. */
-  constructor(world: Pick<Watched, "nameOf" | "inspect">, wasRestored: (node: NodeId) => boolean = () => false) {
-    this.#wasRestored = wasRestored;
+  /** `startsAreKept`: no disk is restored, and no node ends before its disk has stored its start. */
+  constructor(world: Pick<Watched, "nameOf" | "inspect">, { startsAreKept = false } = {}) {
+    this.#startsAreKept = startsAreKept;
     this.#world = world;
   }
 
@@ -67,7 +67,7 @@ export class AnswerChecker {
     else if ("request" in message) {
       const asked = this.#asked.get(to);
       if (asked?.epochs.has(epoch) !== true || asked.requests.has(message.request)) return;
-      // A restored disk repeats an incarnation, so no peer can see the restart. Random request ids protect the node.
+      // If a disk repeats an incarnation, no peer can see the restart. Random request ids protect the node.
       if (this.#earlier.get(to)?.some((old) => ofOneStart(old, epoch)) === true) return;
       throw new InvariantViolation(
         "late-frame",
@@ -79,7 +79,7 @@ export class AnswerChecker {
 
   #onTold(node: NodeId, peer: NodeId, epoch: Epoch, gently: boolean): void {
     const last = this.#earlier.get(node)?.at(-1);
-    if (last !== undefined && (epoch < last || ofOneStart(epoch, last)) && !this.#wasRestored(node))
+    if (last !== undefined && (epoch < last || ofOneStart(epoch, last)) && this.#startsAreKept)
       throw new InvariantViolation("late-frame", `${this.#world.nameOf(node)} uses the epochs of an earlier start`);
     const told = this.#told.get(node);
     const known = told?.get(peer);

@@ -18,8 +18,6 @@ import type { Simulator } from "../world/simulator.ts";
 import type { DiskPicture, VirtualStorage } from "../world/virtual-storage.ts";
 
 export class Budget {
-  /** Nodes whose disk has returned to an older state. */
-  readonly restored = new Set<NodeId>();
   readonly #simulator: Simulator;
   readonly #history: History;
   readonly #durability: DurabilityChecker;
@@ -69,7 +67,6 @@ export class Budget {
       return false;
     }
     for (const { operation } of gone) operation.copiesLost++;
-    this.restored.add(node);
     this.#durability.onOldDisk(node);
     return true;
   }

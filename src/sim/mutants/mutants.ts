@@ -696,7 +696,8 @@ export const mutants = mutantsIn<Mutant>({
     "epochs-come-again": {
       trap: "Messages from before a restart are accepted.",
       bug: "Epochs start from 1 at each start of the node.",
-      caughtBy: ["late-frame"],
+      caughtBy: ["scenario"],
+      scenario: "entry-of-a-later-start",
       find: "this.#lastEpoch = incarnation * EPOCHS_PER_INCARNATION + env.random.below(EPOCHS_PER_INCARNATION / 2);",
       replace: "this.#lastEpoch = incarnation - incarnation;",
     },
@@ -780,7 +781,8 @@ export const mutants = mutantsIn<Mutant>({
     "incarnation-not-counted-up": {
       trap: "The others ignore what a restarted node says about itself.",
       bug: "A restarted node keeps its old incarnation.",
-      caughtBy: ["late-frame"],
+      caughtBy: ["scenario"],
+      scenario: "entry-of-a-later-start",
       find: "this.#incarnation = Math.max(meta?.incarnation ?? 0, known) + 1;",
       replace: "this.#incarnation = Math.max(meta?.incarnation ?? 1, known);",
     },

@@ -102,7 +102,7 @@ export class ScenarioCluster {
     this.records = new RecordChecker(simulator, this.history);
     this.durability = new DurabilityChecker(simulator, this.history);
     this.convergence = new ConvergenceChecker(simulator, this.history);
-    this.#answers = new AnswerChecker(simulator);
+    this.#answers = new AnswerChecker(simulator, { startsAreKept: true });
     this.transcript.quiet = true;
     // Nodes join one after another. The ring then depends only on their names, and no random choice can change
     // the scenario.
