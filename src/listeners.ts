@@ -29,6 +29,10 @@ export class Listeners<Events extends object> {
     return off;
   }
 
+  has(name: keyof Events): boolean {
+    return this.#listeners.has(name);
+  }
+
   /** Calls the present listeners, except those that are removed before their turn. */
   tell<Name extends keyof Events>(name: Name, event: Events[Name]): void {
     const listeners = this.#listeners.get(name);

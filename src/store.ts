@@ -440,6 +440,7 @@ export class TabringStore implements Store {
       input,
       random: parts.random,
       light: parts.light === true,
+      isTraced: () => this.#listeners.has("trace"),
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });
         this.#channels.onNote(note);

@@ -173,6 +173,7 @@ export class NodeParts {
       },
       ended: () => env.timers.set("buffer-ended", env.now + BUFFER_ENDED_AFTER_MS),
       stored: (key, set) => this.followServer.onStored(key, set),
+      isHidden: () => this.membership.hidden,
     });
     const followers = {
       reply: (to: NodeId, page: FollowPage, epoch: Epoch) => {

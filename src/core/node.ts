@@ -23,7 +23,7 @@ import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
 import { type Config, durabilityOf } from "./protocol/config.ts";
 import type { Effect, NodePhase, Note, ScannedRecord } from "./protocol/effect.ts";
 import type { Completion, Environment, Origin } from "./protocol/environment.ts";
-import type { NodeEvent } from "./protocol/event.ts";
+import type { Happening, NodeEvent } from "./protocol/event.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId, Ticket } from "./protocol/identifiers.ts";
 import type { ArchivePage, Message, Ping, Pong } from "./protocol/message.ts";
 import { PROTOCOL_VERSION, reads } from "./protocol/protocol-versions.ts";
@@ -43,6 +43,7 @@ export class MemberNode {
   readonly #random: Prng;
   readonly #timers = new TimerTable();
   readonly #newborn: boolean;
+  readonly #env: Environment & { now: Millis; isQuiet: boolean };
   readonly #parts: NodeParts;
 
   #now: Millis = 0;
@@ -67,7 +68,8 @@ export class MemberNode {
     // A late reply to an earlier start must not match a request of this one, so request numbers begin anywhere.
     if (options.meta !== undefined) this.#lastRequest = this.#random.below(REQUESTS_FROM);
 
-    this.#parts = new NodeParts(this.#environment(), options, {
+    this.#env = this.#environment();
+    this.#parts = new NodeParts(this.#env, options, {
       phase: () => this.#phase,
       wall: () => this.#wallAtZero + this.#now,
       ringChanged: () => (this.#ringChanged = true),
@@ -82,9 +84,20 @@ export class MemberNode {
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
   step(event: NodeEvent): Effect[] {
-    this.#beginStep(event.at);
-    dispatch(this.#onEvent, event);
-    this.#settle();
+    return this.stepAll([event], event.at);
+  }
+
+  /**
+   * One step for events that came together, such as the messages of a frame. `isQuiet` leaves out the notes that each
+   * write makes.
+   */
+  stepAll(events: readonly Happening[], at: Millis, isQuiet = false): Effect[] {
+    this.#env.isQuiet = isQuiet;
+    this.#beginStep(at);
+    for (const event of events) {
+      dispatch(this.#onEvent, event);
+      this.#settle();
+    }
     for (let name = this.#timers.expire(this.#now); name !== undefined; name = this.#timers.expire(this.#now)) {
       const { kind, request } = parseTimerName(name);
       this.#onTimer[kind](request);
@@ -139,8 +152,7 @@ export class MemberNode {
     };
   }
 
-  #environment(): Environment {
-    const now = () => this.#now;
+  #environment(): Environment & { isQuiet: boolean } {
     const ring = () => this.#parts.membership.ring;
     const protocol = () => this.#parts.membership.protocol;
     return {
@@ -148,9 +160,8 @@ export class MemberNode {
       config: this.#config,
       random: this.#random,
       timers: this.#timers,
-      get now() {
-        return now();
-      },
+      now: 0,
+      isQuiet: false,
       get ring() {
         return ring();
       },
@@ -189,7 +200,7 @@ export class MemberNode {
 
   #beginStep(at: Millis): void {
     const due = this.#timers.earliest();
-    this.#now = Math.max(this.#now, at);
+    this.#env.now = this.#now = Math.max(this.#now, at);
     const gapMs = due === undefined ? 0 : this.#now - due;
     // The timers of a hidden tab are always late.
     if (gapMs >= 0 && due !== undefined && !this.#parts.membership.hidden) this.#parts.admission.onTook("queue", gapMs);
@@ -199,9 +210,9 @@ export class MemberNode {
     this.#parts.autoRemoval.onClockJump();
   }
 
-  readonly #onEvent: Handlers<NodeEvent> = {
-    started: ({ at, wall = at }) => {
-      this.#wallAtZero = wall - at;
+  readonly #onEvent: Handlers<Happening> = {
+    started: ({ wall = this.#now }) => {
+      this.#wallAtZero = wall - this.#now;
       this.#parts.recorder.start();
       this.#parts.autoRemoval.start(wall);
       this.#parts.historyPruner.start(wall, this.#parts.membership.incarnation, this.#newborn);
@@ -226,7 +237,10 @@ export class MemberNode {
     },
     "client-statistics": ({ request, timeoutMs = this.#config.requestTimeoutMs }) =>
       this.#parts.collector.start(request, timeoutMs),
-    closing: () => this.#parts.replica.flush(),
+    closing: () => {
+      this.#parts.replica.flush();
+      this.#parts.replica.sharedFlush.begin();
+    },
     "client-abandoned": ({ request }) => {
       this.#parts.requests.onAbandoned(request);
       this.#parts.collector.onAbandoned(request);
@@ -258,7 +272,10 @@ export class MemberNode {
       this.#maybeReady();
     },
     wake: () => undefined,
-    visibility: ({ hidden }) => this.#parts.membership.setHidden(hidden),
+    visibility: ({ hidden }) => {
+      this.#parts.membership.setHidden(hidden);
+      this.#parts.replica.sharedFlush.begin();
+    },
   };
 
   readonly #onTimer: Readonly<Record<NodeTimer | RequestTimer, (request: RequestId) => void>> = {
@@ -302,6 +319,7 @@ export class MemberNode {
     start: () => this.#start(),
     persist: () => this.#parts.membership.onPersistTimer(),
     buffer: () => this.#parts.replica.flush(),
+    flush: () => this.#parts.replica.sharedFlush.begin(),
     "buffer-ended": () => this.#parts.membership.endBuffering(),
     // Only light clients set these.
     "view-turn": () => undefined,

@@ -60,6 +60,8 @@ export interface DriverOptions {
   /** Runs a light client, which stores nothing. */
   readonly light?: boolean;
   readonly onNote?: (note: Note, atMs: Millis) => void;
+  /** Whether `onNote` needs the notes that each write makes. By default it does. */
+  readonly isTraced?: () => boolean;
   /** Something was refused: a wrong secret, a wrong version, or malformed bytes from a peer. */
   readonly onRefused?: (error: Error, peer: NodeId | undefined) => void;
   /** The node no longer belongs to the cluster, and other nodes have all its data. */
@@ -107,6 +109,8 @@ export class Driver {
   /** Linked peers that were refused because of their parameters. Each is reported once. */
   readonly #strangers = new Set<NodeId>();
   readonly #observers = new Set<NodeObserver>();
+  /** Events that wait for the end of the turn. */
+  readonly #gathered: Happening[] = [];
   #node: MemberNode | LightClient | undefined;
   #closed = false;
   #at: Millis = 0;
@@ -369,16 +373,32 @@ export class Driver {
     if (this.#isOpen()) this.#input.give(happening);
   }
 
+  /** The messages of a frame and the results of a transaction come in one turn, and share a step at its end. */
   #take(happening: Happening): void {
+    const { kind } = happening;
+    const count = this.#gathered.push(happening);
+    if (kind !== "message-received" && kind !== "stored" && kind !== "loaded") this.#stepGathered();
+    // Cheaper than `queueMicrotask`, which leaves the JavaScript engine.
+    else if (count === 1) void Promise.resolve().then(() => this.#stepGathered());
+  }
+
+  #stepGathered(): void {
     const node = this.#node;
-    // An earlier event of the same thaw may have closed it.
-    if (node === undefined || this.#closed) return;
-    this.#at = Math.max(this.#at, this.#options.clock.now());
-    const event: NodeEvent = { ...happening, at: this.#at };
-    const effects = node.step(event);
-    this.#tell((observer) => observer.stepped(event, effects.map(observed)));
-    for (const effect of effects) this.#perform(effect);
-    this.#arm(node.wakeAt());
+    // An earlier event of the same turn may have closed it.
+    while (node !== undefined && !this.#closed && this.#gathered.length > 0) {
+      this.#at = Math.max(this.#at, this.#options.clock.now());
+      let effects: Effect[];
+      if (node instanceof MemberNode && this.#observers.size === 0)
+        effects = node.stepAll(this.#gathered.splice(0), this.#at, this.#options.isTraced?.() === false);
+      else {
+        // Observers are told which event had which effects.
+        const event: NodeEvent = { ...this.#gathered.shift()!, at: this.#at };
+        effects = node.step(event);
+        this.#tell((observer) => observer.stepped(event, effects.map(observed)));
+      }
+      for (const effect of effects) this.#perform(effect);
+      this.#arm(node.wakeAt());
+    }
   }
 
   #tell(what: (observer: NodeObserver) => void): void {

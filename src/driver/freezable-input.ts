@@ -6,14 +6,12 @@
  * Limits: HELD_MAX messages and HELD_BYTES_MAX bytes of them wait.
  */
 
-import type { NodeEvent } from "../core/protocol/event.ts";
+import type { Happening } from "../core/protocol/event.ts";
 
 export const HELD_MAX = 20_000;
 export const HELD_BYTES_MAX = 64 * 1_048_576;
 
-export type DistributedOmit<Union, Field extends PropertyKey> = Union extends unknown ? Omit<Union, Field> : never;
-/** An event without its time, which is the time when the node takes it. */
-export type Happening = DistributedOmit<NodeEvent, "at">;
+export type { DistributedOmit, Happening } from "../core/protocol/event.ts";
 
 export class FreezableInput {
   #take: (happening: Happening) => void = () => undefined;

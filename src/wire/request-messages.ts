@@ -3,7 +3,13 @@
  */
 
 import { assert } from "../base/assert.ts";
-import { type Durability, MEMBERS_MAX, SIBLINGS_DECODED_MAX } from "../core/protocol/identifiers.ts";
+import { HASH52_END } from "../base/hash52.ts";
+import {
+  type AskedDurability,
+  type Durability,
+  MEMBERS_MAX,
+  SIBLINGS_DECODED_MAX,
+} from "../core/protocol/identifiers.ts";
 import type {
   ClientResult,
   ClientWrite,
@@ -36,18 +42,27 @@ import { actor, clock, dvvSet, key, nodeId, nodeIds, operationId, request, ring,
 
 // Single replicas
 
-type PurposeOnWire = PutPurpose | "write-strict" | "write-buffered";
-const PURPOSES: readonly PurposeOnWire[] = ["write", "repair", "hint", "transfer", "write-strict", "write-buffered"];
-/** Form 1 does not say how durable a write has to be. */
-const PURPOSES_BEFORE = PURPOSES.slice(0, 4);
+type PurposeOnWire = PutPurpose | "write-strict" | "write-buffered" | "write-soon";
+const PURPOSES: readonly PurposeOnWire[] = [
+  "write",
+  "repair",
+  "hint",
+  "transfer",
+  "write-strict",
+  "write-buffered",
+  "write-soon",
+];
+/** Form 1 does not say how durable a write has to be. Form 2 lacks "soon", and asks for strict instead. */
+const PURPOSES_BY_FORM = [[], PURPOSES.slice(0, 4), PURPOSES.slice(0, 6), PURPOSES];
 /** Repairs, hints and transfers are always stored strictly. */
-const DURABILITY_OF: Record<PurposeOnWire, readonly [PutPurpose, Durability]> = {
+const DURABILITY_OF: Record<PurposeOnWire, readonly [PutPurpose, AskedDurability]> = {
   write: ["write", "relaxed"],
   repair: ["repair", "strict"],
   hint: ["hint", "strict"],
   transfer: ["transfer", "strict"],
   "write-strict": ["write", "strict"],
   "write-buffered": ["write", "buffered"],
+  "write-soon": ["write", "soon"],
 };
 
 const STORED: readonly ReplicaPutReply["outcome"][] = ["stored", "early", "hinted", "refused"];
@@ -56,7 +71,10 @@ const hintFor = optional("whether it is a hint", nodeId);
 const owner = boolean("whether it is an owner");
 const counted = nodeIds("nodes that count");
 const counts = boolean("whether it counts");
-const found = choice<ReplicaGetReply["outcome"]>("the outcome of a get", ["found", "missing", "failed", "moved"]);
+const has = uint("the digest that the asker has", 0, HASH52_END - 1);
+const FOUND: readonly ReplicaGetReply["outcome"][] = ["found", "missing", "failed", "moved", "same"];
+const found = choice("the outcome of a get", FOUND);
+const foundBefore = choice("the outcome of a get", FOUND.slice(0, 4));
 
 // Every get and put sends these four, so they are written out by hand, which is quicker than `message`.
 
@@ -67,14 +85,15 @@ export const replicaPut: Field<ReplicaPut> = {
     ring.write(encoder, put.ring);
     ttlMs.write(encoder, put.ttlMs);
     const isPlain = form < 2 || put.purpose !== "write" || put.durability === "relaxed";
-    writeChoice(encoder, PURPOSES, isPlain ? put.purpose : `write-${put.durability}`);
+    const flushed = put.durability === "soon" && form >= 3 ? "write-soon" : "write-strict";
+    writeChoice(encoder, PURPOSES, isPlain ? put.purpose : put.durability === "buffered" ? "write-buffered" : flushed);
     key.write(encoder, put.key);
     dvvSet.write(encoder, put.set);
     hintFor.write(encoder, put.hintFor, form, whole);
   },
   read(decoder, form, whole) {
     const head = { request: request.read(decoder), ring: ring.read(decoder), ttlMs: ttlMs.read(decoder) };
-    const told = readChoice(decoder, "the purpose of a put", form < 2 ? PURPOSES_BEFORE : PURPOSES);
+    const told = readChoice(decoder, "the purpose of a put", PURPOSES_BY_FORM[form]!);
     const [purpose, durability] = DURABILITY_OF[told];
     return {
       kind: "replica-put",
@@ -118,22 +137,24 @@ export const replicaPutReply: Field<ReplicaPutReply> = {
   },
 };
 
-/** request ring ttlMs key counts */
+/** request ring ttlMs key counts; from form 3 on, has or 0 */
 export const replicaGet: Field<ReplicaGet> = {
-  write(encoder, get) {
+  write(encoder, get, form) {
     request.write(encoder, get.request);
     ring.write(encoder, get.ring);
     ttlMs.write(encoder, get.ttlMs);
     key.write(encoder, get.key);
     counts.write(encoder, get.counts);
+    if (form >= 3) has.write(encoder, get.has ?? 0);
   },
-  read: (decoder) => ({
+  read: (decoder, form) => ({
     kind: "replica-get",
     request: request.read(decoder),
     ring: ring.read(decoder),
     ttlMs: ttlMs.read(decoder),
     key: key.read(decoder),
     counts: counts.read(decoder),
+    has: (form >= 3 && has.read(decoder)) || undefined,
   }),
 };
 
@@ -143,13 +164,14 @@ export const replicaGetReply: Field<ReplicaGetReply> = {
     assert((reply.outcome === "found") === (reply.set !== undefined), "a set goes with what was found");
     request.write(encoder, reply.request);
     ring.write(encoder, reply.ring);
-    found.write(encoder, reply.outcome);
+    (form < 3 ? foundBefore : found).write(encoder, reply.outcome);
     owner.write(encoder, reply.owner);
     counted.write(encoder, reply.counted, form, whole);
     if (reply.set !== undefined) dvvSet.write(encoder, reply.set);
   },
   read(decoder, form, whole) {
-    const [asked, digest, outcome] = [request.read(decoder), ring.read(decoder), found.read(decoder)];
+    const [asked, digest] = [request.read(decoder), ring.read(decoder)];
+    const outcome = (form < 3 ? foundBefore : found).read(decoder);
     return {
       kind: "replica-get-reply",
       request: asked,

@@ -30,6 +30,8 @@ export type Origin =
       readonly ring: RingDigest;
       /** Set if this node keeps the record as hints for its owners: how many hints are not durable yet. */
       readonly hints: { left: number } | undefined;
+      /** The digest of the record that a reading peer has. */
+      readonly has?: number | undefined;
     }
   | { readonly kind: "handoff"; readonly target: NodeId; readonly key: Key }
   | { readonly kind: "transfer"; readonly request: RequestId }
@@ -57,7 +59,7 @@ export type Completion =
       readonly kind: "read";
       readonly origin: Origin;
       readonly key: Key;
-      readonly outcome: "found" | "missing" | "failed" | "moved";
+      readonly outcome: "found" | "same" | "missing" | "failed" | "moved";
       readonly set: DvvSet;
     }
   /** The dot is minted, and the write is on its way to the disk. `dot` is undefined if it had been minted before. */
@@ -124,6 +126,8 @@ export interface Environment {
   store(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void;
   complete(completion: Completion): void;
   note(note: Note): void;
+  /** Nobody listens to the notes that each write makes, so they may be left out. */
+  readonly isQuiet?: boolean;
 }
 
 /** Asks the disk for the next page of a range. Returns the ticket of the answer. */

@@ -101,3 +101,7 @@ export type NodeEvent = { readonly at: Millis } & (
   /** The page was hidden or shown. */
   | { readonly kind: "visibility"; readonly hidden: boolean }
 );
+
+export type DistributedOmit<Union, Field extends PropertyKey> = Union extends unknown ? Omit<Union, Field> : never;
+/** An event without its time, which is the time when the node takes it. */
+export type Happening = DistributedOmit<NodeEvent, "at">;

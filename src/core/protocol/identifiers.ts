@@ -61,3 +61,5 @@ export function isOperationId(text: string): text is OperationId {
  *   strict    flushed to the disk: survives a power failure, too
  */
 export type Durability = "buffered" | "relaxed" | "strict";
+/** What a coordinator may ask for. soon: acknowledged as relaxed, and flushed within 100 ms (`shared-flush.ts`). */
+export type AskedDurability = Durability | "soon";

@@ -14,6 +14,7 @@ import type { LoadEntry } from "../load/load.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
 import type {
   Actor,
+  AskedDurability,
   Durability,
   Epoch,
   Key,
@@ -127,7 +128,7 @@ export interface ReplicaPut {
   /** Set if the receiver is to keep the record as a hint for this node. */
   readonly hintFor: NodeId | undefined;
   /** How durably a client's write must be stored at least. All other records are strict: senders may drop theirs. */
-  readonly durability: Durability;
+  readonly durability: AskedDurability;
 }
 export interface ReplicaPutReply {
   readonly kind: "replica-put-reply";
@@ -154,6 +155,8 @@ export interface ReplicaGet {
   readonly key: Key;
   /** The asker counts the receiver for its quorum. */
   readonly counts: boolean;
+  /** The digest of what the asker has of the key, record and hints joined, if that is in its memory. */
+  readonly has?: number | undefined;
 }
 export interface ReplicaGetReply {
   readonly kind: "replica-get-reply";
@@ -161,9 +164,9 @@ export interface ReplicaGetReply {
   readonly ring: RingDigest;
   /**
    * "failed": the disk did not answer. "moved": the asker counts the sender for its quorum, but it does not
-   * serve reads of the key, or not yet. Neither means "missing".
+   * serve reads of the key, or not yet. Neither means "missing". "same": found, with the digest that the asker has.
    */
-  readonly outcome: "found" | "missing" | "failed" | "moved";
+  readonly outcome: "found" | "same" | "missing" | "failed" | "moved";
   /** As in {@link ReplicaPutReply}, for pr. The sender must also serve reads of the key already. */
   readonly owner: boolean;
   readonly set: DvvSet | undefined;

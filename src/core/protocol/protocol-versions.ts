@@ -10,7 +10,8 @@
  *       more count in the statistics
  *   3   a forwarded put names the actor of its dot, so that all retries have the same dot; the report of a
  *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels;
- *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other
+ *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other;
+ *       a replica answers "same" in place of a record that the asker has; durability "soon"
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -43,10 +44,10 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "gossip-versions": [1],
   "load-news": [2],
   "gossip-news": [1, 2],
-  "replica-put": [1, 2],
+  "replica-put": [1, 2, 3],
   "replica-put-reply": [1, 2],
-  "replica-get": [1],
-  "replica-get-reply": [1],
+  "replica-get": [1, 3],
+  "replica-get-reply": [1, 3],
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3],
   "coordinate-reply": [1, 2, 3],

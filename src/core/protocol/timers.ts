@@ -29,6 +29,7 @@ export type NodeTimer =
   | "departure"
   | "detector"
   | "exchange"
+  | "flush"
   | "follow"
   | "gather"
   | "gossip"
@@ -63,39 +64,47 @@ export function parseTimerName(name: TimerName): {
   return { kind: name.slice(0, colon) as RequestTimer, request: Number(name.slice(colon + 1)) };
 }
 
-interface Entry {
+/** A deadline in the table. */
+export interface Timer {
   readonly at: Millis;
   readonly order: number;
-  readonly name: TimerName;
+  readonly name: TimerName | RequestTimer;
+  /** Set if the timer was made by `replace`. */
+  readonly request: RequestId | undefined;
+  isSet: boolean;
 }
 
-function before(a: Entry, b: Entry): boolean {
+function nameOf({ name, request }: Timer): TimerName {
+  return (request === undefined ? name : `${name}:${request}`) as TimerName;
+}
+
+function before(a: Timer, b: Timer): boolean {
   return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
 
 export class TimerTable {
-  readonly #heap: Entry[] = [];
-  readonly #current = new Map<TimerName, Entry>();
+  readonly #heap: Timer[] = [];
+  readonly #current = new Map<TimerName, Timer>();
   #order = 0;
+  #size = 0;
 
   get size(): number {
-    return this.#current.size;
+    return this.#size;
   }
 
   /** All timers that are set, in the order in which they expire. */
   get memory(): unknown {
-    const live = [...this.#current.values()].sort((a, b) => (before(a, b) ? -1 : 1));
-    return live.map(({ name, at }) => ({ name, at }));
+    const live = this.#heap.filter((timer) => timer.isSet).sort((a, b) => (before(a, b) ? -1 : 1));
+    return live.map((timer) => ({ name: nameOf(timer), at: timer.at }));
   }
 
   set(name: TimerName, at: Millis): void {
-    const entry = { at, order: this.#order++, name };
-    this.#current.set(name, entry);
-    this.#push(entry);
-    if (this.#heap.length > 64 && this.#heap.length > 4 * this.#current.size) this.#compact();
+    this.stop(this.#current.get(name));
+    this.#current.set(name, this.#start(name, undefined, at));
   }
 
   clear(name: TimerName): void {
+    this.stop(this.#current.get(name));
     this.#current.delete(name);
   }
 
@@ -103,33 +112,45 @@ export class TimerTable {
     return this.#current.has(name);
   }
 
+  /** For a request that keeps its one timer itself. Most never expire, so that their names are never made. */
+  replace(old: Timer | undefined, kind: RequestTimer, request: RequestId, at: Millis): Timer {
+    this.stop(old);
+    return this.#start(kind, request, at);
+  }
+
+  stop(timer: Timer | undefined): void {
+    if (timer?.isSet !== true) return;
+    timer.isSet = false;
+    this.#size--;
+  }
+
   /** The next deadline; undefined when none is set. */
   earliest(): Millis | undefined {
-    let top = this.#heap[0];
-    while (top !== undefined && this.#current.get(top.name) !== top) {
-      this.#pop();
-      top = this.#heap[0];
-    }
-    return top?.at;
+    while (this.#heap[0]?.isSet === false) this.#pop();
+    return this.#heap[0]?.at;
   }
 
   /** Removes one timer that is due by `now` and returns its name; undefined when none is due. */
   expire(now: Millis): TimerName | undefined {
     const at = this.earliest();
     if (at === undefined || at > now) return undefined;
-    const { name } = this.#heap[0]!;
-    this.#pop();
+    const timer = this.#heap[0]!;
+    const name = nameOf(timer);
+    this.stop(timer);
     this.#current.delete(name);
     return name;
   }
 
-  #compact(): void {
-    const live = [...this.#current.values()];
-    this.#heap.length = 0;
-    for (const entry of live) this.#push(entry);
+  #start(name: Timer["name"], request: RequestId | undefined, at: Millis): Timer {
+    const timer = { at, order: this.#order++, name, request, isSet: true };
+    this.#size++;
+    this.#push(timer);
+    if (this.#heap.length > 64 && this.#heap.length > 4 * this.#size)
+      for (const each of this.#heap.splice(0)) if (each.isSet) this.#push(each);
+    return timer;
   }
 
-  #push(entry: Entry): void {
+  #push(entry: Timer): void {
     const heap = this.#heap;
     let i = heap.length;
     heap.push(entry);

@@ -18,7 +18,7 @@ import type { Key, Millis, NodeId, Partition, RequestId, Ticket } from "../proto
 import { type LeafCorrected, judgeLeaf, listedRecords } from "./leaf-check.ts";
 import { DEPTH, FANOUT, LEAVES_PER_PARTITION } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
-import type { FetchReply, LeafReply, PutPurpose, TreeReply } from "../protocol/message.ts";
+import type { FetchReply, LeafReply, PutPurpose, ReplicaGetReply, TreeReply } from "../protocol/message.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
 import type { Replica } from "../replica/replica.ts";
 
@@ -477,7 +477,7 @@ export class TreeExchange {
     return true;
   }
 
-  #read(exchange: Exchange, key: Key, outcome: "found" | "missing" | "failed" | "moved", set: DvvSet): void {
+  #read(exchange: Exchange, key: Key, outcome: ReplicaGetReply["outcome"], set: DvvSet): void {
     const theirs = exchange.reading.get(key);
     const { ring } = this.#env;
     if (theirs === undefined) return;

@@ -65,10 +65,10 @@ export class LeafSums {
   begin(state: Counted): LeafChange {
     const leaf = this.leafOf(state);
     const digest = digestOf(state);
-    if (leaf === undefined) return { counted: undefined, digest, writes: [] };
-    const counted = this.#forest.begin(leaf);
     const delta = subtractDigests(digest, state.digest);
     state.digest = digest;
+    if (leaf === undefined) return { counted: undefined, digest, writes: [] };
+    const counted = this.#forest.begin(leaf);
     this.#forest.add(leaf, delta);
     return { counted, digest, writes: delta === 0 ? [] : [{ store: "leaves", leaf, change: "add", digest: delta }] };
   }

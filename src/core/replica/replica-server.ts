@@ -85,7 +85,7 @@ export class ReplicaServer {
 
   onGet(from: NodeId, message: ReplicaGet): void {
     const { key, counts } = message;
-    const origin = this.#originOf(from, message);
+    const origin = this.#originOf(from, message, message.has);
     const mayNot = counts && !this.#env.mayAnswer(key);
     if (mayNot || this.isStranger(from) || this.#isBeyondProof(from)) this.#moved(key, origin);
     else this.#replica.read(key, origin);
@@ -130,9 +130,9 @@ export class ReplicaServer {
     return config.reapAfterMs < Number.POSITIVE_INFINITY && member !== undefined && isGone(member);
   }
 
-  #originOf(from: NodeId, { request, ring, ttlMs }: ReplicaPut | ReplicaGet): PeerOrigin {
+  #originOf(from: NodeId, { request, ring, ttlMs }: ReplicaPut | ReplicaGet, has?: number): PeerOrigin {
     const epoch = this.#env.epochOf(from);
-    return { kind: "peer", from, epoch, request, until: this.#env.now + ttlMs, ring, hints: undefined };
+    return { kind: "peer", from, epoch, request, until: this.#env.now + ttlMs, ring, hints: undefined, has };
   }
 
   #moved(key: Key, origin: Origin): void {

@@ -23,11 +23,12 @@ import { KeyCache, type KeyState, type Place, bytesOf } from "./key-cache.ts";
 import { type LeafChange, LeafSums, UNKNOWN_DIGEST } from "./leaf-sums.ts";
 import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repair/merkle-forest.ts";
 import { CLOCK_ENTRIES_WARN, SIBLINGS_WARN } from "../protocol/identifiers.ts";
-import type { Actor, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
+import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import { isGone, memberOf } from "../membership/membership.ts";
 import type { ClientWrite, PutPurpose } from "../protocol/message.ts";
 import { actorToContinue, earlierMint, mint } from "./mint.ts";
 import type { Origin, Refusal, Environment } from "../protocol/environment.ts";
+import { SharedFlush } from "./shared-flush.ts";
 import { BUFFER_MS, WriteBuffer } from "./write-buffer.ts";
 import { CLOCKS_DIFFER_MS } from "./write-clock.ts";
 import { WriteLog } from "../repair/write-log.ts";
@@ -42,7 +43,7 @@ type Work =
       readonly set: DvvSet;
       readonly purpose: PutPurpose;
       readonly origin: Origin;
-      readonly durability: Durability;
+      readonly durability: AskedDurability;
     }
   | {
       readonly kind: "mint";
@@ -50,13 +51,18 @@ type Work =
       readonly write: ClientWrite;
       readonly checksum: number;
       readonly origin: Origin;
-      readonly durability: Durability;
+      readonly durability: AskedDurability;
     }
   | { readonly kind: "drop"; readonly place: Place; readonly set: DvvSet }
   | { readonly kind: "reap"; readonly digest: Digest }
   | { readonly kind: "drop-damaged" };
 
 type State = KeyState<Work>;
+
+export interface KnownVersion {
+  readonly set: DvvSet;
+  readonly digest: Digest;
+}
 
 interface StoreUnderWay {
   readonly state: State;
@@ -82,6 +88,8 @@ export interface Buffering {
 export interface ReplicaEvents extends Buffering {
   /** A record or a hint is on the disk. The set may be newer than the one that was stored. */
   stored(key: Key, set: DvvSet): void;
+  /** The tab is hidden, so its timers may be a second late. */
+  isHidden?(): boolean;
 }
 const NOBODY: ReplicaEvents = { begin: () => false, ended: () => {}, stored: () => {} };
 
@@ -92,11 +100,7 @@ export class Replica {
   readonly #buffer = new WriteBuffer();
   /** Writes that were acknowledged from memory and failed to reach the disk once. They are being merged again. */
   readonly #retries: { readonly key: Key; readonly set: DvvSet }[] = [];
-  /**
-   * Stores up to here are flushed. The disk has one log, so a strict store flushes all stores before it. Those
-   * of earlier starts are flushed because each start is stored strictly.
-   */
-  #flushedTo: Ticket = 0;
+  readonly sharedFlush: SharedFlush;
   /** The latest store that was relaxed or failed. */
   #softTo: Ticket = 0;
   readonly #sums: LeafSums;
@@ -120,6 +124,7 @@ export class Replica {
   ) {
     this.#env = env;
     this.#hints = hints;
+    this.sharedFlush = new SharedFlush(env);
     this.#sums = new LeafSums(forest, log, () => env.ring?.view.claims.length);
     this.#touched = touched;
     this.#history = history;
@@ -133,6 +138,14 @@ export class Replica {
     this.#enter(key, { kind: "read", origin });
   }
 
+  /** What `read` would find, if that is in memory. */
+  peek(key: Key): KnownVersion | undefined {
+    const state = this.#keys.get(key);
+    if (state === undefined || state.waiting !== undefined || state.damaged) return undefined;
+    const set = known(state);
+    return set === EMPTY ? undefined : { set, digest: digestOf(state, set) };
+  }
+
   /** Completes with "read": only the record. */
   readRecord(key: Key, origin: Origin): void {
     this.#enter(key, { kind: "read-record", origin });
@@ -144,13 +157,13 @@ export class Replica {
   }
 
   /** Merges into the record. Completes with "stored" or "refused". */
-  merge(key: Key, set: DvvSet, purpose: PutPurpose, origin: Origin, asked: Durability = "strict"): void {
+  merge(key: Key, set: DvvSet, purpose: PutPurpose, origin: Origin, asked: AskedDurability = "strict"): void {
     const durability = purpose === "write" ? this.#kept(asked) : "strict";
     this.#enter(key, { kind: "merge", place: "record", set, purpose, origin, durability });
   }
 
   /** Merges into the hint for `target`. Completes with "stored" or "refused". */
-  keepHint(key: Key, target: NodeId, set: DvvSet, origin: Origin, asked: Durability = "strict"): void {
+  keepHint(key: Key, target: NodeId, set: DvvSet, origin: Origin, asked: AskedDurability = "strict"): void {
     const durability = this.#kept(asked);
     this.#enter(key, { kind: "merge", place: target, set, purpose: "write", origin, durability });
   }
@@ -166,7 +179,7 @@ export class Replica {
     checksum: number,
     place: Place,
     origin: Origin,
-    asked: Durability = "strict",
+    asked: AskedDurability = "strict",
   ): void {
     this.#enter(key, { kind: "mint", place, write, checksum, origin, durability: this.#kept(asked) });
   }
@@ -283,11 +296,11 @@ export class Replica {
 
   onStored(ticket: Ticket): void {
     const store = this.#stores.get(ticket);
+    this.sharedFlush.onStored(ticket, store?.durability === "strict");
     if (store === undefined) return;
     this.#stores.delete(ticket);
     const { state, place, leafChange, durability } = store;
     state.storesUnderWay--;
-    if (durability === "strict") this.#flushedTo = Math.max(this.#flushedTo, ticket);
     if (this.#buffer.settle(ticket) && this.#buffer.size === 0) this.#node.ended();
     if (leafChange !== undefined) this.#sums.onStored(state, leafChange);
     const stored = at(state, place);
@@ -310,6 +323,7 @@ export class Replica {
   onStorageFailed(ticket: Ticket): void {
     const store = this.#stores.get(ticket);
     if (store === undefined) {
+      this.sharedFlush.onFailed(ticket);
       const load = this.#loads.get(ticket);
       if (load !== undefined) this.onLoaded(ticket, ["failed"]);
       return;
@@ -352,7 +366,7 @@ export class Replica {
     return {
       start: this.#start,
       keys: this.#keys.memory,
-      flushedTo: this.#flushedTo,
+      flush: this.sharedFlush.memory,
       softTo: this.#softTo,
       buffer: this.#buffer.memory,
       retries: this.#retries,
@@ -407,7 +421,9 @@ export class Replica {
     switch (work.kind) {
       case "read": {
         const set = state.damaged ? EMPTY : known(state);
-        const outcome = state.damaged ? "failed" : set === EMPTY ? "missing" : "found";
+        const has = work.origin.kind === "peer" ? work.origin.has : undefined;
+        const found = has !== undefined && has === digestOf(state, set) ? "same" : "found";
+        const outcome = state.damaged ? "failed" : set === EMPTY ? "missing" : found;
         this.#env.complete({ kind: "read", origin: work.origin, key: state.key, outcome, set });
         break;
       }
@@ -469,7 +485,8 @@ export class Replica {
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     const merged = before === undefined ? set : sync(before.set, set);
     const changed = before === undefined || !equal(merged, before.set);
-    this.#env.note({ what: "merged", key: state.key, purpose, siblings: merged.siblings.length, changed });
+    if (this.#env.isQuiet !== true)
+      this.#env.note({ what: "merged", key: state.key, purpose, siblings: merged.siblings.length, changed });
     // A record that arrives after it was replaced was still current elsewhere, and its sender may drop it now.
     // The history keeps it.
     const came = before === undefined || equal(merged, set) ? undefined : { was: set, now: merged };
@@ -509,7 +526,8 @@ export class Replica {
     const entries = set.clock.length;
     if (entries >= CLOCK_ENTRIES_WARN) this.#env.note({ what: "long-clock", key: state.key, entries });
     const fresh = existing === undefined;
-    this.#env.note({ what: "minted", key: state.key, actor, counter: dot.counter, fresh });
+    if (this.#env.isQuiet !== true)
+      this.#env.note({ what: "minted", key: state.key, actor, counter: dot.counter, fresh });
     this.#env.complete({ kind: "minted", origin, key: state.key, set, dot });
     const minted = write.actor === undefined ? { actor, start: this.#start } : before?.minted;
     this.#write(state, place, { set, minted }, origin, durability);
@@ -538,9 +556,10 @@ export class Replica {
    * How durably a client's write is stored here: as it asks, or as this node's configuration demands. Records that
    * other nodes send for any other purpose are always stored strictly, because their senders may drop their own copies.
    */
-  #kept(asked: Durability): Durability {
+  #kept(asked: AskedDurability): AskedDurability {
     const durability = durabilityOf(this.#env.config);
     if (durability === "strict") return "strict";
+    if (asked === "soon" && this.#node.isHidden?.() === true) return "strict";
     return durability === "buffered" && asked === "relaxed" ? "buffered" : asked;
   }
 
@@ -556,7 +575,7 @@ export class Replica {
     place: Place,
     record: StoredRecord | null,
     origin: Origin | undefined,
-    asked: Durability,
+    asked: AskedDurability,
     alongside = NO_PAST,
   ): void {
     const before = at(state, place)?.set;
@@ -582,6 +601,7 @@ export class Replica {
     const ticket = this.#env.nextTicket();
     state.storesUnderWay++;
     state.lastStores.set(place, ticket);
+    if (asked === "soon") this.sharedFlush.owe(ticket);
     const waiters = origin === undefined ? [] : [{ origin }];
     if (place !== "record") {
       const durability = asked === "strict" ? "strict" : "relaxed";
@@ -621,10 +641,11 @@ export class Replica {
   }
 
   /** An operation that changes nothing is acknowledged when the record that it relies on is as durable as asked. */
-  #whenDurable(state: State, place: Place, origin: Origin, asked: Durability): void {
+  #whenDurable(state: State, place: Place, origin: Origin, asked: AskedDurability): void {
     const ticket = state.lastStores.get(place);
     const store = ticket === undefined ? undefined : this.#stores.get(ticket);
-    const flushed = store === undefined && (ticket ?? state.loadedAfter) <= this.#flushedTo;
+    const flushed = store === undefined && this.sharedFlush.covers(ticket ?? state.loadedAfter);
+    if (!flushed && asked === "soon") this.sharedFlush.owe(ticket ?? state.loadedAfter);
     if (flushed) this.#env.complete({ kind: "stored", origin, key: state.key, durability: "strict" });
     else if (asked === "strict" && store?.durability !== "strict")
       this.#write(state, place, at(state, place) ?? null, origin, "strict");
@@ -656,6 +677,11 @@ function known(state: State): DvvSet {
   let set = state.record?.set ?? EMPTY;
   for (const hint of state.hints.values()) set = set === EMPTY ? hint.set : sync(set, hint.set);
   return set;
+}
+
+/** The digest of what is known of a key. The forest has counted that of its record already. */
+function digestOf(state: State, set: DvvSet): Digest {
+  return set === state.record?.set && state.digest > 0 ? state.digest : recordDigest(state.key, set);
 }
 
 function sameRecord(record: StoredRecord | undefined, set: DvvSet): boolean {

@@ -6,11 +6,12 @@
  * States of a request: refused, or accepted; coordinated here, or forwarded; forwarded once more if this
  * node's disk refuses or the key has moved; answered, or abandoned by the client.
  *
- * Limits: `requestsMax` requests.
+ * Limits: `requestsMax` requests, and fewer if they could not be answered in time (`backlog.ts`).
  */
 
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import { Backlog } from "../load/backlog.ts";
 import { OperationDots } from "../replica/operation-dots.ts";
 import type { ClientResult, ClientWrite, CoordinateGet, CoordinatePut, CoordinateReply } from "../protocol/message.ts";
 import { underPolicy } from "./request-quorum.ts";
@@ -45,6 +46,7 @@ type Caller =
     }
   | {
       readonly kind: "peer";
+      readonly what: Pick<ForwardedRequest, "kind">;
       readonly from: NodeId;
       readonly epoch: Epoch;
       readonly request: RequestId;
@@ -59,11 +61,13 @@ export class ClientRequests {
   readonly #node: ClientRequestsActions;
   readonly #isLight: boolean;
   readonly #callers = new Map<RequestId, Caller>();
+  readonly #backlogs: Readonly<Record<"get" | "put", Backlog>>;
   readonly #dots: OperationDots;
   readonly #clock = new WriteClock();
 
   constructor(env: Environment, statistics: Statistics, actions: ClientRequestsActions, isLight = false) {
     this.#env = env;
+    this.#backlogs = { get: new Backlog(env), put: new Backlog(env) };
     this.#dots = new OperationDots(env.self, env.random);
     this.#statistics = statistics;
     this.#node = actions;
@@ -75,7 +79,7 @@ export class ClientRequests {
   }
 
   get memory(): unknown {
-    return [this.#callers, this.#dots.memory, this.#clock.memory];
+    return [this.#callers, this.#dots.memory, this.#clock.memory, this.#backlogs.get.memory, this.#backlogs.put.memory];
   }
 
   /** `prefer`: the node that answered the preceding read first. */
@@ -85,7 +89,11 @@ export class ClientRequests {
     prefer: NodeId | undefined,
     timeoutMs = this.#env.config.requestTimeoutMs,
   ): void {
-    const refusal = !this.#node.isReady(what.key) ? "not-ready" : this.#isFull() ? "overloaded" : undefined;
+    const refusal = !this.#node.isReady(what.key)
+      ? "not-ready"
+      : this.#isFull(what, timeoutMs)
+        ? "overloaded"
+        : undefined;
     if (refusal !== undefined) {
       const result = failure(refusal);
       this.#statistics.onTurnedAway(what.kind, result);
@@ -99,6 +107,7 @@ export class ClientRequests {
     const timed = this.#timed(what);
     const caller: Caller = { kind: "client", request, what: timed, startedAt, deadline, retried: false };
     this.#callers.set(own, caller);
+    this.#backlogs[what.kind].onBegun();
     const countsHere = !this.#isLight && this.#node.mayCoordinate(timed);
     if (countsHere && !this.#isElsewhere(timed.key, prefer)) {
       this.#node.coordinate(own, timed, timeoutMs);
@@ -116,9 +125,10 @@ export class ClientRequests {
     const what = requestIn(message);
     const timeoutMs = Math.min(message.ttlMs, this.#env.config.requestTimeoutMs);
     const own = this.#env.nextRequest();
-    const isFull = this.#isFull();
+    const isFull = this.#isFull(what, timeoutMs);
     const epoch = this.#env.epochOf(from);
-    this.#callers.set(own, { kind: "peer", from, epoch, request, startedAt: this.#env.now });
+    this.#callers.set(own, { kind: "peer", what: { kind: what.kind }, from, epoch, request, startedAt: this.#env.now });
+    this.#backlogs[what.kind].onBegun();
     const list = this.#env.listOf(what.key);
     if (isFull) this.onAnswer(own, failure("overloaded"));
     else if (list === undefined || hops >= HOPS_MAX || this.#node.mayCoordinate(what))
@@ -133,9 +143,10 @@ export class ClientRequests {
     const caller = this.#callers.get(request);
     if (caller === undefined) return;
     const { now } = this.#env;
-    if (result.outcome !== "failed") this.#node.served(now - caller.startedAt);
+    const tookMs = result.outcome === "failed" ? undefined : now - caller.startedAt;
+    if (tookMs !== undefined) this.#node.served(tookMs);
     if (caller.kind === "peer") {
-      this.#callers.delete(request);
+      this.#end(request, caller, tookMs);
       const ring = this.#env.ring?.digest ?? 0;
       const reply = { kind: "coordinate-reply", request: caller.request, ring, result } as const;
       this.#node.answerPeer(caller.from, reply, caller.epoch);
@@ -150,7 +161,7 @@ export class ClientRequests {
     if (result.outcome === "got") this.#clock.saw(result.set);
     const { startedAt, deadline, what } = caller;
     this.#statistics.onEnded({ kind: what.kind, startedAt, deadline }, result);
-    this.#callers.delete(request);
+    this.#end(request, caller, tookMs);
     this.#env.emit({ kind: "answer", request: caller.request, what: { kind: "reply", result } });
   }
 
@@ -158,7 +169,7 @@ export class ClientRequests {
   onAbandoned(request: RequestId): void {
     for (const [own, caller] of this.#callers) {
       if (caller.kind !== "client" || caller.request !== request) continue;
-      this.#callers.delete(own);
+      this.#end(own, caller);
       this.#node.drop(own);
       this.#statistics.count("abandoned");
     }
@@ -184,8 +195,13 @@ export class ClientRequests {
     return { ...what, write: this.#dots.assign(what.key, what.write, this.#policyOf(what)) };
   }
 
-  #isFull(): boolean {
-    return this.#callers.size >= this.#env.config.requestsMax;
+  #end(request: RequestId, { what }: Caller, tookMs?: Millis): void {
+    this.#callers.delete(request);
+    this.#backlogs[what.kind].onEnded(tookMs);
+  }
+
+  #isFull({ kind }: ForwardedRequest, timeoutMs: Millis): boolean {
+    return this.#callers.size >= this.#env.config.requestsMax || !this.#backlogs[kind].admits(timeoutMs);
   }
 
   /** Whether another quorum member that can be reached is to coordinate. */

@@ -16,10 +16,11 @@ import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts"
 import type { ReplicaGetReply, RequestFailure, RequestReport } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import type { Quorum } from "./request-quorum.ts";
-import type { Replica } from "../replica/replica.ts";
+import type { KnownVersion, Replica } from "../replica/replica.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
+import type { Timer } from "../protocol/timers.ts";
 
 /** How often, and for how long, a get asks a holder again that it needs and that does not serve reads yet. */
 const NOT_YET_AGAIN_MS: Millis = 100;
@@ -30,6 +31,9 @@ interface Get {
   readonly key: Key;
   readonly startedAt: Millis;
   readonly deadline: Millis;
+  timer: Timer | undefined;
+  /** What this node had at the start. The reply "same" stands for this, whatever has been written here since. */
+  readonly had: KnownVersion | undefined;
   readonly r: number;
   readonly n: number;
   readonly tally: Tally;
@@ -68,7 +72,7 @@ interface Get {
 export class GetCoordinator {
   readonly #env: Environment;
   readonly #hedging: Hedging;
-  readonly #replica: Pick<Replica, "merge">;
+  readonly #replica: Pick<Replica, "merge" | "peek">;
   readonly #server: Pick<ReplicaServer, "readOwn">;
   readonly #clients: Pick<ClientRequests, "onAnswer">;
   readonly #served: (key: Key) => void;
@@ -79,7 +83,7 @@ export class GetCoordinator {
   constructor(
     env: Environment,
     hedging: Hedging,
-    replica: Pick<Replica, "merge">,
+    replica: Pick<Replica, "merge" | "peek">,
     server: Pick<ReplicaServer, "readOwn">,
     clients: Pick<ClientRequests, "onAnswer">,
     served: (key: Key) => void,
@@ -102,7 +106,11 @@ export class GetCoordinator {
   }
 
   get memory(): unknown {
-    return [...this.#gets.values()].map((get) => ({ ...get, tally: get.tally.memory, owners: get.owners.memory }));
+    return [...this.#gets.values()].map(({ timer: _, ...get }) => ({
+      ...get,
+      tally: get.tally.memory,
+      owners: get.owners.memory,
+    }));
   }
 
   /** Starts a get. `request` is one of this node's own ids; `ClientRequests.onAnswer` is called with it once. */
@@ -115,6 +123,8 @@ export class GetCoordinator {
       key,
       startedAt: now,
       deadline: now + timeoutMs,
+      timer: undefined,
+      had: this.#replica.peek(key),
       r,
       n,
       tally: new Tally(quorumOf(r, n, list.counted.length)),
@@ -134,9 +144,8 @@ export class GetCoordinator {
       answered: false,
     };
     this.#gets.set(request, get);
-    this.#env.timers.set(`get-timeout:${request}`, get.deadline);
     const patienceMs = this.#hedging.patienceMs("replica-get", HEDGE_AFTER_MS_MIN, slowReplyMs, slowReplyMs);
-    this.#env.timers.set(`get-slow:${request}`, now + patienceMs);
+    this.#wake(get, "get-slow", now + patienceMs);
     this.#hedging.earn();
     for (const node of list.counted) {
       if (!this.#ask(get, node)) {
@@ -172,7 +181,8 @@ export class GetCoordinator {
     this.#bySent.delete(request);
     // The replica may name quorum members that this node does not know.
     if (!get.answered) this.#extend(get, counted);
-    this.#take(get, from, outcome, owner, set ?? EMPTY);
+    if (outcome !== "same") this.#take(get, from, outcome, owner, set ?? EMPTY);
+    else this.#take(get, from, get.had === undefined ? "failed" : "found", owner, get.had?.set ?? EMPTY);
   }
 
   onPeerDown(peer: NodeId): void {
@@ -231,9 +241,10 @@ export class GetCoordinator {
     const slowAt = get.startedAt + this.#env.config.slowReplyMs;
     if (this.#env.now < slowAt) {
       this.#hedge(get);
-      this.#env.timers.set(`get-slow:${request}`, slowAt);
+      this.#wake(get, "get-slow", slowAt);
       return;
     }
+    this.#wake(get, "get-timeout", get.deadline);
     get.moved = false;
     if (get.askedAgain) this.#askAgain(get);
     for (const node of get.tally.in("waiting"))
@@ -246,6 +257,12 @@ export class GetCoordinator {
     if (get === undefined) return;
     if (!get.answered) this.#fail(get, { code: "quorum" });
     else this.#repair(get);
+  }
+
+  /** Sets the one timer of the get; its deadline is the latest time. */
+  #wake(get: Get, kind: "get-slow" | "get-timeout", at: Millis): void {
+    const next = at < get.deadline ? kind : "get-timeout";
+    get.timer = this.#env.timers.replace(get.timer, next, get.request, Math.min(at, get.deadline));
   }
 
   #ask(get: Get, node: NodeId): boolean {
@@ -268,8 +285,10 @@ export class GetCoordinator {
     if (ring === undefined) return false;
     const request = this.#env.nextRequest();
     const ttlMs = Math.max(1, get.deadline - now);
-    const asked = { request, ring: ring.digest, ttlMs, key: get.key, counts: get.counted.has(node) };
-    if (!this.#env.send(node, { kind: "replica-get", ...asked }, "foreground")) return false;
+    const counts = get.counted.has(node);
+    const has = get.had?.digest;
+    const message = { kind: "replica-get", request, ring: ring.digest, ttlMs, key: get.key, counts, has } as const;
+    if (!this.#env.send(node, message, "foreground")) return false;
     get.asked.add(node);
     get.sent.set(request, { node, at: now });
     this.#bySent.set(request, get);
@@ -358,8 +377,7 @@ export class GetCoordinator {
         get.answered = true;
         const { request, merged: set, first = this.#env.self } = get;
         this.#clients.onAnswer(request, { outcome: "got", set, first, report: this.#report(get) });
-        const repairsAt = this.#env.now + this.#env.config.readRepairMs;
-        this.#env.timers.set(`get-timeout:${request}`, Math.min(get.deadline, repairsAt));
+        this.#wake(get, "get-timeout", this.#env.now + this.#env.config.readRepairMs);
       } else if (outcome === "unreachable" && !get.moved) {
         if (!ownersLost && this.#mayAskAgain(get)) return;
         if (ownersLost) this.#env.note({ what: "owners-unreachable", key: get.key });
@@ -376,7 +394,7 @@ export class GetCoordinator {
     if (get.notYet.size === 0 || againAt >= Math.min(get.deadline, get.startedAt + NOT_YET_MS_MAX)) return false;
     get.moved = true;
     get.askedAgain = true;
-    this.#env.timers.set(`get-slow:${get.request}`, againAt);
+    this.#wake(get, "get-slow", againAt);
     return true;
   }
 
@@ -387,7 +405,7 @@ export class GetCoordinator {
     }
     get.notYet.clear();
     get.askedAgain = false;
-    this.#env.timers.set(`get-slow:${get.request}`, this.#env.now + NOT_YET_AGAIN_MS);
+    this.#wake(get, "get-slow", this.#env.now + NOT_YET_AGAIN_MS);
   }
 
   /** Read repair: sends the merged record to members that are behind. They merge it, so nothing is overwritten. */
@@ -421,8 +439,7 @@ export class GetCoordinator {
   #end(get: Get): void {
     for (const request of get.sent.keys()) this.#bySent.delete(request);
     this.#gets.delete(get.request);
-    this.#env.timers.clear(`get-timeout:${get.request}`);
-    this.#env.timers.clear(`get-slow:${get.request}`);
+    this.#env.timers.stop(get.timer);
   }
 
   #report(get: Get): RequestReport {

@@ -14,13 +14,14 @@ import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
 import type { Hedging } from "./hedging.ts";
-import type { Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import type { Quorum } from "./request-quorum.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
+import type { Timer } from "../protocol/timers.ts";
 
 interface Put {
   readonly request: RequestId;
@@ -28,6 +29,7 @@ interface Put {
   readonly write: ClientWrite;
   readonly startedAt: Millis;
   readonly deadline: Millis;
+  timer: Timer | undefined;
   /** For W. An owner and its stand-in are one copy together, because the hint ends when it is delivered. */
   readonly tally: Tally;
   /** The quorum for a number of quorum members. If fewer can be reached, W copies are enough. */
@@ -41,7 +43,7 @@ interface Put {
   /** For DW: counts the copies of `tally` that are strict commits. */
   readonly strict: Tally;
   /**
-   * The member whose copy is always strict (paper, section 6.1: the coordinator chooses "one out of the N
+   * The member whose copy is flushed soon (paper, section 6.1: the coordinator chooses "one out of the N
    * replicas to perform a durable write"). The client does not wait for it unless DW says so.
    */
   readonly strictFor: NodeId;
@@ -72,6 +74,8 @@ interface Put {
   /** All nodes that were sent the write. */
   readonly asked: Set<NodeId>;
   set: DvvSet | undefined;
+  /** When the record was sent to the owners. */
+  sentAt: Millis | undefined;
   /** Undefined until it is minted, or if this node had stored the operation before. */
   dot: Dot | undefined;
   answered: boolean;
@@ -86,6 +90,8 @@ export class PutCoordinator {
   readonly #puts = new Map<RequestId, Put>();
   /** The put that each request to a replica belongs to. */
   readonly #bySent = new Map<RequestId, Put>();
+  /** The last acknowledgement of each peer, if it was slow: when it came, and when its write was sent. */
+  readonly #lateAcks = new Map<NodeId, { readonly at: Millis; readonly sentAt: Millis }>();
 
   /** `served` is called before each write to this node's own replica. */
   constructor(
@@ -112,12 +118,13 @@ export class PutCoordinator {
   }
 
   get memory(): unknown {
-    return [...this.#puts.values()].map(({ neededOf: _, ...put }) => ({
+    const puts = [...this.#puts.values()].map(({ neededOf: _, timer: __, ...put }) => ({
       ...put,
       tally: put.tally.memory,
       owners: put.owners.memory,
       strict: put.strict.memory,
     }));
+    return [puts, this.#lateAcks];
   }
 
   /** Starts a put. `request` is one of this node's own ids; `ClientRequests.onAnswer` is called with it once. */
@@ -140,6 +147,7 @@ export class PutCoordinator {
       write,
       startedAt: now,
       deadline: now + timeoutMs,
+      timer: undefined,
       tally: new Tally(needed),
       counted: new Set(list.counted),
       storedBy: new Map(),
@@ -161,11 +169,12 @@ export class PutCoordinator {
       refusedBy: new Set(),
       asked: new Set([self]),
       set: undefined,
+      sentAt: undefined,
       dot: undefined,
       answered: false,
     };
     this.#puts.set(request, put);
-    this.#env.timers.set(`put-timeout:${request}`, put.deadline);
+    this.#wake(put, put.deadline);
     // PW cannot be met. Fail before anything is written: otherwise a version would stay behind that the
     // client does not know of.
     if (list.counted.filter((node) => list.owners.includes(node) && this.#env.reachable(node)).length < owners) {
@@ -247,6 +256,7 @@ export class PutCoordinator {
     this.#extend(put, counted);
     if (outcome !== "refused") {
       this.#forgetSent(put, request);
+      this.#onAcknowledged(from, sent.at);
       if (outcome !== "hinted" && sent.owner === from) put.storedBy.set(from, durability);
       if (outcome === "early") put.early.add(from);
       if (outcome === "hinted") put.hintedFor.set(sent.owner, from);
@@ -258,6 +268,7 @@ export class PutCoordinator {
 
   /** The link to the peer is lost: its replies will not come. */
   onPeerDown(peer: NodeId): void {
+    this.#lateAcks.delete(peer);
     for (const put of [...this.#puts.values()])
       for (const [request, { node }] of [...put.sent]) if (node === peer) this.#refused(put, request);
   }
@@ -276,7 +287,13 @@ export class PutCoordinator {
   onSlow(request: RequestId): void {
     const put = this.#puts.get(request);
     if (put === undefined) return;
-    for (const owner of put.tally.in("waiting")) this.#standIn(put, owner);
+    const { now, config } = this.#env;
+    const isUrgent = !put.answered && now + config.slowReplyMs > (put.startedAt + put.deadline) / 2;
+    let againAt = put.deadline;
+    for (const owner of put.tally.in("waiting"))
+      if (!isUrgent && this.#isQueuedAt(put, owner)) againAt = now + config.slowReplyMs;
+      else this.#askStandIn(put, owner);
+    this.#wake(put, againAt);
     this.#judge(put);
   }
 
@@ -287,15 +304,43 @@ export class PutCoordinator {
     else this.#end(put);
   }
 
+  /** Sets the one timer of the put: to look after slow owners at this time, or to end at its deadline. */
+  #wake(put: Put, at: Millis): void {
+    const kind = at < put.deadline ? "put-slow" : "put-timeout";
+    put.timer = this.#env.timers.replace(put.timer, kind, put.request, Math.min(at, put.deadline));
+  }
+
+  #onAcknowledged(peer: NodeId, sentAt: Millis): void {
+    const { now, config } = this.#env;
+    if (config.hedges && now - sentAt > config.slowReplyMs / 4) this.#lateAcks.set(peer, { at: now, sentAt });
+    else this.#lateAcks.delete(peer);
+  }
+
+  /**
+   * Whether the owner is busy and not silent: it still acknowledges writes from before this one. A hint would add a
+   * store, a delivery and a removal to the load that has made it late.
+   */
+  #isQueuedAt(put: Put, owner: NodeId): boolean {
+    const { now, config, self } = this.#env;
+    // A slow disk here is a reason for a hint only if the client waits for it and no other disk is behind.
+    if (owner === self)
+      return put.answered || put.tally.in("waiting").some((n) => n !== self && this.#isQueuedAt(put, n));
+    const ack = this.#lateAcks.get(owner);
+    if (ack === undefined || now - ack.at > 2 * config.slowReplyMs) return false;
+    return ack.sentAt <= (put.sentAt ?? now) + config.slowReplyMs;
+  }
+
   #replicate(put: Put): void {
     const list = this.#env.listOf(put.key);
     if (list === undefined) return;
+    put.sentAt = this.#env.now;
     for (const node of list.counted) {
       if (node === this.#env.self) continue;
       if (this.#send(put, node, node, undefined)) {
         this.#asked(put, node);
         if (list.owners.includes(node)) put.owners.ask(node);
-        if (this.#env.slow(node)) this.#standIn(put, node);
+        if (this.#env.slow(node) && !(this.#isQueuedAt(put, node) && this.#hasPromptQuorum(put)))
+          this.#askStandIn(put, node);
       } else this.#standIn(put, node);
     }
     for (const node of list.joining) if (node !== this.#env.self) this.#send(put, node, node, undefined);
@@ -303,8 +348,12 @@ export class PutCoordinator {
     // owners may miss what it has acknowledged. If all disks are slow, hints would make them slower: wait longer then.
     const { slowReplyMs } = this.#env.config;
     const patienceMs = this.#hedging.patienceMs("replica-put", slowReplyMs, 2 * slowReplyMs, slowReplyMs);
-    this.#env.timers.set(`put-slow:${put.request}`, this.#env.now + patienceMs);
+    this.#wake(put, this.#env.now + patienceMs);
     this.#judge(put);
+  }
+
+  #hasPromptQuorum({ counted, tally }: Put): boolean {
+    return [...counted].filter((node) => this.#env.reachable(node) && !this.#env.slow(node)).length >= tally.needed;
   }
 
   /** Adds quorum members, sends them the write, and raises the quorum. */
@@ -326,13 +375,19 @@ export class PutCoordinator {
 
   /** Has a hint kept for `owner`: by the next fallback or, if none can be reached, here, where it does not count. */
   #standIn(put: Put, owner: NodeId): void {
+    this.#askStandIn(put, owner);
+    if (put.set !== undefined && lacksHint(put, owner)) this.#keepHint(put, owner, put.set);
+  }
+
+  /** Enough for an owner that may still answer: a hint here would add no copy, and can wait for the end of the put. */
+  #askStandIn(put: Put, owner: NodeId): void {
     if (put.spareFor === owner) {
       put.spareFor = undefined;
       put.ownCopyFor = owner;
       this.#asked(put, owner);
       if (put.ownDurability !== undefined) this.#count(put, this.#env.self, owner, put.ownDurability);
     }
-    if (put.set === undefined || !put.counted.has(owner) || put.hintedFor.has(owner)) return;
+    if (put.set === undefined || !lacksHint(put, owner)) return;
     for (const node of this.#env.listOf(put.key)?.fallbacks ?? []) {
       if (put.asked.has(node) || !this.#env.reachable(node)) continue;
       if (!this.#send(put, node, owner, owner)) continue;
@@ -340,7 +395,6 @@ export class PutCoordinator {
       put.hintedFor.set(owner, node);
       return;
     }
-    this.#keepHint(put, owner, put.set);
   }
 
   /** Keeps a hint for `owner` at this node. */
@@ -350,8 +404,9 @@ export class PutCoordinator {
   }
 
   /** How the copy of an owner must be stored, at the owner or at its stand-in. */
-  #durabilityOf(put: Put, owner: NodeId): Durability {
-    if (put.strict.needed > 0 || owner === put.strictFor) return "strict";
+  #durabilityOf(put: Put, owner: NodeId): AskedDurability {
+    if (put.strict.needed > 0) return "strict";
+    if (owner === put.strictFor) return "soon";
     return put.buffered ? "buffered" : "relaxed";
   }
 
@@ -406,8 +461,18 @@ export class PutCoordinator {
     const request = this.#env.nextRequest();
     const ttlMs = Math.max(1, put.deadline - now);
     const durability = this.#durabilityOf(put, owner);
-    const message = { kind: "replica-put", request, ring: ring.digest, ttlMs, purpose: "write", key, set } as const;
-    if (!this.#env.send(node, { ...message, hintFor, durability }, "foreground")) return false;
+    const message = {
+      kind: "replica-put",
+      request,
+      ring: ring.digest,
+      ttlMs,
+      purpose: "write",
+      key,
+      set,
+      hintFor,
+      durability,
+    } as const;
+    if (!this.#env.send(node, message, "foreground")) return false;
     put.asked.add(node);
     put.sent.set(request, { node, owner, at: now });
     this.#bySent.set(request, put);
@@ -462,8 +527,7 @@ export class PutCoordinator {
       }
     for (const request of [...put.sent.keys()]) this.#forgetSent(put, request);
     this.#puts.delete(put.request);
-    this.#env.timers.clear(`put-timeout:${put.request}`);
-    this.#env.timers.clear(`put-slow:${put.request}`);
+    this.#env.timers.stop(put.timer);
   }
 
   #forgetSent(put: Put, request: RequestId): void {
@@ -502,6 +566,10 @@ export class PutCoordinator {
       elapsedMs: this.#env.now - put.startedAt,
     };
   }
+}
+
+function lacksHint({ counted, hintedFor }: Put, owner: NodeId): boolean {
+  return counted.has(owner) && !hintedFor.has(owner);
 }
 
 /**
