@@ -158,7 +158,7 @@ export class ClientRequests {
       this.#node.forward(request, caller.what, { hops: 1 }, caller.deadline - now);
       return;
     }
-    if (result.outcome === "got") this.#clock.saw(result.set);
+    if (result.outcome === "got") this.#clock.saw(caller.what.key, result.set);
     const { startedAt, deadline, what } = caller;
     this.#statistics.onEnded({ kind: what.kind, startedAt, deadline }, result);
     this.#end(request, caller, tookMs);
@@ -181,7 +181,8 @@ export class ClientRequests {
    */
   #timed(what: ForwardedRequest): ForwardedRequest {
     if (what.kind === "get" || this.#policyOf(what) !== "last-write-wins") return what;
-    return { ...what, write: { ...what.write, at: this.#clock.stamp(what.write.at) } };
+    const at = this.#clock.stamp(what.key, what.write.at);
+    return at === what.write.at ? what : { ...what, write: { ...what.write, at } };
   }
 
   #policyOf({ key, write }: ForwardedRequest & { readonly kind: "put" }): ClientWrite["policy"] {
