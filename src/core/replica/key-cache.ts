@@ -26,16 +26,21 @@ export interface KeyState<Work> {
   damaged: boolean;
   /** The record's digest as the Merkle forest counts it. */
   digest: Digest;
-  readonly hints: Map<NodeId, StoredRecord>;
+  /** Undefined until the key has a hint: two empty maps would take more memory than all the rest. */
+  hints: Map<NodeId, StoredRecord> | undefined;
   storesUnderWay: number;
   /** The latest relaxed or failed store before the key was loaded: what was loaded may not be flushed yet. */
   loadedAfter: Ticket;
-  /** The latest store of each place, under way or done. */
-  readonly lastStores: Map<Place, Ticket>;
+  /** The latest store of the record and of each hint, under way or done. */
+  lastStore: Ticket | undefined;
+  lastHintStores: Map<NodeId, Ticket> | undefined;
   /** A store failed, and none has replaced the place since: memory and disk may differ, so the key is read again. */
   doubtful: boolean;
   /** The size of its values, as it is counted now. */
   bytes: number;
+  /** Its neighbours in the order of use. */
+  older: KeyState<Work> | undefined;
+  newer: KeyState<Work> | undefined;
 }
 
 /** The size of a record in memory, roughly. */
@@ -47,8 +52,10 @@ export function bytesOf(record: StoredRecord | undefined): number {
 
 export class KeyCache<Work> {
   readonly #limits: Pick<Config, "cachedRecordsMax" | "cachedBytesMax">;
-  /** Least recently used first. */
   readonly #states = new Map<Key, KeyState<Work>>();
+  /** A list keeps the order of use. A map could, but to find its first entry it passes all that were deleted. */
+  #oldest: KeyState<Work> | undefined;
+  #newest: KeyState<Work> | undefined;
   #bytes = 0;
 
   constructor(limits: Pick<Config, "cachedRecordsMax" | "cachedBytesMax">) {
@@ -64,7 +71,7 @@ export class KeyCache<Work> {
   }
 
   get memory(): unknown {
-    return this.#states;
+    return this.all().map(({ older: _, newer: __, ...state }) => state);
   }
 
   /** Does not count as a use. */
@@ -72,16 +79,19 @@ export class KeyCache<Work> {
     return this.#states.get(key);
   }
 
+  /** Least recently used first. */
   all(): KeyState<Work>[] {
-    return [...this.#states.values()];
+    const states = [];
+    for (let state = this.#oldest; state !== undefined; state = state.newer) states.push(state);
+    return states;
   }
 
   /** The key's state, which becomes the most recently used one. */
   use(key: Key): KeyState<Work> | undefined {
     const state = this.#states.get(key);
     if (state === undefined) return undefined;
-    this.#states.delete(key);
-    this.#states.set(key, state);
+    this.#unlink(state);
+    this.#link(state);
     return state;
   }
 
@@ -94,13 +104,17 @@ export class KeyCache<Work> {
       record: undefined,
       damaged: false,
       digest: UNKNOWN_DIGEST,
-      hints: new Map(),
+      hints: undefined,
       storesUnderWay: 0,
       loadedAfter: 0,
-      lastStores: new Map(),
+      lastStore: undefined,
+      lastHintStores: undefined,
       doubtful: false,
       bytes: 0,
+      older: undefined,
+      newer: undefined,
     };
+    this.#link(state);
     this.#states.set(key, state);
     return state;
   }
@@ -108,7 +122,7 @@ export class KeyCache<Work> {
   /** Must be called after each change of the record or a hint. */
   weigh(state: KeyState<Work>): void {
     let bytes = bytesOf(state.record);
-    for (const hint of state.hints.values()) bytes += bytesOf(hint);
+    if (state.hints !== undefined) for (const hint of state.hints.values()) bytes += bytesOf(hint);
     this.#bytes += bytes - state.bytes;
     state.bytes = bytes;
   }
@@ -116,16 +130,34 @@ export class KeyCache<Work> {
   forget(state: KeyState<Work>): void {
     if (this.#states.get(state.key) !== state) return;
     this.#states.delete(state.key);
+    this.#unlink(state);
     this.#bytes -= state.bytes;
   }
 
   /** Forgets keys until the rest is within the limits. */
   shrink(): void {
     const { cachedRecordsMax, cachedBytesMax } = this.#limits;
-    if (this.#states.size <= cachedRecordsMax && this.#bytes <= cachedBytesMax) return;
-    for (const state of this.#states.values()) {
-      if (this.#states.size <= cachedRecordsMax && this.#bytes <= cachedBytesMax) return;
+    let state = this.#oldest;
+    while (state !== undefined && (this.#states.size > cachedRecordsMax || this.#bytes > cachedBytesMax)) {
+      const { newer } = state;
       if (state.waiting === undefined && state.storesUnderWay === 0) this.forget(state);
+      state = newer;
     }
+  }
+
+  #link(state: KeyState<Work>): void {
+    state.older = this.#newest;
+    if (this.#newest === undefined) this.#oldest = state;
+    else this.#newest.newer = state;
+    this.#newest = state;
+  }
+
+  #unlink(state: KeyState<Work>): void {
+    const { older, newer } = state;
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    state.older = state.newer = undefined;
   }
 }

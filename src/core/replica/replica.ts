@@ -186,6 +186,7 @@ export class Replica {
 
   /** Sends the write buffer to the disk. Must happen before any other store, so that stores keep their order. */
   flush(): void {
+    if (this.#buffer.size === 0) return;
     this.#env.timers.clear("buffer");
     for (const [ticket, writes] of this.#buffer.take()) this.#env.store(ticket, writes, "relaxed");
   }
@@ -283,7 +284,7 @@ export class Replica {
         state.record = record;
         state.damaged = found === "damaged";
         this.#sums.onLoaded(state);
-      } else if (record !== undefined) state.hints.set(place, record);
+      } else if (record !== undefined) (state.hints ??= new Map()).set(place, record);
       else if (found === undefined) this.#hints.remove(state.key, place);
       // A damaged hint is of no use to its target.
       else this.#write(state, place, null, undefined, "relaxed");
@@ -306,8 +307,8 @@ export class Replica {
     const stored = at(state, place);
     if (stored !== undefined) this.#node.stored(state.key, stored.set);
     // The index drops a hint only once its removal is durable. A store from before the removal proves nothing.
-    const latest = state.lastStores.get(place) === ticket;
-    if (place !== "record" && latest && state.waiting === undefined && !state.hints.has(place))
+    const latest = lastStoreOf(state, place) === ticket;
+    if (place !== "record" && latest && state.waiting === undefined && at(state, place) === undefined)
       this.#hints.remove(state.key, place);
     const kept = durability === "strict" ? "strict" : "relaxed";
     for (const { origin } of store.waiters)
@@ -338,7 +339,7 @@ export class Replica {
     if (leafChange !== undefined) this.#sums.onFailed(state, leafChange);
     // If a removal failed, the hint is probably still on the disk and must be delivered again.
     if (place !== "record" && this.#hints.has(state.key, place)) this.#hints.add(state.key, place);
-    if (state.lastStores.get(store.place) === ticket) {
+    if (lastStoreOf(state, store.place) === ticket) {
       state.doubtful = true;
       state.waiting ??= [];
     }
@@ -398,8 +399,7 @@ export class Replica {
     state.doubtful = false;
     state.record = undefined;
     state.damaged = false;
-    state.hints.clear();
-    state.lastStores.clear();
+    state.hints = state.lastStore = state.lastHintStores = undefined;
     this.#load(state);
   }
 
@@ -434,7 +434,7 @@ export class Replica {
         break;
       }
       case "read-hint": {
-        const set = state.hints.get(work.target)?.set;
+        const set = state.hints?.get(work.target)?.set;
         const outcome = set === undefined ? "missing" : "found";
         this.#env.complete({ kind: "read", origin: work.origin, key: state.key, outcome, set: set ?? EMPTY });
         break;
@@ -590,24 +590,32 @@ export class Replica {
       state.damaged = false;
     } else if (record === null) {
       // The index keeps it until the removal is durable: until then the hint may still be on the disk.
-      state.hints.delete(place);
+      state.hints?.delete(place);
       this.#hints.leave(state.key, place);
     } else {
-      if (!state.hints.has(place)) this.#env.note({ what: "hint-kept", key: state.key, target: place });
-      state.hints.set(place, record);
+      if (at(state, place) === undefined) this.#env.note({ what: "hint-kept", key: state.key, target: place });
+      (state.hints ??= new Map()).set(place, record);
       this.#hints.add(state.key, place);
     }
     this.#keys.weigh(state);
     const ticket = this.#env.nextTicket();
     state.storesUnderWay++;
-    state.lastStores.set(place, ticket);
+    if (place === "record") state.lastStore = ticket;
+    else (state.lastHintStores ??= new Map()).set(place, ticket);
     if (asked === "soon") this.sharedFlush.owe(ticket);
     const waiters = origin === undefined ? [] : [{ origin }];
     if (place !== "record") {
       const durability = asked === "strict" ? "strict" : "relaxed";
       if (durability === "relaxed") this.#softTo = ticket;
-      const under = { durability, record: undefined, pastUntil } as const;
-      this.#stores.set(ticket, { state, place, leafChange: undefined, ...under, waiters });
+      this.#stores.set(ticket, {
+        state,
+        place,
+        leafChange: undefined,
+        durability,
+        record: undefined,
+        pastUntil,
+        waiters,
+      });
       const address = hintAddress(state.key, state.position, place);
       this.flush();
       this.#env.store(ticket, [{ store: "hints", address, record }, ...kept], durability);
@@ -616,10 +624,9 @@ export class Replica {
     const leafChange = this.#sums.begin(state);
     const address = recordAddress(state.key, state.position);
     const writes: Write[] = [{ store: "records", address, record }, ...leafChange.writes, ...kept];
-    const under = { state, place, leafChange, pastUntil } as const;
     if (asked === "buffered" && record !== null && origin !== undefined && this.#mayBuffer(state.key, record)) {
       this.#softTo = ticket;
-      this.#stores.set(ticket, { ...under, durability: "buffered", record, waiters: [] });
+      this.#stores.set(ticket, { state, place, leafChange, durability: "buffered", record, pastUntil, waiters: [] });
       this.#buffer.add(ticket, writes, bytesOf(record));
       this.#env.complete({ kind: "stored", origin, key: state.key, durability: "buffered" });
       if (this.#buffer.pressing) this.flush();
@@ -628,7 +635,7 @@ export class Replica {
     }
     const durability = asked === "strict" ? "strict" : "relaxed";
     if (durability === "relaxed") this.#softTo = ticket;
-    this.#stores.set(ticket, { ...under, durability, record: undefined, waiters });
+    this.#stores.set(ticket, { state, place, leafChange, durability, record: undefined, pastUntil, waiters });
     this.flush();
     this.#env.store(ticket, writes, durability);
   }
@@ -642,7 +649,7 @@ export class Replica {
 
   /** An operation that changes nothing is acknowledged when the record that it relies on is as durable as asked. */
   #whenDurable(state: State, place: Place, origin: Origin, asked: AskedDurability): void {
-    const ticket = state.lastStores.get(place);
+    const ticket = lastStoreOf(state, place);
     const store = ticket === undefined ? undefined : this.#stores.get(ticket);
     const flushed = store === undefined && this.sharedFlush.covers(ticket ?? state.loadedAfter);
     if (!flushed && asked === "soon") this.sharedFlush.owe(ticket ?? state.loadedAfter);
@@ -668,13 +675,18 @@ export class Replica {
 }
 
 function at(state: State, place: Place): StoredRecord | undefined {
-  return place === "record" ? state.record : state.hints.get(place);
+  return place === "record" ? state.record : state.hints?.get(place);
+}
+
+function lastStoreOf(state: State, place: Place): Ticket | undefined {
+  return place === "record" ? state.lastStore : state.lastHintStores?.get(place);
 }
 
 /** Everything that this node knows of the key: its record joined with its hints. */
 function known(state: State): DvvSet {
   assert(state.waiting === undefined, "a key is used before it is loaded");
   let set = state.record?.set ?? EMPTY;
+  if (state.hints === undefined) return set;
   for (const hint of state.hints.values()) set = set === EMPTY ? hint.set : sync(set, hint.set);
   return set;
 }
