@@ -39,7 +39,16 @@ import { SharedStores } from "./shared-stores.ts";
 import type { StoreParts } from "./store-parts.ts";
 import type { TabringStore } from "./store.ts";
 
-const random = (bytes: number): Uint8Array<ArrayBuffer> => crypto.getRandomValues(new Uint8Array(bytes));
+/** Each put needs 16 random bytes, and a call for them costs as much as one for thousands. */
+const RANDOM_BYTES = 4_096;
+let unused = new Uint8Array();
+
+function random(bytes: number): Uint8Array<ArrayBuffer> {
+  if (unused.length < bytes) unused = crypto.getRandomValues(new Uint8Array(Math.max(bytes, RANDOM_BYTES)));
+  const taken = unused.slice(0, bytes);
+  unused = unused.fill(0, 0, bytes).subarray(bytes);
+  return taken;
+}
 
 /**
  * Returns the 32 bytes of a secret in base64url, or undefined if the text is not one. Never throws.

@@ -39,6 +39,7 @@ import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
 import type { NodeId, OperationId } from "./core/protocol/identifiers.ts";
+import type { Dot, Sibling } from "./core/replica/dvvset.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
 import { Ring } from "./core/ring/ring.ts";
 import {
@@ -147,9 +148,10 @@ export class TabringStore implements Store {
     if (set.siblings.length > 1) this.#listeners.tell("siblings", { key: parsed, siblings: set.siblings.length });
     this.#buckets.expired.onRead(parsed, set);
     // The node keeps using its record, so the caller gets a copy.
-    const { siblings: stored, clock } = plainCopy(set);
-    const siblings = stored.map((sibling) => readableAt(this.#host.wall(), sibling));
-    const values = siblings.flatMap(({ value }) => (value === null ? [] : [value]));
+    const wall = this.#host.wall();
+    const siblings = set.siblings.map((sibling) => readableAt(wall, copyOfSibling(sibling)));
+    const clock = set.clock.map(copyOfDot);
+    const values = siblings.map(({ value }) => value).filter((value) => value !== null);
     return { values, siblings, clock, context, report };
   }
 
@@ -187,7 +189,8 @@ export class TabringStore implements Store {
         value: stored === value ? value : takeValue(stored),
         context: context?.clock ?? [],
         operation,
-        ...terms,
+        at: terms.at,
+        siblingsMax: terms.siblingsMax,
         w,
         pw,
         dw,
@@ -547,6 +550,14 @@ export class TabringStore implements Store {
       this.#listeners.tell("membership", this.nodes());
     });
   }
+}
+
+function copyOfDot({ actor, counter }: Dot): Dot {
+  return { actor, counter };
+}
+
+function copyOfSibling({ dots, operation, at, value, checksum }: Sibling): Sibling {
+  return { dots: dots.map(copyOfDot), operation, at, value: value && new Uint8Array(value), checksum };
 }
 
 /** The caller's reason to abort, or an error with this text if the reason is none. */

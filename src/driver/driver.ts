@@ -324,11 +324,12 @@ export class Driver {
       const node = { id: this.#options.id, view: this.view, inspect: () => this.inspect() };
       throw requestError(what, timeoutMs, result, node);
     };
-    const event: CallerEvent =
+    const request = this.#callers.nextRequest();
+    const event: Happening =
       what.kind === "get"
-        ? { ...what, kind: "client-get", timeoutMs }
-        : { ...what, kind: "client-put", prefer, timeoutMs };
-    return this.#ask(event, read, { signal });
+        ? { kind: "client-get", request, key: what.key, r: what.r, pr: what.pr, timeoutMs }
+        : { kind: "client-put", request, key: what.key, write: what.write, prefer, timeoutMs };
+    return this.#ask(event, read, { request, signal });
   }
 
   /**
@@ -345,7 +346,7 @@ export class Driver {
     const abandoned = (): void => this.#step({ kind: "client-abandoned", request });
     // The kind of the event decides the kind of its answer.
     const result = this.#callers.wait(request, (what) => read(what as What), closedText, signal, abandoned);
-    this.#step({ ...event, request });
+    this.#step("request" in event ? (event as Happening) : { ...event, request });
     return result;
   }
 
@@ -361,7 +362,12 @@ export class Driver {
       return;
     }
     if (!this.#isOpen()) return;
-    if (!this.#input.give({ kind: "message-received", from: peer, ...decoded }, bytes.length))
+    if (
+      !this.#input.give(
+        { kind: "message-received", from: peer, epoch: decoded.epoch, message: decoded.message },
+        bytes.length,
+      )
+    )
       this.#options.transport.disconnect(peer);
   }
 

@@ -131,9 +131,10 @@ export class SlowPeers {
   }
 
   #count(peer: Peer, overdue: boolean): void {
+    peer.outcomeAt = this.#env.now;
+    if (!overdue && peer.outcomes.length === 0) return;
     const latest = [...peer.outcomes, overdue].slice(-OUTCOMES);
     peer.outcomes = latest.slice(latest.indexOf(true) < 0 ? OUTCOMES : latest.indexOf(true));
-    peer.outcomeAt = this.#env.now;
     this.#judge(peer);
   }
 

@@ -7,7 +7,7 @@ import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
-import { olderProtocol, reads, versionBetween } from "../protocol/protocol-versions.ts";
+import { PROTOCOL_VERSION, reads, versionBetween } from "../protocol/protocol-versions.ts";
 import { ofOneStart } from "./epochs.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 
@@ -40,7 +40,8 @@ export class PeerSender {
       return false;
     }
     if (!this.#events.mayReceive(to, message)) return false;
-    this.#env.emit({ kind: "send", to, epoch, lane, message, ...olderProtocol(version) });
+    const effect = { kind: "send", to, epoch, lane, message } as const;
+    this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
     this.#events.sent(to, message);
     return true;
   }

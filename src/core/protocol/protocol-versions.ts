@@ -106,7 +106,7 @@ export function reads(version: number, kind: Message["kind"]): boolean {
  * sent to it anyway.
  */
 export function versionBetween(own: number, greeted: number | undefined, view: View | undefined, peer: NodeId): number {
-  const gossiped = view === undefined ? undefined : memberOf(view, peer)?.protocolMax;
+  const gossiped = greeted !== undefined || view === undefined ? undefined : memberOf(view, peer)?.protocolMax;
   return Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped ?? PROTOCOL_VERSION);
 }
 

@@ -88,6 +88,7 @@ export class WriteLog {
     this.#size++;
     const entriesMax = Math.max(1, Math.floor(this.#entriesMax / partitions));
     const bytesMax = this.#bytesMax / partitions;
+    if (stretch.entries.size <= entriesMax && stretch.bytes <= bytesMax) return;
     for (const { key: oldest, position } of stretch.entries.values()) {
       if (stretch.entries.size <= entriesMax && (stretch.bytes <= bytesMax || stretch.entries.size === 1)) break;
       this.#take(stretch, oldest);

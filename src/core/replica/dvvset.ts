@@ -108,7 +108,8 @@ export function joinClocks(a: Clock, b: Clock): Clock {
       j++;
     }
   }
-  return joined;
+  // An array that has grown has room for 17 entries, and the cache would keep that for each key.
+  return joined.slice();
 }
 
 export function clocksEqual(a: Clock, b: Clock): boolean {
@@ -163,9 +164,17 @@ function withDots(a: Sibling, b: Sibling | undefined, dots: readonly Dot[]): Sib
     : { ...chosen, dots };
 }
 
+/** The usual case of a merge: `b` has overwritten all versions of `a`, and `a` has seen none of those of `b`. */
+function replaces(b: DvvSet, a: DvvSet): boolean {
+  const isNew = ({ dots, operation }: Sibling) =>
+    dots.every((dot) => !covers(a.clock, dot)) && a.siblings.every((old) => old.operation !== operation);
+  return descends(b.clock, a.clock) && b.siblings.every(isNew);
+}
+
 /** Merges two records of one key. Keeps every version that neither side has overwritten. */
 export function sync(a: DvvSet, b: DvvSet): DvvSet {
   if (a === b || equal(a, b)) return a;
+  if (replaces(b, a)) return b;
   const clock = joinClocks(a.clock, b.clock);
   const siblings: Sibling[] = [];
   let i = 0;
@@ -197,11 +206,14 @@ export type NewVersion = Omit<Sibling, "dots">;
 export function update(set: DvvSet, context: Clock, actor: Actor, version: NewVersion): { set: DvvSet; dot: Dot } {
   const seen = joinClocks(set.clock, context);
   const dot: Dot = { actor, counter: counterOf(seen, actor) + 1 };
-  const kept = set.siblings.flatMap((sibling) => {
+  const { operation, at, value, checksum } = version;
+  const kept: Sibling[] = [];
+  for (const sibling of set.siblings) {
     const dots = sibling.dots.filter((own) => !covers(context, own));
-    return dots.length === 0 ? [] : [dots.length === sibling.dots.length ? sibling : { ...sibling, dots }];
-  });
-  const siblings = [...kept, { ...version, dots: [dot] }].sort((a, b) => compareText(a.operation, b.operation));
+    if (dots.length > 0) kept.push(dots.length === sibling.dots.length ? sibling : { ...sibling, dots });
+  }
+  const siblings = kept.concat({ dots: [dot], operation, at, value, checksum });
+  siblings.sort((a, b) => compareText(a.operation, b.operation));
   return { set: { clock: joinClocks(seen, [dot]), siblings }, dot };
 }
 

@@ -8,7 +8,6 @@
  * Limits: nothing is kept here; the replica keeps what is under way.
  */
 
-import { partitionOf, positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
@@ -170,7 +169,7 @@ export class ReplicaServer {
 
   /** True if this node holds the partition but does not serve reads of it yet. */
   #isEarly(key: Key): boolean {
-    return this.#membership.unopened.has(partitionOf(positionOf(key), this.#env.ring?.view.claims.length ?? 1));
+    return this.#membership.unopened.has(this.#env.ring?.partitionOf(key) ?? 0);
   }
 
   /** Whether this node's answers count for pr and pw. */

@@ -320,7 +320,7 @@ export class GetCoordinator {
    * comes from `forwarding.ts`, which hedges whole gets.
    */
   #hedge(get: Get): void {
-    let missing = get.tally.needed - get.tally.in("answered").length;
+    let missing = get.tally.needed - get.tally.count("answered");
     for (const node of standInsOf(this.#env.listOf(get.key))) {
       if (missing <= 0 || !this.#hedging.open) return;
       if (get.counted.has(node) || !this.#askQuietly(get, node)) continue;
@@ -355,7 +355,7 @@ export class GetCoordinator {
       if (isOwner) get.owners.answer(node);
       else get.owners.withdraw(node);
       get.replies.set(node, set);
-      get.merged = sync(get.merged, set);
+      get.merged = get.merged === EMPTY ? set : sync(get.merged, set);
     }
     this.#judge(get);
   }
@@ -449,7 +449,7 @@ export class GetCoordinator {
       needed: Math.max(get.tally.needed, get.owners.needed),
       counted: get.counted.size,
       ownersNeeded: get.owners.needed,
-      ownersAnswered: get.owners.in("answered").length,
+      ownersAnswered: get.owners.count("answered"),
       strictNeeded: 0,
       strictAnswered: 0,
       inMemory: 0,

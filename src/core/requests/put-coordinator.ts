@@ -48,8 +48,8 @@ interface Put {
    */
   readonly strictFor: NodeId;
   readonly buffered: boolean;
-  /** Nodes that have acknowledged from memory. */
-  readonly inMemory: Set<NodeId>;
+  /** How many nodes have acknowledged from memory. */
+  inMemory: number;
   /** Nodes that have acknowledged, but do not serve reads yet. */
   readonly early: Set<NodeId>;
   /** The quorum members, as seen by this node or by any node that has answered. It never shrinks during a put. */
@@ -70,9 +70,9 @@ interface Put {
   readonly hintedFor: Map<NodeId, NodeId>;
   readonly answeredBy: Set<NodeId>;
   /** Nodes whose disk has refused their own copy. */
-  readonly refusedBy: Set<NodeId>;
+  readonly refusedBy: NodeId[];
   /** All nodes that were sent the write. */
-  readonly asked: Set<NodeId>;
+  readonly asked: NodeId[];
   set: DvvSet | undefined;
   /** When the record was sent to the owners. */
   sentAt: Millis | undefined;
@@ -157,7 +157,7 @@ export class PutCoordinator {
       strict: new Tally(Math.min(dw, list.counted.length)),
       strictFor: last,
       buffered,
-      inMemory: new Set(),
+      inMemory: 0,
       early: new Set(),
       sent: new Map(),
       ownCopyFor: undefined,
@@ -166,8 +166,8 @@ export class PutCoordinator {
       ownDurability: undefined,
       hintedFor: new Map(),
       answeredBy: new Set(),
-      refusedBy: new Set(),
-      asked: new Set([self]),
+      refusedBy: [],
+      asked: [self],
       set: undefined,
       sentAt: undefined,
       dot: undefined,
@@ -227,7 +227,7 @@ export class PutCoordinator {
         this.#answered(put, this.#env.self, put.ownCopyFor, completion.durability);
         break;
       case "refused":
-        if (completion.refusal === "storage") put.refusedBy.add(this.#env.self);
+        if (completion.refusal === "storage") put.refusedBy.push(this.#env.self);
         put.ownUnderWay = false;
         put.spareFor = undefined;
         put.owners.withdraw(this.#env.self);
@@ -250,7 +250,7 @@ export class PutCoordinator {
     const sent = put?.sent.get(request);
     if (put === undefined || sent?.node !== from) return;
     this.#hedging.record("replica-put", this.#env.now - sent.at);
-    if (outcome === "refused" && owner) put.refusedBy.add(from);
+    if (outcome === "refused" && owner) put.refusedBy.push(from);
     // The replica may name quorum members that this node does not know. They need a copy before the client is
     // answered.
     this.#extend(put, counted);
@@ -280,7 +280,7 @@ export class PutCoordinator {
       const list = ring.preferenceList(partitionOfKey(put.key));
       this.#extend(put, list.counted);
       for (const node of list.joining)
-        if (!put.asked.has(node) && this.#env.reachable(node)) this.#send(put, node, node, undefined);
+        if (!put.asked.includes(node) && this.#env.reachable(node)) this.#send(put, node, node, undefined);
     }
   }
 
@@ -389,7 +389,7 @@ export class PutCoordinator {
     }
     if (put.set === undefined || !lacksHint(put, owner)) return;
     for (const node of this.#env.listOf(put.key)?.fallbacks ?? []) {
-      if (put.asked.has(node) || !this.#env.reachable(node)) continue;
+      if (put.asked.includes(node) || !this.#env.reachable(node)) continue;
       if (!this.#send(put, node, owner, owner)) continue;
       this.#asked(put, owner);
       put.hintedFor.set(owner, node);
@@ -432,7 +432,7 @@ export class PutCoordinator {
       put.tally.answer(owner);
       if (durability === "strict") put.strict.answer(owner);
       else if (!this.#asksFor(put, owner)) put.strict.refuse(owner);
-      if (durability === "buffered") put.inMemory.add(node);
+      if (durability === "buffered") put.inMemory++;
     } else if (!this.#asksFor(put, owner)) this.#refuse(put, owner);
   }
 
@@ -473,7 +473,7 @@ export class PutCoordinator {
       durability,
     } as const;
     if (!this.#env.send(node, message, "foreground")) return false;
-    put.asked.add(node);
+    put.asked.push(node);
     put.sent.set(request, { node, owner, at: now });
     this.#bySent.set(request, put);
     return true;
@@ -555,13 +555,13 @@ export class PutCoordinator {
       needed: Math.max(put.tally.needed, put.owners.needed, put.strict.needed),
       counted: put.counted.size,
       ownersNeeded: put.owners.needed,
-      ownersAnswered: put.owners.in("answered").length,
+      ownersAnswered: put.owners.count("answered"),
       strictNeeded: put.strict.needed,
-      strictAnswered: put.strict.in("answered").length,
-      inMemory: put.inMemory.size,
+      strictAnswered: put.strict.count("answered"),
+      inMemory: put.inMemory,
       answered: [...put.answeredBy],
       silent,
-      refused: silent.filter((node) => put.refusedBy.has(node)),
+      refused: silent.filter((node) => put.refusedBy.includes(node)),
       hintedFor: [...put.hintedFor.keys()],
       elapsedMs: this.#env.now - put.startedAt,
     };

@@ -30,9 +30,12 @@ export function bothOf(a: Outcome, b: Outcome): Outcome {
   return a === "met" && b === "met" ? "met" : "pending";
 }
 
+type State = "waiting" | "answered" | "refused";
+
 export class Tally {
   #needed: number;
-  readonly #asked = new Map<NodeId, "waiting" | "answered" | "refused">();
+  /** In the order of asking. A request has several tallies of about three nodes, for which maps cost too much. */
+  readonly #asked: { readonly node: NodeId; state: State }[] = [];
 
   constructor(needed: number) {
     this.#needed = needed;
@@ -58,15 +61,19 @@ export class Tally {
 
   /** `node` was asked and may answer. It may be asked again after a refusal. */
   ask(node: NodeId): void {
-    if (this.#asked.get(node) !== "answered") this.#asked.set(node, "waiting");
+    const entry = this.#entryOf(node);
+    if (entry === undefined) this.#asked.push({ node, state: "waiting" });
+    else if (entry.state === "refused") entry.state = "waiting";
   }
 
   answer(node: NodeId): void {
-    if (this.#asked.has(node)) this.#asked.set(node, "answered");
+    const entry = this.#entryOf(node);
+    if (entry !== undefined) entry.state = "answered";
   }
 
   refuse(node: NodeId): void {
-    if (this.#asked.get(node) === "waiting") this.#asked.set(node, "refused");
+    const entry = this.#entryOf(node);
+    if (entry?.state === "waiting") entry.state = "refused";
   }
 
   /**
@@ -74,35 +81,42 @@ export class Tally {
    * matter whether an owner refused or was never asked.
    */
   withdraw(node: NodeId): void {
-    if (this.#asked.get(node) !== "answered") this.#asked.delete(node);
+    if (this.was(node) !== "answered") this.forget(node);
   }
 
   /** Forgets `node`, even if it has answered. */
   forget(node: NodeId): void {
-    this.#asked.delete(node);
+    const at = this.#asked.findIndex((entry) => entry.node === node);
+    if (at >= 0) this.#asked.splice(at, 1);
   }
 
-  was(node: NodeId): "waiting" | "answered" | "refused" | undefined {
-    return this.#asked.get(node);
+  was(node: NodeId): State | undefined {
+    return this.#entryOf(node)?.state;
   }
 
   outcome(): Outcome {
-    let answered = 0;
-    let waiting = 0;
-    for (const state of this.#asked.values()) {
-      if (state === "answered") answered++;
-      else if (state === "waiting") waiting++;
-    }
-    return answered >= this.needed ? "met" : answered + waiting < this.needed ? "unreachable" : "pending";
+    const answered = this.count("answered");
+    return answered >= this.needed ? "met" : answered + this.count("waiting") < this.needed ? "unreachable" : "pending";
   }
 
   /** Whether no node is left that may still answer. */
   complete(): boolean {
-    for (const state of this.#asked.values()) if (state === "waiting") return false;
-    return true;
+    return this.count("waiting") === 0;
   }
 
-  in(state: "waiting" | "answered" | "refused"): NodeId[] {
-    return [...this.#asked].filter(([, own]) => own === state).map(([node]) => node);
+  count(state: State): number {
+    let count = 0;
+    for (const entry of this.#asked) if (entry.state === state) count++;
+    return count;
+  }
+
+  in(state: State): NodeId[] {
+    const nodes = [];
+    for (const entry of this.#asked) if (entry.state === state) nodes.push(entry.node);
+    return nodes;
+  }
+
+  #entryOf(node: NodeId): { state: State } | undefined {
+    return this.#asked.find((entry) => entry.node === node);
   }
 }

@@ -14,6 +14,9 @@ const NODE_DIGITS = 32;
 /** Recently computed positions: one request needs the same one several times. Cleared when full. */
 const positions = new Map<Key, Position>();
 const POSITIONS_KEPT_MAX = 65_536;
+/** The key that was asked for last, and its point: most questions are about that one again. */
+let lastKey: Key | undefined;
+let lastPoint = 0;
 
 /** The MD5 of the key, bucket included (paper, section 4.2). */
 export function positionOf(key: Key): Position {
@@ -26,9 +29,25 @@ export function positionOf(key: Key): Position {
   return position;
 }
 
+/** How far round the ring a position is: from 0 to below 1. */
+export function pointOf(position: string): number {
+  let point = 0;
+  for (let i = 0; i < POSITION_DIGITS; i++) {
+    const unit = position.charCodeAt(i);
+    point = 16 * point + (unit <= 0x39 ? unit - 0x30 : unit - 0x57);
+  }
+  return point / 0x1_0000_0000;
+}
+
 /** The partition of a position, if the ring has this many equal ones (a power of two up to 4,096). */
 export function partitionOf(position: string, partitions: number): Partition {
-  return Math.floor((Number.parseInt(position.slice(0, POSITION_DIGITS), 16) / 0x1_0000_0000) * partitions);
+  return Math.floor(pointOf(position) * partitions);
+}
+
+export function partitionOfKey(key: Key, partitions: number): Partition {
+  if (key !== lastKey) lastPoint = pointOf(positionOf(key));
+  lastKey = key;
+  return Math.floor(lastPoint * partitions);
 }
 
 export function recordAddress(key: Key, position: Position): string {

@@ -17,7 +17,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { bucketsDigest } from "../membership/buckets.ts";
 import { type Claim, type Member, type View, holds, isKeeper, stays } from "../membership/membership.ts";
 import { sharedVersion } from "../protocol/protocol-versions.ts";
-import { partitionOf, positionOf } from "./address.ts";
+import { partitionOfKey } from "./address.ts";
 import { type Placement, placementOf } from "./placement.ts";
 
 /** The nodes for a partition's keys, in the order of the walk. None is in two of `counted`, `joining`, `fallbacks`. */
@@ -53,7 +53,7 @@ export class Ring {
   }
 
   partitionOf(key: Key): Partition {
-    return partitionOf(positionOf(key), this.view.claims.length);
+    return partitionOfKey(key, this.view.claims.length);
   }
 
   listOf(key: Key): PreferenceList {
