@@ -20,9 +20,26 @@ import { type Profile, profile } from "./profile.ts";
 import { openTabs, type Tabs } from "./tabs.ts";
 
 const SYSTEMS: readonly SystemName[] = ["tabring", "floor"];
-const IN_FLIGHT = [1, 32] as const;
-const IN_FLIGHT_MOST = 32;
-const WARM_UP_MS = 1_000;
+const flag = { type: "boolean", default: false } as const;
+const text = { type: "string" } as const;
+const { values } = parseArgs({
+  options: {
+    parts: text,
+    workload: text,
+    "in-flight": text,
+    keys: text,
+    drivers: text,
+    rounds: text,
+    "round-ms": text,
+    quick: flag,
+    json: flag,
+    profile: flag,
+  },
+});
+const IN_FLIGHT = (values["in-flight"] ?? "1,32").split(",").map(Number);
+const IN_FLIGHT_MOST = Math.max(...IN_FLIGHT);
+const DRIVERS = Number(values.drivers ?? 3);
+const WARM_UP_MS = 500;
 const FUNCTIONS_SHOWN = 25;
 
 interface Plan {
@@ -31,9 +48,10 @@ interface Plan {
   readonly roundMs: number;
 }
 const QUICK: Plan = { keys: 1_000, rounds: 3, roundMs: 2_000 };
-const WHOLE: Plan = { keys: 10_000, rounds: 7, roundMs: 4_000 };
+const WHOLE: Plan = { keys: 10_000, rounds: 3, roundMs: 1_000 };
 
 interface Result {
+  readonly workload: Workload;
   readonly inFlight: number;
   readonly tabring: Figures & Grouping;
   readonly floor: Figures & Grouping;
@@ -77,6 +95,7 @@ class Bench {
     for (const [i, inFlight] of IN_FLIGHT.entries()) {
       const { tabring, floor } = rounds[i]!;
       results.push({
+        workload: this.#workload,
         inFlight,
         tabring: { ...medians(tabring), ...(await this.#grouping("tabring", inFlight)) },
         floor: { ...medians(floor), ...(await this.#grouping("floor", inFlight)) },
@@ -101,16 +120,30 @@ class Bench {
     const { keys } = this.#plan;
     const before = await cpuSeconds();
     const samples = await Promise.all(
-      pages.flatMap((page, tab) => {
+      pages.slice(0, DRIVERS).flatMap((page, tab) => {
         // The loops are shared out among the tabs in turn.
-        const share = Math.ceil((inFlight - tab) / pages.length);
+        const share = Math.ceil((inFlight - tab) / DRIVERS);
         if (share === 0) return [];
         const round = { workload: this.#workload, inFlight: share, durationMs, keys, seed: seed + tab };
         return [page.evaluate(([name, each]) => window.bench.run(name, each), [system, round] as const)];
       }),
     );
     const requests = samples.reduce((sum, { gets, puts }) => sum + gets.length + puts.length, 0);
-    return { ...figuresOf(samples, (await cpuSeconds()) - before), requests };
+    const after = await cpuSeconds();
+    const used = (["renderers", "browser", "network"] as const).map(
+      (kind) => [kind, after[kind] - before[kind]] as const,
+    );
+    if (durationMs !== WARM_UP_MS)
+      progress(
+        `  ${system}, µs a request: ${used.map(([kind, seconds]) => `${kind} ${rounded((seconds * 1e6) / requests)}`).join(", ")}`,
+      );
+    return {
+      ...figuresOf(
+        samples,
+        used.reduce((sum, [, seconds]) => sum + seconds, 0),
+      ),
+      requests,
+    };
   }
 
   /** Plays a separate round, because counting costs time. */
@@ -128,7 +161,7 @@ class Bench {
 }
 
 function progress(text: string): void {
-  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
+  process.stderr.write(`${text}\n`);
 }
 
 const ROWS: readonly (readonly [keyof Figures | keyof Grouping, string])[] = [
@@ -146,7 +179,7 @@ const ROWS: readonly (readonly [keyof Figures | keyof Grouping, string])[] = [
   ["bytesPerRequest", "bytes sent a request"],
 ];
 
-function table({ inFlight, tabring, floor, ratio }: Result): string {
+function table({ workload, inFlight, tabring, floor, ratio }: Result): string {
   const cell = (value: number | undefined): string =>
     (value === undefined ? "" : (rounded(value)?.toLocaleString("en") ?? "none")).padStart(10);
   const line = (label: string, cells: readonly string[]): string => `  ${label.padEnd(30)}${cells.join("")}`;
@@ -158,7 +191,7 @@ function table({ inFlight, tabring, floor, ratio }: Result): string {
     ]),
   );
   const head = line(
-    `${inFlight} in flight`,
+    `${workload}, ${inFlight} in flight`,
     ["tabring", "floor", "ratio"].map((text) => text.padStart(10)),
   );
   return [head, ...rows].join("\n");
@@ -180,20 +213,25 @@ function profileTable({ durationMs, busy, sources, packages, functions }: Profil
 }
 
 async function main(): Promise<void> {
-  const option = { type: "boolean", default: false } as const;
-  const { values } = parseArgs({
-    options: { workload: { type: "string", default: "a" }, quick: option, json: option, profile: option },
+  const { workload = "a,b" } = values;
+  const workloads = workload.split(",").map((each) => {
+    if (each !== "a" && each !== "b") throw new Error(`--workload is a or b, not ${each}`);
+    return each;
   });
-  const { workload } = values;
-  if (workload !== "a" && workload !== "b") throw new Error(`--workload is a or b, not ${workload}`);
-  const plan = values.quick ? QUICK : WHOLE;
+  const base = values.quick ? QUICK : WHOLE;
+  const plan = {
+    keys: Number(values.keys ?? base.keys),
+    rounds: Number(values.rounds ?? base.rounds),
+    roundMs: Number(values["round-ms"] ?? base.roundMs),
+  };
   const say = (text: string): void => void process.stdout.write(`${text}\n`);
   progress("starting");
   const tabs = await openTabs();
   try {
-    const bench = new Bench(tabs, plan, workload);
-    await bench.prepare();
-    const results = await bench.results();
+    const benches = workloads.map((each) => new Bench(tabs, plan, each));
+    await benches[0]!.prepare();
+    const results: Result[] = [];
+    for (const bench of benches) results.push(...(await bench.results()));
     const { n, r, w } = defaultParameters;
     const setting = {
       benchmark: `ycsb-${workload}`,
@@ -210,7 +248,7 @@ async function main(): Promise<void> {
       roundMs: plan.roundMs,
     };
     progress("");
-    if (values.profile) say(profileTable(await bench.profile()));
+    if (values.profile) for (const bench of benches) say(profileTable(await bench.profile()));
     if (values.json)
       say(
         JSON.stringify({ ...setting, results }, (_, value: unknown) =>

@@ -24,6 +24,8 @@ const TABS = 3;
 const SETTLED_MS = 60_000;
 const REPOSITORY = fileURLToPath(new URL("../..", import.meta.url));
 
+export type Cpu = Readonly<Record<"renderers" | "browser" | "network", number>>;
+
 export interface Tabs {
   readonly browserVersion: string;
   /** Both systems are open in each page, and linked to the other two. */
@@ -31,7 +33,7 @@ export interface Tabs {
   /** The folder of the built page and its source maps. */
   readonly builtFolder: string;
   /** Processor time that all processes of the browser have used since its start. */
-  readonly cpuSeconds: () => Promise<number>;
+  readonly cpuSeconds: () => Promise<Cpu>;
   close(): Promise<void>;
 }
 
@@ -81,9 +83,12 @@ export async function openTabs(): Promise<Tabs> {
     const browser = context.browser();
     if (browser === null) throw new Error("The browser is gone.");
     const inspector = await browser.newBrowserCDPSession();
-    const cpuSeconds = async (): Promise<number> => {
+    const cpuSeconds = async (): Promise<Cpu> => {
       const { processInfo } = await inspector.send("SystemInfo.getProcessInfo");
-      return processInfo.reduce((sum, { cpuTime }) => sum + cpuTime, 0);
+      const cpu = { renderers: 0, browser: 0, network: 0 };
+      for (const { type, cpuTime } of processInfo)
+        cpu[type === "renderer" ? "renderers" : /network/i.test(type) ? "network" : "browser"] += cpuTime;
+      return cpu;
     };
     return { browserVersion: browser.version(), pages, builtFolder, cpuSeconds, close };
   } catch (error) {
