@@ -9,6 +9,7 @@
 
 import type { Lane } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import { loadCodec } from "../driver/message-codec.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import type { Transport, TransportHandlers } from "../driver/ports.ts";
 import type { Cut } from "./cuttable-channel.ts";
@@ -18,9 +19,11 @@ import type { WebRtcTransport, WebRtcTransportOptions } from "./webrtc-transport
 
 const LOAD_MS = 5_000;
 
-const linkCode = onDemand("links", () => import("./webrtc-transport.ts"));
+const transportCode = onDemand("links", () => import("./webrtc-transport.ts"));
+const linkCode: typeof transportCode = async () => (await Promise.all([transportCode(), loadCodec()]))[0];
 
 export class LateTransport implements Transport {
+  readonly loadsCodec = true;
   readonly #options: WebRtcTransportOptions;
   readonly #code: typeof linkCode;
   readonly #room: SameBrowserRoom | undefined;
