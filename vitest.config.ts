@@ -21,8 +21,6 @@ const optimizeDeps = {
     "@noble/hashes/sha2.js",
     "fast-check",
     "idb",
-    "lib0/decoding",
-    "lib0/encoding",
     "simple-peer/simplepeer.min.js",
     "valibot",
     "keyv",

@@ -67,6 +67,7 @@ interface SeedLink {
 }
 
 export class SeedTransport implements StoreTransport {
+  readonly borrowsBytes = true;
   readonly #options: SeedTransportOptions;
   readonly #flusher = new TurnFlusher(queueMicrotask);
   readonly #up = new Map<NodeId, SeedLink>();

@@ -13,6 +13,11 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
+/** For hot paths: `if (!holds) fail(...)` builds its text only when it is needed. */
+export function fail(message: string): never {
+  throw new AssertionError(message);
+}
+
 /** The end of an exhaustive `switch`: it compiles only if every case of the union is handled. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);

@@ -48,11 +48,34 @@ export function utf8Encode(text: string): Uint8Array {
   return bytes;
 }
 
+/**
+ * Text up to this length is made in one piece. Joined from characters, it would be a tree that takes ten times the
+ * memory.
+ */
+const FLAT_LENGTH_MAX = 128;
+/** One reused list of character codes for each length. */
+const codeLists = Array.from<number[] | undefined>({ length: FLAT_LENGTH_MAX + 1 });
+
+function codesOfLength(length: number): number[] {
+  return (codeLists[length] ??= Array.from({ length }, () => 0));
+}
+
 /** Decodes strict UTF-8. Undefined for anything else: overlong forms, surrogates, an incomplete character. */
 export function utf8Decode(bytes: Uint8Array): string | undefined {
+  return textBetween(bytes, 0, bytes.length);
+}
+
+/** Like {@link utf8Decode}, for the bytes from `start` up to `end`. */
+export function textBetween(bytes: Uint8Array, start: number, end: number): string | undefined {
+  if (end - start <= FLAT_LENGTH_MAX) {
+    const codes = codesOfLength(end - start);
+    let bits = 0;
+    for (let i = start; i < end; i++) bits |= codes[i - start] = bytes[i]!;
+    if (bits < 0x80) return String.fromCharCode.apply(null, codes);
+  }
   let text = "";
-  let i = 0;
-  while (i < bytes.length) {
+  let i = start;
+  while (i < end) {
     const first = bytes[i++]!;
     if (first < 0x80) {
       text += String.fromCharCode(first);
@@ -60,7 +83,7 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
     }
     const more =
       first >= 0xc2 && first < 0xe0 ? 1 : first >= 0xe0 && first < 0xf0 ? 2 : first >= 0xf0 && first < 0xf5 ? 3 : 0;
-    if (more === 0 || i + more > bytes.length) return undefined;
+    if (more === 0 || i + more > end) return undefined;
     let point = first & (0x3f >> more);
     for (let k = 0; k < more; k++) {
       const next = bytes[i++]!;
@@ -77,13 +100,25 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
   return text;
 }
 
-const HEX = Array.from({ length: 256 }, (_, i) => i.toString(16).padStart(2, "0"));
+export const HEX_CODES: Uint8Array = utf8Encode("0123456789abcdef");
 
 /** `bytes` as lower-case hexadecimal. */
 export function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += HEX[byte]!;
-  return text;
+  return hexBetween(bytes, 0, bytes.length);
+}
+
+/** Like {@link toHex}, for the bytes from `start` up to `end`. */
+export function hexBetween(bytes: Uint8Array, start: number, end: number): string {
+  if (2 * (end - start) > FLAT_LENGTH_MAX) {
+    const middle = (start + end) >>> 1;
+    return hexBetween(bytes, start, middle) + hexBetween(bytes, middle, end);
+  }
+  const codes = codesOfLength(2 * (end - start));
+  for (let i = start, at = 0; i < end; i++) {
+    codes[at++] = HEX_CODES[bytes[i]! >> 4]!;
+    codes[at++] = HEX_CODES[bytes[i]! & 15]!;
+  }
+  return String.fromCharCode.apply(null, codes);
 }
 
 /** The bytes of lower-case hexadecimal; undefined if `text` is something else. */

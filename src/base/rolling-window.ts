@@ -22,9 +22,8 @@ export class RollingWindow<Slice> {
 
   /** The current slice, to be filled. */
   at(nowMs: number): Slice {
-    const number = this.#forget(nowMs);
-    let slice = this.#slices.get(number);
-    if (slice === undefined) this.#slices.set(number, (slice = this.#make()));
+    let slice = this.#slices.get(Math.floor(nowMs / this.#sliceMs));
+    if (slice === undefined) this.#slices.set(this.#forget(nowMs), (slice = this.#make()));
     return slice;
   }
 

@@ -24,6 +24,7 @@ const linkCode: typeof transportCode = async () => (await Promise.all([transport
 
 export class LateTransport implements Transport {
   readonly loadsCodec = true;
+  readonly borrowsBytes = true;
   readonly #options: WebRtcTransportOptions;
   readonly #code: typeof linkCode;
   readonly #room: SameBrowserRoom | undefined;

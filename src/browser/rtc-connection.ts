@@ -118,6 +118,8 @@ class SimplePeerConnection implements RtcConnection {
     if (this.#connection !== undefined) this.#demandAddress(this.#connection);
     const channel = this.#channel;
     if (channel === undefined) return;
+    // Otherwise simple-peer wraps each frame and pushes it through its stream.
+    channel.onmessage = null;
     channel.bufferedAmountLowThreshold = LOW_WATER_BYTES;
     channel.addEventListener("open", () => this.#onOpen());
     channel.addEventListener("message", (event: MessageEvent<unknown>) => this.#onMessage(event.data));

@@ -63,6 +63,7 @@ export interface WebRtcTransportOptions extends ServerRoomsOptions {
 }
 
 export class WebRtcTransport implements Transport {
+  readonly borrowsBytes = true;
   readonly #options: WebRtcTransportOptions;
   readonly #signaling: Signaling | undefined;
   readonly #ice: IceConnections;

@@ -31,6 +31,10 @@ export class DelayLine<Name> {
     this.#clock = clock;
   }
 
+  get isEmpty(): boolean {
+    return this.#lines.size === 0;
+  }
+
   /** Returns false, and drops the message, if there is no room for it. */
   put(name: Name, delayMs: Millis, bytes: number, goOn: () => void): boolean {
     let line = this.#lines.get(name);

@@ -474,7 +474,9 @@ export class Driver {
     // There is no link yet, so the transport would drop it.
     if (!hasCodec()) return;
     try {
-      this.#options.transport.send(to, messageCodec().encodeMessage(message, epoch, protocol), lane);
+      const { transport } = this.#options;
+      const encode = transport.borrowsBytes === true ? messageCodec().lendMessage : messageCodec().encodeMessage;
+      transport.send(to, encode(message, epoch, protocol), lane);
     } catch (error) {
       if (!(error instanceof OversizedError)) throw error;
       this.#options.onRefused?.(error, to);

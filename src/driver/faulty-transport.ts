@@ -28,6 +28,7 @@ export interface MessageFault {
 }
 
 export class FaultyTransport implements Transport {
+  readonly borrowsBytes = true;
   readonly #transport: Transport;
   readonly #random: (bytes: number) => Uint8Array;
   readonly #onCaught: (fault: MessageFault, message: Message) => void;
@@ -65,7 +66,10 @@ export class FaultyTransport implements Transport {
         this.#drop(peer);
         handlers.lost(peer, reason);
       },
-      received: (peer, bytes) => this.#putOff(peer, "received", bytes, () => handlers.received(peer, bytes)),
+      received: (peer, bytes) => {
+        if (this.#isPrompt) return handlers.received(peer, bytes);
+        this.#putOff(peer, "received", bytes, () => handlers.received(peer, bytes));
+      },
       refused: (error, peer) => handlers.refused(error, peer),
       seedChanged: () => handlers.seedChanged?.(),
     });
@@ -78,8 +82,11 @@ export class FaultyTransport implements Transport {
     this.#transport.disconnect(peer);
   }
 
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+  send(peer: NodeId, lent: Uint8Array, lane: Lane): void {
     if (this.muted.includes(peer)) return;
+    const isSound = this.#isPrompt && this.toCatch.length === 0 && this.perMilleLost <= 0;
+    if (isSound && this.#transport.borrowsBytes === true) return this.#transport.send(peer, lent, lane);
+    const bytes = new Uint8Array(lent);
     const goOn = (): void => this.#transport.send(peer, bytes, lane);
     const fault = this.#caught(peer, bytes);
     if (fault?.how === "drop" || this.#loses()) return;
@@ -91,6 +98,10 @@ export class FaultyTransport implements Transport {
   close(): Promise<void> {
     this.#late.dropThose(() => true);
     return this.#transport.close();
+  }
+
+  get #isPrompt(): boolean {
+    return this.latencyMs <= 0 && this.#late.isEmpty;
   }
 
   #putOff(peer: NodeId, line: string, bytes: Uint8Array, goOn: () => void, moreMs: Millis = 0): void {

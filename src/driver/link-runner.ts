@@ -86,7 +86,9 @@ export class LinkRunner {
   receive(frame: Uint8Array): void {
     if (this.#ended) return;
     this.#act(this.#link.receive(frame, this.#clock.now()));
-    if (!this.#ended) this.#flusher.mark(this);
+    if (this.#ended) return;
+    if (this.#link.isDue) this.#flusher.mark(this);
+    else this.#arm();
   }
 
   /**

@@ -120,6 +120,7 @@ interface Session {
 }
 
 export class MemoryTransport implements Transport {
+  readonly borrowsBytes = true;
   readonly #hub: MemoryHub;
   readonly #options: MemoryTransportOptions;
   readonly #flusher: TurnFlusher;

@@ -76,7 +76,7 @@ export interface TransportHandlers {
   lost(peer: NodeId, reason: string): void;
   /**
    * One whole message, as it was passed to `send`. Never before `connected` or after `lost`. Messages of one lane
-   * arrive in order.
+   * arrive in order. The bytes may be a view of a larger buffer.
    */
   received(peer: NodeId, bytes: Uint8Array): void;
   /**
@@ -114,6 +114,8 @@ export interface Transport {
    * if there is no link.
    */
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void;
+  /** True if `send` is done with the bytes when it returns. Otherwise it gets each message in a buffer of its own. */
+  readonly borrowsBytes?: boolean;
   /** Idempotent. Peers soon see `lost`. */
   close(): Promise<void>;
 }

@@ -10,7 +10,7 @@
  * UnknownMessageError, ProtocolVersionError or OversizedError, in time about proportional to their length.
  */
 
-import { assert } from "../base/assert.ts";
+import { assert, fail } from "../base/assert.ts";
 import { OversizedError, ProtocolVersionError, UnknownMessageError } from "../base/errors.ts";
 import type { Epoch } from "../core/protocol/identifiers.ts";
 import type { Message } from "../core/protocol/message.ts";
@@ -21,7 +21,7 @@ import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import * as membership from "./membership-messages.ts";
 import {
   finishDecoding,
-  finishEncoding,
+  lendEncoding,
   lengthOf,
   malformed,
   oversized,
@@ -123,8 +123,13 @@ for (const [kind, { id, body }] of Object.entries<Entry<Message>>(MESSAGES) as [
  * @throws OversizedError over {@link MESSAGE_BYTES_MAX}.
  */
 export function encodeMessage(message: Message, epoch: Epoch, version: number = PROTOCOL_VERSION): Uint8Array {
+  return lendMessage(message, epoch, version).slice();
+}
+
+/** Like {@link encodeMessage}, for a caller that copies the bytes at once: the next encoding overwrites them. */
+export function lendMessage(message: Message, epoch: Epoch, version: number = PROTOCOL_VERSION): Uint8Array {
   const form = formOf(message.kind, version);
-  assert(form !== undefined, `a ${message.kind} for a node that reads up to version ${version}`);
+  if (form === undefined) fail(`a ${message.kind} for a node that reads up to version ${version}`);
   const { id, body }: Entry<Message> = MESSAGES[message.kind];
   const encoder = startEncoding();
   writeByte(encoder, form);
@@ -138,7 +143,7 @@ export function encodeMessage(message: Message, epoch: Epoch, version: number = 
         "not sent; what is stored is safe. Reconcile the siblings of its key, or store smaller values.",
     );
   }
-  return finishEncoding(encoder);
+  return lendEncoding(encoder);
 }
 
 /**

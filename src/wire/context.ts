@@ -8,9 +8,8 @@
  * - checksum: CRC-32 of everything before it. It detects accidents, not a caller who forges contexts.
  */
 
-import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
-import { md5Of } from "../base/md5.ts";
+import { positionOf } from "../core/ring/address.ts";
 import type { Clock } from "../core/replica/dvvset.ts";
 import { InvalidContextError, MalformedMessageError, OversizedError } from "../base/errors.ts";
 import type { Key, NodeId } from "../core/protocol/identifiers.ts";
@@ -20,12 +19,12 @@ import {
   finishEncoding,
   lengthOf,
   readByte,
-  readRaw,
+  readHex,
   readUint32,
   startDecoding,
   startEncoding,
   writeByte,
-  writeRaw,
+  writeHex,
   writeUint32,
 } from "./primitives.ts";
 import { clock, nodeId } from "./values.ts";
@@ -34,7 +33,6 @@ import { clock, nodeId } from "./values.ts";
 export const CONTEXT_BYTES_MAX = 1_048_576;
 const FORMAT = 1;
 const KEY_DIGEST_BYTES = 8;
-const CHECKSUM_BYTES = 4;
 
 export interface ReadContext {
   readonly clock: Clock;
@@ -46,10 +44,10 @@ export interface ReadContext {
 export function encodeContext(context: ReadContext & { readonly key: Key }): Uint8Array {
   const encoder = startEncoding();
   writeByte(encoder, FORMAT);
-  writeRaw(encoder, keyDigest(context.key));
+  writeHex(encoder, keyDigest(context.key), KEY_DIGEST_BYTES);
   nodeId.write(encoder, context.first);
   clock.write(encoder, context.clock);
-  writeUint32(encoder, 0);
+  writeUint32(encoder, crc32(encoder.bytes, 0, 0, encoder.at));
   const length = lengthOf(encoder);
   if (length > CONTEXT_BYTES_MAX) {
     throw new OversizedError(
@@ -58,10 +56,7 @@ export function encodeContext(context: ReadContext & { readonly key: Key }): Uin
         "What is stored is safe. Copy the value to a new key and go on there.",
     );
   }
-  const bytes = finishEncoding(encoder);
-  const checksumAt = length - CHECKSUM_BYTES;
-  new DataView(bytes.buffer).setUint32(checksumAt, crc32(bytes.subarray(0, checksumAt)), true);
-  return bytes;
+  return finishEncoding(encoder);
 }
 
 /** @throws InvalidContextError when `bytes` are no context, or one of another key. */
@@ -80,13 +75,13 @@ export function decodeContext(key: Key, bytes: Uint8Array): ReadContext {
 function readContext(key: Key, decoder: Decoder): ReadContext {
   const format = readByte(decoder, "the format");
   if (format !== FORMAT) throw invalid(`its format is ${format}, but this build reads ${FORMAT}`);
-  const digest = readRaw(decoder, "the digest of the key", KEY_DIGEST_BYTES);
+  const digest = readHex(decoder, "the digest of the key", KEY_DIGEST_BYTES);
   const first = nodeId.read(decoder);
   const seen = clock.read(decoder);
-  const covered = decoder.arr.subarray(0, decoder.pos);
-  if (readUint32(decoder, "the checksum") !== crc32(covered)) throw invalid("its checksum does not match");
+  const checksum = crc32(decoder.bytes, 0, 0, decoder.at);
+  if (readUint32(decoder, "the checksum") !== checksum) throw invalid("its checksum does not match");
   finishDecoding(decoder);
-  if (!bytesEqual(digest, keyDigest(key))) {
+  if (digest !== keyDigest(key)) {
     throw new InvalidContextError(
       "The context belongs to another key. Nothing was sent. Pass the context that came with the read of this " +
         "very key, or none for a blind write.",
@@ -95,8 +90,8 @@ function readContext(key: Key, decoder: Decoder): ReadContext {
   return { clock: seen, first };
 }
 
-function keyDigest(key: Key): Uint8Array {
-  return md5Of(utf8Encode(key)).subarray(0, KEY_DIGEST_BYTES);
+function keyDigest(key: Key): string {
+  return positionOf(key).slice(0, 2 * KEY_DIGEST_BYTES);
 }
 
 function invalid(fault: string): InvalidContextError {

@@ -17,6 +17,7 @@ import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { MalformedMessageError, OversizedError } from "../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
+import { Slab } from "../base/slab.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 
 export { MESSAGE_BYTES_MAX };
@@ -169,6 +170,7 @@ function writeNotes(bytes: Uint8Array, at: number, notes: Notes): number {
 
 export function readNotes(reader: FrameReader): Notes {
   const flags = reader.byte();
+  if (flags === 0) return NO_NOTES;
   if (flags >= 16) throw malformedFrame("a flag is unknown");
   return {
     ping: (flags & NOTE_PING) !== 0,
@@ -203,6 +205,7 @@ export function readGoodbye(reader: FrameReader): string {
 /** The sending side of one lane: a queue, a sequence number and the credit. */
 export class LaneSender {
   readonly #lane: Lane;
+  readonly #slab = new Slab();
   #queue: Uint8Array[] = [];
   /** Index of the first message in the queue. Those before it were sent. */
   #first = 0;
@@ -218,12 +221,13 @@ export class LaneSender {
     this.#grantedBytes = WINDOW_BYTES[lane];
   }
 
-  /** False if the queue is full or the message is too large. */
+  /** Copies the message. False if the queue is full or the message is too large. */
   enqueue(message: Uint8Array): boolean {
     if (message.length > MESSAGE_BYTES_MAX) return false;
     const bytes = message.length + QUEUE_ENTRY_BYTES;
     if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > QUEUE_BYTES_MAX[this.#lane]) return false;
-    this.#queue.push(message);
+    if (this.#queuedBytes === 0) this.#slab.reuse();
+    this.#queue.push(this.#slab.copy(message));
     this.#queuedBytes += bytes;
     return true;
   }
@@ -376,7 +380,7 @@ export class LaneReceiver {
     switch (tag) {
       case RECORD_WHOLE:
         if (this.#partial !== undefined) throw malformedFrame("a message begins inside another");
-        return reader.view(length).slice();
+        return reader.view(length);
       case RECORD_FIRST: {
         if (this.#partial !== undefined) throw malformedFrame("a message begins inside another");
         const total = reader.uint();

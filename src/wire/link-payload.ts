@@ -64,14 +64,20 @@ export type LinkPayload =
 const NODE_MESSAGE = 0;
 const ROUTE = 1;
 
-/** Wraps a node's message for the link. @throws OversizedError if it does not fit into one link message. */
+const wrapping = new Uint8Array(16_384);
+
+/**
+ * Wraps a node's message for the link, which copies it: the next call overwrites the result.
+ * @throws OversizedError if it does not fit into one link message.
+ */
 export function wrapNodeMessage(bytes: Uint8Array): Uint8Array {
   if (bytes.length >= MESSAGE_BYTES_MAX)
     throw new OversizedError(
       `A message of ${bytes.length} bytes is over the limit of ${MESSAGE_BYTES_MAX - 1}. It was not sent; the ` +
         "link and what is stored are untouched. Reconcile siblings, or split the value.",
     );
-  const wrapped = new Uint8Array(bytes.length + 1);
+  const wrapped =
+    bytes.length < wrapping.length ? wrapping.subarray(0, bytes.length + 1) : new Uint8Array(bytes.length + 1);
   wrapped[0] = NODE_MESSAGE;
   wrapped.set(bytes, 1);
   return wrapped;

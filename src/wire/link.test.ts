@@ -270,14 +270,13 @@ describe("messages", () => {
     expect(b.messages.map((bytes) => bytes.length)).toEqual([MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX]);
   });
 
-  test("share no memory with the frame, even if the channel delivers Node's Buffer", () => {
+  test("are plain views of the frame, even if the channel delivers Node's Buffer", () => {
     const { a, b } = upPair();
     a.link.send(new Uint8Array([1, 2, 3]), "foreground");
     const frame = Buffer.from(a.poll()[0]!);
     b.events.push(...b.link.receive(frame, 0));
-    frame.fill(0);
-    expect(b.messages).toEqual([new Uint8Array([1, 2, 3])]);
-    expect(b.messages[0]!.buffer.byteLength).toBe(3);
+    expect(b.messages).toStrictEqual([new Uint8Array([1, 2, 3])]);
+    expect(b.messages[0]!.buffer).toBe(frame.buffer);
   });
 
   // Paper: D38.

@@ -71,7 +71,7 @@ export type LinkEvent =
       /** The protocol versions that the other side reads. */
       readonly protocol: ProtocolRange;
     }
-  | /** One whole message, in order within its lane. The receiver owns the bytes. */ {
+  | /** One whole message, in order within its lane. The bytes may be a view of the frame. */ {
       readonly kind: "message";
       readonly bytes: Uint8Array;
     }
@@ -138,6 +138,12 @@ export class Link {
     return this.#heldBack;
   }
 
+  /** True if `poll` has something to send. */
+  get isDue(): boolean {
+    const { foreground, background } = this.#senders;
+    return this.#ready.length > 0 || foreground.ready || background.ready || this.#notesDue();
+  }
+
   /**
    * Handles one frame from the channel. It never throws, whatever the bytes are. After a `closed` event it returns
    * nothing.
@@ -156,7 +162,7 @@ export class Link {
   }
 
   /**
-   * Queues one message. The caller must not change the bytes afterwards. Returns false, and queues nothing, if the
+   * Queues a copy of one message. Returns false, and queues nothing, if the
    * link is not up, the message exceeds MESSAGE_BYTES_MAX, or the lane's queue is full because the other side does
    * not read. The host then drops the link: a transport delivers everything or loses the link.
    */

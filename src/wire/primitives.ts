@@ -1,5 +1,5 @@
 /**
- * What all binary formats here are made of: whole numbers, bytes, text and hexadecimal names, on lib0's primitives.
+ * What all binary formats here are made of: whole numbers, bytes, text and hexadecimal names.
  *
  * A writer trusts its caller: a wrong argument is a bug and throws AssertionError. A reader trusts nothing. It checks
  * each length against its limit and against the bytes left before it allocates memory, and accepts one spelling of each
@@ -7,18 +7,21 @@
  * the input (except {@link readRest}), so that a small value does not keep a large frame in memory.
  */
 
-import * as decoding from "lib0/decoding";
-import * as encoding from "lib0/encoding";
-import { assert } from "../base/assert.ts";
-import { utf8Decode, utf8Encode, utf8Length } from "../base/bytes.ts";
+import { assert, fail } from "../base/assert.ts";
+import { HEX_CODES, hexBetween, textBetween, utf8Encode, utf8Length } from "../base/bytes.ts";
 import { MalformedMessageError, OversizedError } from "../base/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 
-export type Encoder = encoding.Encoder;
-export type Decoder = decoding.Decoder;
-
-/** Bytes of this length or more are not copied into the encoder's buffer; they are copied once, into the result. */
-const REFERENCED_BYTES_MIN = 4_096;
+/** `at` is where the next byte is written. */
+export interface Encoder {
+  bytes: Uint8Array<ArrayBuffer>;
+  at: number;
+}
+/** `at` is where the next byte is read. */
+export interface Decoder {
+  readonly bytes: Uint8Array;
+  at: number;
+}
 
 /** `fault` describes what is wrong with the bytes. */
 export function malformed(fault: string): MalformedMessageError {
@@ -41,9 +44,9 @@ export function oversized(what: string, given: number, max: number): OversizedEr
 
 /**
  * The size of the encoder's buffer. It is reused, because allocating it would cost more than filling it. Longer
- * output continues in further buffers.
+ * output moves to a larger buffer, which is not kept.
  */
-const SCRATCH_BYTES = 16_384;
+const SCRATCH_BYTES = 65_536;
 let idle: Encoder | undefined;
 
 /**
@@ -51,15 +54,25 @@ let idle: Encoder | undefined;
  * call creates a new one.
  */
 export function startEncoding(): Encoder {
-  const encoder = idle ?? encoding.createEncoder();
+  const encoder = idle ?? { bytes: new Uint8Array(SCRATCH_BYTES), at: 0 };
   idle = undefined;
-  if (encoder.cbuf.length !== SCRATCH_BYTES) encoder.cbuf = new Uint8Array(SCRATCH_BYTES);
+  encoder.at = 0;
   return encoder;
+}
+
+/** The encoder's buffer, with room for `count` more bytes. */
+function roomFor(encoder: Encoder, count: number): Uint8Array {
+  if (encoder.at + count > encoder.bytes.length) {
+    const larger = new Uint8Array(2 * encoder.bytes.length + count);
+    larger.set(encoder.bytes);
+    encoder.bytes = larger;
+  }
+  return encoder.bytes;
 }
 
 /** Bytes written so far. */
 export function lengthOf(encoder: Encoder): number {
-  return encoding.length(encoder);
+  return encoder.at;
 }
 
 /**
@@ -67,15 +80,17 @@ export function lengthOf(encoder: Encoder): number {
  * view. The encoder must not be used afterwards.
  */
 export function finishEncoding(encoder: Encoder): Uint8Array<ArrayBuffer> {
-  const bytes = encoder.bufs.length === 0 ? encoder.cbuf.slice(0, encoder.cpos) : encoding.toUint8Array(encoder);
-  encoder.bufs = [];
-  encoder.cpos = 0;
-  idle = encoder;
-  return bytes;
+  return lendEncoding(encoder).slice();
+}
+
+/** Like {@link finishEncoding}, without a copy: the next encoding overwrites the bytes. */
+export function lendEncoding(encoder: Encoder): Uint8Array<ArrayBuffer> {
+  if (encoder.bytes.length === SCRATCH_BYTES) idle = encoder;
+  return encoder.bytes.subarray(0, encoder.at);
 }
 
 export function startDecoding(bytes: Uint8Array): Decoder {
-  return decoding.createDecoder(bytes);
+  return { bytes, at: 0 };
 }
 
 /** Learns which bytes were read, and as what, so that the lab can show them. It hears of each byte once, in order. */
@@ -88,7 +103,7 @@ export interface ReadObserver {
   enter(what: string): void;
   leave(): void;
 }
-/** One for all decoders, because a decoder has no field for it. Without an observer each read costs one comparison. */
+/** One for all decoders. Without an observer each read costs one comparison. */
 let observer: ReadObserver | undefined;
 
 /** Returns what `read` returns, and reports everything that it reads to `by`. */
@@ -118,7 +133,7 @@ export function finishDecoding(decoder: Decoder): void {
 
 /** Bytes not read yet. */
 export function bytesLeft(decoder: Decoder): number {
-  return decoder.arr.length - decoder.pos;
+  return decoder.bytes.length - decoder.at;
 }
 
 function demand(decoder: Decoder, bytes: number, what: string): void {
@@ -127,45 +142,60 @@ function demand(decoder: Decoder, bytes: number, what: string): void {
 
 /** One byte, 0 to 255. */
 export function writeByte(encoder: Encoder, byte: number): void {
-  assert((byte & 0xff) === byte, `no byte: ${byte}`);
-  encoding.write(encoder, byte);
+  if ((byte & 0xff) !== byte) fail(`no byte: ${byte}`);
+  roomFor(encoder, 1)[encoder.at++] = byte;
 }
 export function readByte(decoder: Decoder, what: string): number {
   demand(decoder, 1, what);
-  const byte = decoding.readUint8(decoder);
-  observer?.read(what, decoder.pos - 1, decoder.pos, byte);
+  const byte = decoder.bytes[decoder.at++]!;
+  observer?.read(what, decoder.at - 1, decoder.at, byte);
   return byte;
 }
 
 /** A whole number from 0 to 2^53 - 1, seven bits a byte, lowest first. The reader accepts only the shortest form. */
 export function writeUint(encoder: Encoder, value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, `no unsigned integer: ${value}`);
-  encoding.writeVarUint(encoder, value);
+  if (!Number.isSafeInteger(value) || value < 0) fail(`no unsigned integer: ${value}`);
+  const bytes = roomFor(encoder, 8);
+  let rest = value;
+  for (; rest > 0x7f; rest = Math.floor(rest / 128)) bytes[encoder.at++] = rest | 0x80;
+  bytes[encoder.at++] = rest;
 }
 export function readUint(decoder: Decoder, what: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
-  const start = decoder.pos;
-  let value: number;
-  try {
-    value = decoding.readVarUint(decoder);
-  } catch {
-    throw malformed(`${what} is cut short or too large for a number`);
+  const { bytes, at: start } = decoder;
+  let value = 0;
+  for (let scale = 1, byte = 0x80; byte > 0x7f; scale *= 128) {
+    if (decoder.at === bytes.length || scale > 2 ** 49)
+      throw malformed(`${what} is cut short or too large for a number`);
+    byte = bytes[decoder.at++]!;
+    value += (byte & 0x7f) * scale;
   }
-  if (decoder.pos - start > 1 && decoder.arr[decoder.pos - 1] === 0)
+  if (decoder.at - start > 1 && decoder.bytes[decoder.at - 1] === 0)
     throw malformed(`${what} is not in its shortest form`);
   if (!(value >= min && value <= max)) throw malformed(`${what} is ${value}, but must be from ${min} to ${max}`);
-  observer?.read(what, start, decoder.pos, value);
+  observer?.read(what, start, decoder.at, value);
   return value;
+}
+
+/** A count or a length. Most have one byte, and then need no name, which would have to be built first. */
+function readSize(decoder: Decoder, kind: string, what: string): number {
+  const byte = decoder.bytes[decoder.at] ?? 0x80;
+  if (byte > 0x7f || observer !== undefined) return readUint(decoder, kind + what);
+  decoder.at++;
+  return byte;
 }
 
 /** Four bytes, lowest first. For checksums and digests: most of them would take five bytes as a `uint`. */
 export function writeUint32(encoder: Encoder, value: number): void {
-  assert(value >>> 0 === value, `no unsigned 32-bit integer: ${value}`);
-  encoding.writeUint32(encoder, value);
+  if (value >>> 0 !== value) fail(`no unsigned 32-bit integer: ${value}`);
+  const bytes = roomFor(encoder, 4);
+  for (let shift = 0; shift < 32; shift += 8) bytes[encoder.at++] = value >>> shift;
 }
 export function readUint32(decoder: Decoder, what: string): number {
   demand(decoder, 4, what);
-  const value = decoding.readUint32(decoder);
-  observer?.read(what, decoder.pos - 4, decoder.pos, value);
+  const { bytes, at } = decoder;
+  const value = (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+  decoder.at += 4;
+  observer?.read(what, decoder.at - 4, decoder.at, value);
   return value;
 }
 
@@ -196,7 +226,7 @@ export function readBoolean(decoder: Decoder, what: string): boolean {
 /** One byte: the index of the value in `choices`. */
 export function writeChoice<T>(encoder: Encoder, choices: readonly T[], value: T): void {
   const place = choices.indexOf(value);
-  assert(place >= 0, `not among the choices: ${String(value)}`);
+  if (place < 0) fail(`not among the choices: ${String(value)}`);
   writeByte(encoder, place);
 }
 export function readChoice<T>(decoder: Decoder, what: string, choices: readonly T[]): T {
@@ -214,9 +244,9 @@ export function writeCount(encoder: Encoder, count: number): void {
   writeUint(encoder, count);
 }
 export function readCount(decoder: Decoder, what: string, countMax: number, bytesEach: number): number {
-  const count = readUint(decoder, `the number of ${what}`);
+  const count = readSize(decoder, "the number of ", what);
   if (count > countMax) throw oversized(`The list of ${what}`, count, countMax);
-  demand(decoder, count * bytesEach, `the list of ${what}`);
+  if (count * bytesEach > bytesLeft(decoder)) throw malformed(`they end within the list of ${what}`);
   return count;
 }
 
@@ -226,15 +256,13 @@ export function writeBytes(encoder: Encoder, bytes: Uint8Array): void {
   writeRaw(encoder, bytes);
 }
 export function readBytes(decoder: Decoder, what: string, bytesMax: number): Uint8Array {
-  return readView(decoder, what, readLength(decoder, what, bytesMax)).slice();
+  return readRaw(decoder, what, readLength(decoder, what, bytesMax));
 }
 
 /** Bytes without a length, because the reader knows it. The reader copies them. */
 export function writeRaw(encoder: Encoder, bytes: Uint8Array): void {
-  if (bytes.length < REFERENCED_BYTES_MIN) return encoding.writeUint8Array(encoder, bytes);
-  encoder.bufs.push(encoder.cbuf.subarray(0, encoder.cpos), bytes);
-  encoder.cbuf = new Uint8Array(256);
-  encoder.cpos = 0;
+  roomFor(encoder, bytes.length).set(bytes, encoder.at);
+  encoder.at += bytes.length;
 }
 export function readRaw(decoder: Decoder, what: string, length: number): Uint8Array {
   return readView(decoder, what, length).slice();
@@ -246,15 +274,17 @@ export function readRest(decoder: Decoder): Uint8Array {
 }
 
 function readLength(decoder: Decoder, what: string, bytesMax: number): number {
-  const length = readUint(decoder, `the length of ${what}`);
+  const length = readSize(decoder, "the length of ", what);
   if (length > bytesMax) throw oversized(`The length of ${what}`, length, bytesMax);
   return length;
 }
 
 function readView(decoder: Decoder, what: string, length: number): Uint8Array {
   demand(decoder, length, what);
-  const view = decoding.readUint8Array(decoder, length);
-  observer?.read(what, decoder.pos - length, decoder.pos, view);
+  // A plain view: `slice` of Node's Buffer would not copy.
+  const view = new Uint8Array(decoder.bytes.buffer, decoder.bytes.byteOffset + decoder.at, length);
+  decoder.at += length;
+  observer?.read(what, decoder.at - length, decoder.at, view);
   return view;
 }
 
@@ -263,13 +293,16 @@ export function writeText(encoder: Encoder, text: string): void {
   const length = utf8Length(text);
   writeUint(encoder, length);
   if (length > text.length) return writeRaw(encoder, utf8Encode(text));
-  encoding.verifyLen(encoder, length);
-  for (let i = 0; i < length; i++) encoder.cbuf[encoder.cpos++] = text.charCodeAt(i);
+  const bytes = roomFor(encoder, length);
+  for (let i = 0; i < length; i++) bytes[encoder.at++] = text.charCodeAt(i);
 }
 export function readText(decoder: Decoder, what: string, bytesMin: number, bytesMax: number): string {
   const length = readLength(decoder, what, bytesMax);
   if (length < bytesMin) throw malformed(`${what} is empty`);
-  const text = utf8Decode(readView(decoder, what, length));
+  demand(decoder, length, what);
+  const { bytes, at } = decoder;
+  const text = textBetween(bytes, at, (decoder.at += length));
+  observer?.read(what, at, decoder.at, bytes.subarray(at, decoder.at));
   if (text === undefined) throw malformed(`${what} is no valid UTF-8`);
   observer?.means(text);
   return text;
@@ -277,32 +310,25 @@ export function readText(decoder: Decoder, what: string, bytesMin: number, bytes
 
 /** The value of each hexadecimal digit by its character code; 255 for all other characters, upper case included. */
 const DIGIT_VALUES = new Uint8Array(128).fill(255);
-const DIGITS = "0123456789abcdef";
-for (let value = 0; value < 16; value++) DIGIT_VALUES[DIGITS.charCodeAt(value)] = value;
+for (let value = 0; value < 16; value++) DIGIT_VALUES[HEX_CODES[value]!] = value;
 
 /** A name of `length` bytes: lower-case hexadecimal in memory, raw bytes on the wire. */
 export function writeHex(encoder: Encoder, text: string, length: number): void {
-  assert(text.length === 2 * length, `no name of ${length} bytes: ${text}`);
-  encoding.verifyLen(encoder, length);
-  const { cbuf } = encoder;
+  if (text.length !== 2 * length) fail(`no name of ${length} bytes: ${text}`);
+  const bytes = roomFor(encoder, length);
   let faults = 0;
   for (let i = 0; i < text.length; i += 2) {
     const high = DIGIT_VALUES[text.charCodeAt(i)] ?? 255;
     const low = DIGIT_VALUES[text.charCodeAt(i + 1)] ?? 255;
     faults |= high | low;
-    cbuf[encoder.cpos++] = (high << 4) | low;
+    bytes[encoder.at++] = (high << 4) | low;
   }
-  assert(faults < 16, `no lower-case hexadecimal: ${text}`);
+  if (faults > 15) fail(`no lower-case hexadecimal: ${text}`);
 }
 export function readHex(decoder: Decoder, what: string, length: number): string {
   demand(decoder, length, what);
-  const codes: number[] = [];
-  for (let i = 0; i < length; i++) {
-    const byte = decoding.readUint8(decoder);
-    codes.push(DIGITS.charCodeAt(byte >> 4), DIGITS.charCodeAt(byte & 15));
-  }
-  const text = String.fromCharCode(...codes);
-  observer?.read(what, decoder.pos - length, decoder.pos, text);
+  const text = hexBetween(decoder.bytes, decoder.at, (decoder.at += length));
+  observer?.read(what, decoder.at - length, decoder.at, text);
   return text;
 }
 
@@ -313,18 +339,19 @@ export function readHex(decoder: Decoder, what: string, length: number): string 
  */
 export function readRecurringHex(decoder: Decoder, what: string, length: number): string {
   demand(decoder, length, what);
-  const { arr, pos } = decoder;
-  const slot = (arr[pos + length - 1]! | (arr[pos + length - 2]! << 8)) % RECURRING_MAX;
+  const { bytes, at } = decoder;
+  // Actors of one node share their beginning, and those of different nodes may share their end.
+  const slot = (31 * bytes[at]! + bytes[at + length - 1]! + (bytes[at + length - 2]! << 8)) % RECURRING_MAX;
   const known = recurringTexts[slot]!;
   const knownAt = slot * RECURRING_BYTES_MAX;
   let same = known.length === 2 * length;
-  for (let i = 0; same && i < length; i++) same = recurringBytes[knownAt + i] === arr[pos + i];
+  for (let i = 0; same && i < length; i++) same = recurringBytes[knownAt + i] === bytes[at + i];
   if (same) {
-    decoder.pos = pos + length;
-    observer?.read(what, pos, decoder.pos, known);
+    decoder.at = at + length;
+    observer?.read(what, at, decoder.at, known);
     return known;
   }
-  for (let i = 0; i < length; i++) recurringBytes[knownAt + i] = arr[pos + i]!;
+  for (let i = 0; i < length; i++) recurringBytes[knownAt + i] = bytes[at + i]!;
   return (recurringTexts[slot] = readHex(decoder, what, length));
 }
 const RECURRING_MAX = 1_024;

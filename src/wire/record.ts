@@ -11,11 +11,11 @@
 import { crc32 } from "../base/crc32.ts";
 import type { NodeMeta, StoredRecord } from "../core/protocol/effect.ts";
 import { MalformedMessageError, NewerFormatError } from "../base/errors.ts";
-import { type Field, optional, struct, text } from "./fields.ts";
+import { type Field, optional, text } from "./fields.ts";
 import {
   bytesLeft,
   finishDecoding,
-  finishEncoding,
+  lendEncoding,
   readBoolean,
   readByte,
   readUint,
@@ -47,6 +47,11 @@ export function encodeRecord(record: StoredRecord): Uint8Array {
   return encodeGuarded(record, storedRecord);
 }
 
+/** Like {@link encodeRecord}, for a caller that copies the bytes at once: the next encoding overwrites them. */
+export function lendRecord(record: StoredRecord): Uint8Array {
+  return lendGuarded(record, storedRecord, FORMAT);
+}
+
 /** @throws MalformedMessageError with code "damaged", whatever is wrong. */
 export function decodeRecord(bytes: Uint8Array): StoredRecord {
   return decodeGuarded(bytes, "record", storedRecord);
@@ -69,16 +74,24 @@ export function decodeMeta(bytes: Uint8Array): NodeMeta {
   return decodeGuarded(bytes, "state of this node", nodeMeta, Math.max(1, format));
 }
 
-const storedRecord = struct<StoredRecord>({
-  set: dvvSet,
-  minted: optional(
-    "whether a dot was minted",
-    struct<NonNullable<StoredRecord["minted"]>>({
-      actor,
-      start: text("the start of the node", 0, 3 * START_CHARACTERS_MAX),
-    }),
-  ),
-});
+const start = text("the start of the node", 0, 3 * START_CHARACTERS_MAX);
+
+/** set (actor start)?; written out by hand, which is quicker than `struct` */
+const storedRecord: Field<StoredRecord> = {
+  write(encoder, { set, minted }) {
+    dvvSet.write(encoder, set);
+    writeBoolean(encoder, minted !== undefined);
+    if (minted === undefined) return;
+    actor.write(encoder, minted.actor);
+    start.write(encoder, minted.start);
+  },
+  read: (decoder) => ({
+    set: dvvSet.read(decoder),
+    minted: readBoolean(decoder, "whether a dot was minted")
+      ? { actor: actor.read(decoder), start: start.read(decoder) }
+      : undefined,
+  }),
+};
 
 /** incarnation view? unopened-partition*, and in format 3 caught-up buffering. The form of the view is one lower. */
 const optionalView = optional("whether there is a view", view);
@@ -104,14 +117,18 @@ const nodeMeta: Field<NodeMeta> = {
   },
 };
 
-/** Writes the checksum last, into the place kept free for it. */
 export function encodeGuarded<T>(content: T, field: Field<T>, format: number = FORMAT): Uint8Array {
+  return lendGuarded(content, field, format).slice();
+}
+
+/** Writes the checksum last, into the place kept free for it. */
+function lendGuarded<T>(content: T, field: Field<T>, format: number): Uint8Array {
   const encoder = startEncoding();
   writeByte(encoder, format);
   writeUint32(encoder, 0);
   field.write(encoder, content, format, undefined);
-  const bytes = finishEncoding(encoder);
-  new DataView(bytes.buffer).setUint32(CHECKSUM_AT, crc32(bytes.subarray(BODY_AT)), true);
+  const bytes = lendEncoding(encoder);
+  writeUint32({ bytes, at: CHECKSUM_AT }, crc32(bytes, 0, BODY_AT));
   return bytes;
 }
 
@@ -122,7 +139,7 @@ export function decodeGuarded<T>(bytes: Uint8Array, what: string, field: Field<T
     if (format !== expected)
       throw new MalformedMessageError(`its format is ${format}, but this build reads ${expected}`);
     const checksum = readUint32(decoder, "the checksum");
-    if (crc32(bytes.subarray(BODY_AT)) !== checksum) throw new MalformedMessageError("its checksum does not match");
+    if (crc32(bytes, 0, BODY_AT) !== checksum) throw new MalformedMessageError("its checksum does not match");
     const content = field.read(decoder, format, undefined);
     finishDecoding(decoder);
     return content;

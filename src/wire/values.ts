@@ -20,7 +20,7 @@ import {
   mergeNameOf,
 } from "../core/membership/buckets.ts";
 import { type ClusterParameters, type PlacementStrategy, parametersFault } from "../core/protocol/config.ts";
-import type { Clock, Dot, DvvSet, Sibling } from "../core/replica/dvvset.ts";
+import { type Clock, clocksEqual, type Dot, type DvvSet, type Sibling } from "../core/replica/dvvset.ts";
 import {
   type Actor,
   CLOCK_ENTRIES_MAX,
@@ -150,7 +150,8 @@ export const clock: PlainField<Clock> = {
       dots.push(dot);
     }
     leave();
-    return dots;
+    // A list that grew by `push` has room for 16 more items, which a cached record would keep.
+    return dots.slice();
   },
 };
 
@@ -164,7 +165,7 @@ function writeSibling(encoder: Encoder, sibling: Sibling): void {
   if (sibling.value !== null) writeUint32(encoder, sibling.checksum);
   else assert(sibling.checksum === 0, "a tombstone's checksum is 0");
 }
-function readSibling(decoder: Decoder): Sibling {
+function readSibling(decoder: Decoder, covering: Clock): Sibling {
   const count = readCount(decoder, "dots", DOTS_MAX, DOT_BYTES_MIN);
   if (count === 0) throw malformed("a sibling has no dot");
   const dots: Dot[] = [];
@@ -178,13 +179,15 @@ function readSibling(decoder: Decoder): Sibling {
       throw malformed("the dots of a sibling are unsorted or repeat");
     dots.push(dot);
   }
+  // A key with one writer needs only one list in memory.
+  const kept = clocksEqual(dots, covering) ? covering : dots.slice();
   const operation = operationId.read(decoder);
   const at = readMillis(decoder, "the time of a write");
   const content = value.read(decoder);
-  if (content === null) return { dots, operation, at, value: null, checksum: 0 };
+  if (content === null) return { dots: kept, operation, at, value: null, checksum: 0 };
   const checksum = readUint32(decoder, "a checksum");
   if (crc32(content) !== checksum) throw damaged("a value does not match its checksum");
-  return { dots, operation, at, value: content, checksum };
+  return { dots: kept, operation, at, value: content, checksum };
 }
 
 /** clock sibling*, operations ascending; the clock covers every dot, and no two siblings share one */
@@ -201,7 +204,7 @@ export const dvvSet: PlainField<DvvSet> = {
     const siblings: Sibling[] = [];
     for (let i = 0; i < count; i++) {
       enter("sibling");
-      const sibling = readSibling(decoder);
+      const sibling = readSibling(decoder, covering);
       leave();
       if (i > 0 && sibling.operation <= siblings[i - 1]!.operation)
         throw malformed("siblings are unsorted or repeat an operation");
@@ -214,7 +217,7 @@ export const dvvSet: PlainField<DvvSet> = {
       if (new Set(dots).size < dots.length) throw malformed("two siblings carry the same dot");
     }
     leave();
-    return { clock: covering, siblings };
+    return { clock: covering, siblings: siblings.slice() };
   },
 };
 

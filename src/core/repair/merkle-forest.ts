@@ -11,6 +11,7 @@
 
 import { HASH52_END, hash52 } from "../../base/hash52.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
+import { pointOf } from "../ring/address.ts";
 import { type Key, PARTITIONS_MAX, type Partition } from "../protocol/identifiers.ts";
 
 /** 0 if there are no records. */
@@ -40,22 +41,11 @@ export function subtractDigests(a: Digest, b: Digest): Digest {
   return a >= b ? a - b : a - b + HASH52_END;
 }
 
-/** Digests that are known already. Sets never change, and each is counted, stored and listed. */
-const digests = new WeakMap<DvvSet, { readonly key: Key; readonly digest: Digest }>();
-
 /**
  * Two records of one key have equal digests exactly when they are equal for `dvvset.ts`: by their dots and
  * operations, which identify the values. Never 0.
  */
 export function recordDigest(key: Key, set: DvvSet): Digest {
-  const known = digests.get(set);
-  if (known?.key === key) return known.digest;
-  const digest = digestOf(key, set);
-  digests.set(set, { key, digest });
-  return digest;
-}
-
-function digestOf(key: Key, set: DvvSet): Digest {
   let text: string = key;
   for (const { actor, counter } of set.clock) text += `\n${actor}${counter}`;
   for (const { dots, operation } of set.siblings) {
@@ -67,7 +57,7 @@ function digestOf(key: Key, set: DvvSet): Digest {
 
 /** The leaf of a position on a ring with `partitions` partitions. */
 export function leafOf(position: string, partitions: number): Leaf {
-  return Math.floor((Number.parseInt(position.slice(0, 8), 16) / 0x1_0000_0000) * partitions * LEAVES_PER_PARTITION);
+  return Math.floor(pointOf(position) * partitions * LEAVES_PER_PARTITION);
 }
 
 export function partitionOfLeaf(leaf: Leaf): Partition {

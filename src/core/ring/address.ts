@@ -13,7 +13,7 @@ const NODE_DIGITS = 32;
 
 /** Recently computed positions: one request needs the same one several times. Cleared when full. */
 const positions = new Map<Key, Position>();
-const POSITIONS_KEPT_MAX = 65_536;
+const POSITIONS_KEPT_MAX = 2_048;
 /** The key that was asked for last, and its point: most questions are about that one again. */
 let lastKey: Key | undefined;
 let lastPoint = 0;
