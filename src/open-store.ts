@@ -15,7 +15,7 @@ import {
   localSecret,
   profileZone,
 } from "./browser/identity.ts";
-import { IndexedDbStorage } from "./browser/indexeddb-storage.ts";
+import { IndexedDbStorage, SCHEMA_BEFORE } from "./browser/indexeddb-storage.ts";
 import { LateTransport } from "./browser/late-transport.ts";
 import { lightId } from "./browser/light-ids.ts";
 import { pageClock } from "./browser/page-clock.ts";
@@ -32,6 +32,7 @@ import {
 } from "./core/protocol/config.ts";
 import { StorageError, WrongSecretError } from "./base/errors.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
+import { Journal } from "./driver/journal.ts";
 import type { Storage } from "./driver/ports.ts";
 import { InvalidClusterOptionsError, openOptions } from "./open-options.ts";
 import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
@@ -175,20 +176,24 @@ async function memberOpening(
   closeBecause: CloseBecause,
   before: NodeId | undefined,
 ): Promise<Opening> {
-  const identity = await claimIdentity({ cluster: options.cluster });
+  // Builds before protocol version 3 cannot open a database with a journal.
+  const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
+  const identity = await claimIdentity({ cluster: options.cluster, version });
   try {
+    const database = new IndexedDbStorage({
+      databaseName: identity.databaseName,
+      storeId: identity.storeId,
+      version,
+      onClosed: (why) =>
+        closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
+      onWiped: () =>
+        closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
+    });
     const parts: StoreParts = {
       ...options,
       node: identity.node,
       invite: inviteOf(options),
-      storage: new IndexedDbStorage({
-        databaseName: identity.databaseName,
-        storeId: identity.storeId,
-        onClosed: (why) =>
-          closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
-        onWiped: () =>
-          closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
-      }),
+      storage: new Journal(database, pageClock),
       transport: transportOf(identity.node, options, secret),
       clock: pageClock,
       random,

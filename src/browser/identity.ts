@@ -17,7 +17,13 @@ import { memberOf } from "../core/membership/membership.ts";
 import { TEXT, takeArgument } from "../driver/arguments.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { decodeMeta } from "../wire/record.ts";
-import { MissingDatabaseError, openNodeDatabase, type NodeDatabase, type StoredIdentity } from "./indexeddb-storage.ts";
+import {
+  MissingDatabaseError,
+  SCHEMA_BEFORE,
+  openNodeDatabase,
+  type NodeDatabase,
+  type StoredIdentity,
+} from "./indexeddb-storage.ts";
 import { deadline, pageClock } from "./page-clock.ts";
 
 export const SLOTS_MAX = 256;
@@ -141,10 +147,13 @@ export async function demandLocks(options: IdentityHost = {}): Promise<void> {
  *
  * If there is none, it takes the first free slot whose node has not met its cluster, and otherwise makes a new one.
  * Nodes with data come first: if all tabs were closed, a node without data would wait for them forever.
+ * A database is upgraded to the schema `version` only here, under its lock.
  *
  * Rejects with an {@link InsecureContextError}, an {@link InvalidClusterError} or a `StorageError`.
  */
-export async function claimIdentity(options: { readonly cluster: string } & IdentityHost): Promise<Identity> {
+export async function claimIdentity(
+  options: { readonly cluster: string; readonly version?: number | undefined } & IdentityHost,
+): Promise<Identity> {
   const { cluster } = options;
   demandCluster(cluster);
   const host = usable(options);
@@ -167,7 +176,7 @@ export async function claimIdentity(options: { readonly cluster: string } & Iden
       const release = await takeLock(host, databaseName, waitMs);
       if (release === undefined) continue;
       try {
-        const { identity, fresh, hasData } = await readIdentity(host, databaseName);
+        const { identity, fresh, hasData } = await readIdentity(host, databaseName, options.version);
         const origin = fresh ? "new" : isRemembered(slot) ? "resumed" : "taken-up";
         const claimed: Identity = { ...identity, slot, databaseName, origin, release };
         if (hasData || isNew) {
@@ -226,7 +235,8 @@ export async function claimFounding(
 
 async function isMember(databaseName: string): Promise<boolean> {
   try {
-    const { database } = await openNodeDatabase(databaseName, { mustExist: true });
+    // An upgrade would close the older tab that may be running on this database.
+    const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
     try {
       return (await metaOf(database))?.view !== undefined;
     } finally {
@@ -487,8 +497,9 @@ async function takeLock(host: Host, name: string, waitMs: number): Promise<(() =
 async function readIdentity(
   host: Host,
   databaseName: string,
+  version: number | undefined,
 ): Promise<{ identity: Pick<Identity, "node" | "keys" | "storeId">; fresh: boolean; hasData: boolean }> {
-  const { database, storeId } = await openNodeDatabase(databaseName);
+  const { database, storeId } = await openNodeDatabase(databaseName, { version });
   try {
     const stored = await database.get("identity", "node");
     const fresh = stored === undefined;

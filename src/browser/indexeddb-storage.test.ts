@@ -6,10 +6,12 @@
 import "fake-indexeddb/auto";
 import { describe, expect, test, vi } from "vitest";
 import { StorageError } from "../base/errors.ts";
+import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
 import type { StorageWrite } from "../driver/ports.ts";
 import { describeStorageContract } from "../driver/storage-contract.ts";
 import { LATE_AFTER_MS } from "../wire/link.ts";
 import { IndexedDbStorage, openNodeDatabase, type ClosedReason } from "./indexeddb-storage.ts";
+import { pageClock } from "./page-clock.ts";
 
 let disks = 0;
 const freshName = () => `tabring/test/${disks++}`;
@@ -21,16 +23,23 @@ function whole<Result>(request: IDBRequest<Result>): Promise<Result> {
   });
 }
 
-describeStorageContract("IndexedDB in memory", {
-  persistent: true,
-  makeDisk: () => {
-    const databaseName = freshName();
-    return {
-      storage: () => new IndexedDbStorage({ databaseName }),
-      remove: async () => void (await whole(indexedDB.deleteDatabase(databaseName))),
-    };
-  },
-});
+const EAGER = { ...JOURNAL_LIMITS, foldAboveBytes: 10_000, bytesMax: 30_000, foldWrites: 4 };
+
+for (const [name, wrap] of [
+  ["IndexedDB in memory", (storage: IndexedDbStorage) => storage],
+  ["a journal over it", (storage: IndexedDbStorage) => new Journal(storage, pageClock)],
+  ["a journal that folds all the time", (storage: IndexedDbStorage) => new Journal(storage, pageClock, EAGER)],
+] as const)
+  describeStorageContract(name, {
+    persistent: true,
+    makeDisk: () => {
+      const databaseName = freshName();
+      return {
+        storage: () => wrap(new IndexedDbStorage({ databaseName })),
+        remove: async () => void (await whole(indexedDB.deleteDatabase(databaseName))),
+      };
+    },
+  });
 
 const put = (key: string, byte: number): StorageWrite[] => [{ store: "records", key, value: Uint8Array.of(byte) }];
 const get = (key: string) => [{ store: "records", key }] as const;
@@ -212,7 +221,7 @@ describe("IndexedDbStorage, with other tabs", () => {
     const old = new IndexedDbStorage({ databaseName, onClosed: (reason) => reasons.push(reason) });
     await old.open();
     const last = old.commit(put("a", 1), "relaxed");
-    const upgraded = new IndexedDbStorage({ databaseName, version: 4 });
+    const upgraded = new IndexedDbStorage({ databaseName, version: 5 });
     await upgraded.open();
     await last;
     expect(reasons).toEqual(["upgraded"]);
@@ -246,7 +255,7 @@ describe("IndexedDbStorage, with other tabs", () => {
     const { database } = await openNodeDatabase(databaseName);
     database.close();
     const stubborn = await whole(indexedDB.open(databaseName));
-    const storage = new IndexedDbStorage({ databaseName, version: 4 });
+    const storage = new IndexedDbStorage({ databaseName, version: 5 });
     await expect(storage.open()).rejects.toThrow(/Close or reload the other tabs/);
     stubborn.close();
     // The refused open succeeded later and closed its connection, so it blocks nothing.

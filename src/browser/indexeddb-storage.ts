@@ -1,6 +1,6 @@
 /**
  * A node's disk in the browser: one IndexedDB database for each identity, which holds identity, records, hints and
- * membership together, so that they are lost together.
+ * membership together, so that they are lost together. Use it through a `Journal`, which knows the latest writes.
  *
  * States: new, open, and then one final state: closed; displaced (another tab upgrades or deletes the database);
  * wiped (the browser has deleted the data). If the browser cuts the connection, calls wait in order while the
@@ -9,22 +9,23 @@
  * Limits: 1,024 calls at a time. Opening fails after 10 s, a transaction after 30 s.
  */
 
-import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPTransaction } from "idb";
+import { openDB, unwrap, type DBSchema, type IDBPDatabase } from "idb";
 import { StorageError } from "../base/errors.ts";
+import { DiskFullError, type NumberedRow, type RowStorage } from "../driver/journal.ts";
 import { STORE_NAMES } from "../driver/memory-storage.ts";
-import type {
-  Durability,
-  ScanPage,
-  ScanRange,
-  Storage,
-  StorageRead,
-  StorageWrite,
-  StoreName,
-} from "../driver/ports.ts";
+import type { Durability, ScanPage, ScanRange, StorageRead, StorageWrite, StoreName } from "../driver/ports.ts";
 import { asError } from "../driver/request-errors.ts";
 import { deadline, pageClock } from "./page-clock.ts";
 
-const SCHEMA_VERSION = 3;
+const SCHEMA_VERSION = 4;
+/** The schema without a journal. Builds of protocol version 2 refuse any later one, so they cannot miss its rows. */
+export const SCHEMA_BEFORE = 3;
+/**
+ * Rows are stored in pieces, under `number * PIECES_MAX + piece`. Chromium puts a value of 64 KiB into a file of its
+ * own, which is slow and can be lost separately.
+ */
+const PIECE_BYTES = 64_000;
+const PIECES_MAX = 65_536;
 const OPEN_TIMEOUT_MS = 10_000;
 const TRANSACTION_TIMEOUT_MS = 30_000;
 const CALLS_MAX = 1_024;
@@ -42,9 +43,10 @@ export interface StoredIdentity {
 interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: Uint8Array }> {
   /**
    * Not reachable through the `Storage` port. `storeId` is a random id from the creation of the database, `node`
-   * the key pair.
+   * the key pair, `flush` what a flush writes if it has nothing else to write.
    */
-  identity: { key: "storeId" | "node"; value: string | StoredIdentity };
+  identity: { key: "storeId" | "node" | "flush"; value: string | StoredIdentity };
+  journal: { key: number; value: Uint8Array };
 }
 export type NodeDatabase = IDBPDatabase<NodeSchema>;
 
@@ -57,7 +59,8 @@ interface OpenNodeDatabaseOptions {
   readonly onTerminated?: () => void;
   /** Refuses to create a missing database, and rejects with a {@link MissingDatabaseError}. */
   readonly mustExist?: boolean;
-  readonly version?: number;
+  /** The schema to upgrade to. With `SCHEMA_BEFORE`, a database that has a journal already opens too. */
+  readonly version?: number | undefined;
   readonly timeoutMs?: number;
 }
 
@@ -80,12 +83,13 @@ export async function openNodeDatabase(
   databaseName: string,
   options: OpenNodeDatabaseOptions = {},
 ): Promise<{ database: NodeDatabase; storeId: string }> {
+  const { version = SCHEMA_VERSION } = options;
   let missing = false;
   let stopTimer = (): void => {};
   let opening: Promise<NodeDatabase> | undefined;
   try {
     const database = await new Promise<NodeDatabase>((resolve, reject) => {
-      opening = openDB<NodeSchema>(databaseName, options.version ?? SCHEMA_VERSION, {
+      opening = openDB<NodeSchema>(databaseName, version, {
         upgrade(upgraded, oldVersion, _newVersion, transaction) {
           if (oldVersion === 0 && options.mustExist === true) {
             missing = true;
@@ -94,7 +98,7 @@ export async function openNodeDatabase(
             return;
           }
           // A later schema may only add stores, so that data of older builds stays readable.
-          for (const store of STORE_NAMES)
+          for (const store of version > SCHEMA_BEFORE ? [...STORE_NAMES, "journal" as const] : STORE_NAMES)
             if (!upgraded.objectStoreNames.contains(store)) upgraded.createObjectStore(store);
           if (oldVersion >= 1) return;
           void upgraded.createObjectStore("identity");
@@ -140,6 +144,8 @@ export async function openNodeDatabase(
       (late) => late.close(),
       () => {},
     );
+    if (version === SCHEMA_BEFORE && (error as Error | null)?.name === "VersionError")
+      return openNodeDatabase(databaseName, { ...options, version: SCHEMA_VERSION });
     throw missing
       ? new MissingDatabaseError(databaseName)
       : storageErrorOf(error, `opening the database ${databaseName}`);
@@ -152,7 +158,7 @@ function storageErrorOf(error: unknown, what: string): StorageError {
   if (error instanceof StorageError) return error;
   const name = error instanceof Error || error instanceof DOMException ? error.name : "unknown";
   if (name === "QuotaExceededError")
-    return new StorageError(
+    return new DiskFullError(
       `The browser's quota for this site is used up (${what}). ` +
         "It is not known whether this was stored; earlier acknowledged writes are safe, and reading still works. " +
         "Free disk space, clear other data of this site, or allow it persistent storage.",
@@ -171,16 +177,43 @@ function storageErrorOf(error: unknown, what: string): StorageError {
 }
 
 /**
- * Resolves at the transaction's `complete`. Rejects with the reason of its abort. idb's `done` cannot give the
- * reason: it rejects at the request's error, before the transaction has one.
+ * Resolves at the transaction's `complete`, or at the success of its `last` request if it only reads: requests succeed
+ * in their order. Rejects with the reason of its abort.
  */
-function completed(transaction: IDBTransaction): Promise<void> {
+function completed(transaction: IDBTransaction, last?: IDBRequest): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    transaction.addEventListener("complete", () => resolve());
-    transaction.addEventListener("abort", () =>
-      reject(transaction.error ?? new DOMException("The transaction was aborted.", "AbortError")),
-    );
+    if (last === undefined) transaction.oncomplete = resolve;
+    else last.onsuccess = resolve;
+    transaction.onabort = () =>
+      reject(transaction.error ?? new DOMException("The transaction was aborted.", "AbortError"));
   });
+}
+
+async function resultsOf<Results extends unknown[]>(
+  transaction: IDBTransaction,
+  requests: readonly IDBRequest[],
+): Promise<Results> {
+  await completed(transaction, requests.at(-1));
+  return requests.map((request): unknown => request.result) as Results;
+}
+
+function storesOf(items: readonly StorageRead[]): StoreName[] {
+  return STORE_NAMES.filter((name) => items.some(({ store }) => store === name));
+}
+
+function rowRange(first: number, last: number): IDBKeyRange {
+  return IDBKeyRange.bound(first * PIECES_MAX, (last + 1) * PIECES_MAX - 1);
+}
+
+function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  if (pieces.length === 1) return pieces[0]!;
+  const row = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    row.set(piece, at);
+    at += piece.length;
+  }
+  return row;
 }
 
 /** Errors after which the connection may be dead or the database gone. */
@@ -211,23 +244,24 @@ export interface IndexedDbStorageOptions {
   readonly onWiped?: () => void;
   readonly openTimeoutMs?: number;
   readonly transactionTimeoutMs?: number;
-  /** The schema version, for tests of an upgrade. */
-  readonly version?: number;
+  /** The schema to upgrade to; the newest by default. */
+  readonly version?: number | undefined;
 }
 
 interface Scope {
-  readonly stores: readonly StoreName[];
+  readonly stores: readonly (StoreName | "identity" | "journal")[];
   readonly mode: "readonly" | "readwrite";
   readonly durability?: Durability;
 }
-type NodeTransaction = IDBPTransaction<NodeSchema, StoreName[], "readonly" | "readwrite">;
-type Body<Result> = (transaction: NodeTransaction) => Promise<Result>;
+/** Uses plain requests: idb would add a proxy and a promise to each. */
+type Body<Result> = (transaction: IDBTransaction) => Promise<Result>;
 
 /** How often, and at which interval, a database is opened again without a call that needs it. */
 const REOPEN_TRIES_MAX = 20;
 const REOPEN_AGAIN_MS = 250;
 
-export class IndexedDbStorage implements Storage {
+export class IndexedDbStorage implements RowStorage {
+  hasRows = false;
   readonly #options: IndexedDbStorageOptions;
   #storeId: string | undefined;
   #state: "new" | "open" | "refusing" | "closed" = "new";
@@ -253,48 +287,89 @@ export class IndexedDbStorage implements Storage {
     if (this.#state === "new") await this.#connect();
     // The storage may have been closed while it opened.
     if (this.#database === undefined) throw this.#refusal;
+    this.hasRows = this.#database.version > SCHEMA_BEFORE;
     this.#state = "open";
   }
 
   read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
-    const stores = STORE_NAMES.filter((name) => reads.some(({ store }) => store === name));
-    return this.#perform(
-      "reading",
-      { stores: stores.length > 0 ? stores : STORE_NAMES, mode: "readonly" },
-      async (transaction) => {
-        const values = reads.map(({ store, key }) => transaction.objectStore(store).get(key));
-        const [result] = await Promise.all([Promise.all(values), transaction.done]);
-        return result;
-      },
+    const stores = reads.length > 0 ? storesOf(reads) : STORE_NAMES;
+    return this.#perform("reading", { stores, mode: "readonly" }, (transaction) =>
+      resultsOf(
+        transaction,
+        reads.map(({ store, key }) => transaction.objectStore(store).get(key)),
+      ),
     );
   }
 
-  /** Every commit spans all stores, so that the browser runs commits strictly in the order of the calls. */
+  /** Every commit spans all stores of the port, so that the browser runs commits in the order of the calls. */
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
-    return this.#perform("writing", { stores: STORE_NAMES, mode: "readwrite", durability }, async (transaction) => {
-      // This uses plain requests: the end of the transaction answers for all writes together.
-      transaction.done.catch(() => {});
-      const plain: IDBTransaction = unwrap(transaction);
-      const durable = completed(plain);
+    return this.#write(STORE_NAMES, writes, durability);
+  }
+
+  /** Spans only the stores that it writes, so that it neither waits for reads and folds nor holds them up. */
+  append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void> {
+    return this.#write(["journal", ...storesOf(writes)], writes, durability, row);
+  }
+
+  readRows(first: number, last: number): Promise<NumberedRow[]> {
+    return this.#perform("reading", { stores: ["journal"], mode: "readonly" }, async (transaction) => {
+      const source = transaction.objectStore("journal");
+      const range = rowRange(first, last);
+      const [keys, pieces] = await resultsOf<[number[], Uint8Array[]]>(transaction, [
+        source.getAllKeys(range),
+        source.getAll(range),
+      ]);
+      const numbers = keys.map((key) => Math.floor(key / PIECES_MAX));
+      const rows: NumberedRow[] = [];
+      let start = 0;
+      for (const [i, number] of numbers.entries())
+        if (number !== numbers[i + 1]) rows.push([number, joined(pieces.slice(start, (start = i + 1)))]);
+      return rows;
+    });
+  }
+
+  removeRows(first: number, last: number): Promise<void> {
+    const scope: Scope = { stores: ["journal"], mode: "readwrite", durability: "relaxed" };
+    return this.#perform("writing", scope, async (transaction) => {
+      transaction.objectStore("journal").delete(rowRange(first, last));
+      transaction.commit();
+      await completed(transaction);
+    });
+  }
+
+  #write(
+    spanned: Scope["stores"],
+    writes: readonly StorageWrite[],
+    durability: Durability,
+    row?: NumberedRow,
+  ): Promise<void> {
+    // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
+    const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);
+    const stores = isBareFlush ? [...spanned, "identity" as const] : spanned;
+    return this.#perform("writing", { stores, mode: "readwrite", durability }, async (transaction) => {
       try {
+        if (isBareFlush) transaction.objectStore("identity").put(crypto.randomUUID(), "flush");
         for (const { store, key, value } of writes) {
-          if (value === null) plain.objectStore(store).delete(key);
-          else plain.objectStore(store).put(alone(value), key);
+          if (value === null) transaction.objectStore(store).delete(key);
+          else transaction.objectStore(store).put(alone(value), key);
+        }
+        if (row !== undefined) {
+          const [number, bytes] = row;
+          for (let at = 0, key = number * PIECES_MAX; at < bytes.length; at += PIECE_BYTES)
+            transaction.objectStore("journal").put(alone(bytes.subarray(at, at + PIECE_BYTES)), key++);
         }
         // Commits without waiting for the last request's event.
-        plain.commit();
+        transaction.commit();
       } catch (error) {
-        durable.catch(() => {});
-        plain.abort();
+        transaction.abort();
         throw error;
       }
-      await durable;
+      await completed(transaction);
     });
   }
 
   async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
     return this.#perform("scanning", { stores: [store], mode: "readonly" }, async (transaction) => {
-      transaction.done.catch(() => {});
       const entries: [string, Uint8Array][] = [];
       if (range.after >= range.before) return { entries, done: true };
       const source = transaction.objectStore(store);
@@ -305,7 +380,7 @@ export class IndexedDbStorage implements Storage {
       for (;;) {
         const keyRange = IDBKeyRange.bound(after, range.before, true, true);
         // One more key than values shows whether anything is left, without reading the value.
-        const [keys, values] = await Promise.all([
+        const [keys, values] = await resultsOf<[string[], Uint8Array[]]>(transaction, [
           source.getAllKeys(keyRange, page + 1),
           source.getAll(keyRange, page),
         ]);
@@ -355,9 +430,10 @@ export class IndexedDbStorage implements Storage {
         // Chromium may count the refused bytes, and refuse small writes too, until a transaction commits. A removal
         // always may, and no row has this key. Nothing waits for it, so that results keep their order.
         if ((error as Error | null)?.name === "QuotaExceededError")
-          this.#attempt({ stores: ["meta"], mode: "readwrite" }, (transaction) =>
-            Promise.all([transaction.objectStore("meta").delete!("no row"), transaction.done]),
-          ).catch(() => undefined);
+          this.#attempt({ stores: ["meta"], mode: "readwrite" }, (transaction) => {
+            transaction.objectStore("meta").delete("no row");
+            return completed(transaction);
+          }).catch(() => undefined);
         throw storageErrorOf(error, what);
       });
     this.#underWay.add(outcome);
@@ -372,7 +448,7 @@ export class IndexedDbStorage implements Storage {
    */
   #attempt<Result>({ stores, mode, durability }: Scope, body: Body<Result>): Promise<Result> {
     const start = (database: NodeDatabase): Promise<Result> => {
-      const transaction = database.transaction(stores, mode, durability === undefined ? {} : { durability });
+      const transaction = unwrap(database).transaction(stores, mode, durability === undefined ? {} : { durability });
       return new Promise<Result>((resolve, reject) => {
         const call = { database, reject };
         this.#started.add(call);
@@ -382,7 +458,7 @@ export class IndexedDbStorage implements Storage {
           stopTimer();
           this.#started.delete(call);
         };
-        body(transaction as NodeTransaction)
+        body(transaction)
           .finally(settled)
           .then(resolve, (error: unknown) => {
             if (isConnectionTrouble(error)) this.#dropConnection(database);
@@ -420,7 +496,7 @@ export class IndexedDbStorage implements Storage {
         onVersionChange: (deleted) => this.#displaced(deleted),
         onTerminated: () => this.#cut(mine),
         ...(openTimeoutMs === undefined ? {} : { timeoutMs: openTimeoutMs }),
-        ...(version === undefined ? {} : { version }),
+        version,
       });
       mine = database;
       // Another store id means that this node's memory is gone. Under its old id it would reuse dots, and others would

@@ -127,6 +127,11 @@ export class MemberNode {
     return this.#parts.recorder.snapshot();
   }
 
+  /** How much background work admission control allows now. The disk paces its own by it. */
+  get slicesPerSecond(): number {
+    return this.#parts.admission.status.perSecond;
+  }
+
   /** Records that were acknowledged from memory and are not on the disk yet, for the simulator's checkers. */
   buffered(): Iterable<readonly [Key, DvvSet]> {
     return this.#parts.replica.buffered();

@@ -135,7 +135,9 @@ export class Driver {
    */
   async open(): Promise<void> {
     const { transport, id, config, seeds } = this.#options;
-    const meta = await this.#disk.open();
+    const meta = await this.#disk.open(() =>
+      this.#node instanceof MemberNode ? this.#node.slicesPerSecond : Infinity,
+    );
     const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
     if (!hasCodec() && transport.loadsCodec !== true) await loadCodec();
     // If it was closed meanwhile, nothing would close the links.
@@ -442,9 +444,9 @@ export class Driver {
       case "disconnect":
         return this.#options.transport.disconnect(effect.peer);
       case "load":
-        return void this.#disk.load(effect);
+        return this.#disk.load(effect);
       case "store":
-        return void this.#disk.store(effect);
+        return this.#disk.store(effect);
       case "scan":
         return void this.#disk.scan(effect);
       case "load-leaves":

@@ -47,7 +47,7 @@ export class FailingStorage implements Storage {
     return this.#held?.length ?? 0;
   }
 
-  open: Storage["open"] = () => this.#storage.open();
+  open: Storage["open"] = (slicesPerSecond) => this.#storage.open(slicesPerSecond);
 
   async read(...given: Parameters<Storage["read"]>): ReturnType<Storage["read"]> {
     this.#failRead();

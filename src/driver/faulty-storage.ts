@@ -17,7 +17,7 @@ export class FaultyStorage implements Storage {
     this.#storage = storage;
   }
 
-  open: Storage["open"] = () => this.#storage.open();
+  open: Storage["open"] = (slicesPerSecond) => this.#storage.open(slicesPerSecond);
   read: Storage["read"] = (reads) => this.#storage.read(reads);
   scan: Storage["scan"] = (store, range) => this.#storage.scan(store, range);
   close: Storage["close"] = () => this.#storage.close();

@@ -12,6 +12,7 @@ import type { LeafChange } from "../wire/leaf-row.ts";
 import { LeafJournal } from "./leaf-journal.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
 import { storedBytes } from "./memory-storage.ts";
+import { asError } from "./request-errors.ts";
 
 /** One that the disk works on, and one that is ready behind it. Later commits wait and form the next group. */
 const TRANSACTIONS_MAX = 2;
@@ -22,18 +23,21 @@ const GROUP_BYTES_MAX = 8 * 1_048_576;
 const WAITING_BYTES_MAX = 64 * 1_048_576;
 const WAITING_CALLS_MAX = 65_536;
 
+/** Takes the outcome of a call. The calls of a transaction end in one turn, so the node takes them in one step. */
+type Ended<Result> = (outcome: Result | Error) => void;
+type Values = (Uint8Array | undefined)[];
+
 /** One commit or read that waits. */
 interface Call<Item, Result> {
   readonly items: readonly Item[];
   readonly bytes: number;
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: unknown) => void;
+  readonly ended: Ended<Result>;
 }
-interface Commit extends Call<StorageWrite, void> {
+interface Commit extends Call<StorageWrite, undefined> {
   readonly leaves: readonly LeafChange[];
-  readonly strict: boolean;
+  readonly durability: Durability;
 }
-type Read = Call<StorageRead, (Uint8Array | undefined)[]>;
+type Read = Call<StorageRead, Values>;
 
 /** Runs waiting calls in groups, in order. There is no timer: a single call starts in the next microtask. */
 class Groups<Waiting extends Call<unknown, never>> {
@@ -54,15 +58,17 @@ class Groups<Waiting extends Call<unknown, never>> {
     this.waitingBytes += call.bytes;
     if (this.#startDue) return;
     this.#startDue = true;
-    queueMicrotask(() => {
+    void Promise.resolve().then(() => {
       this.#startDue = false;
       this.#start();
     });
   }
 
-  /** Resolves when no call is left. */
-  async idle(): Promise<void> {
-    while (this.waiting.length + this.#running.size > 0) await Promise.all(this.#running);
+  /** Resolves when the calls that were added so far have ended. */
+  async ended(): Promise<void> {
+    const last = this.waiting.at(-1);
+    while (last !== undefined && this.waiting.includes(last)) await Promise.all(this.#running);
+    await Promise.all(this.#running);
   }
 
   #start(): void {
@@ -78,19 +84,11 @@ class Groups<Waiting extends Call<unknown, never>> {
         bytes += call.bytes;
       }
       this.waitingBytes -= bytes;
-      const running = this.#settle(this.waiting.splice(0, count)).then(() => {
+      const running = this.#run(this.waiting.splice(0, count)).finally(() => {
         this.#running.delete(running);
         this.#start();
       });
       this.#running.add(running);
-    }
-  }
-
-  async #settle(group: readonly Waiting[]): Promise<void> {
-    try {
-      await this.#run(group);
-    } catch (error) {
-      for (const { reject } of group) reject(error);
     }
   }
 }
@@ -108,8 +106,8 @@ export class GroupCommit implements Storage {
     this.#journal = new LeafJournal(storage);
   }
 
-  open(): Promise<void> {
-    return this.#storage.open();
+  open(slicesPerSecond?: () => number): Promise<void> {
+    return this.#storage.open(slicesPerSecond);
   }
 
   /** Loads the sums of all leaves. Call it before the first commit. */
@@ -127,35 +125,55 @@ export class GroupCommit implements Storage {
     durability: Durability = "relaxed",
     leaves: readonly LeafChange[] = [],
   ): Promise<void> {
-    if (this.#closing !== undefined) return Promise.reject(closedError());
+    return promised<undefined>((ended) => this.addCommit(writes, durability, leaves, ended));
+  }
+
+  /** `commit` without a promise. */
+  addCommit(
+    writes: readonly StorageWrite[],
+    durability: Durability,
+    leaves: readonly LeafChange[],
+    ended: Ended<undefined>,
+  ): void {
+    if (this.#closing !== undefined) return refuse(ended, closedError());
     let bytes = 0;
     for (const { key, value } of writes) bytes += storedBytes(key, value ?? undefined);
     const { waiting, waitingBytes } = this.#commits;
     if (waiting.length >= WAITING_CALLS_MAX || (waitingBytes > 0 && waitingBytes + bytes > WAITING_BYTES_MAX))
-      return Promise.reject(
+      return refuse(
+        ended,
         new StorageError(
           `The disk is behind: ${waiting.length} commits with ${waitingBytes} bytes wait for it. ` +
             "This one was not written; what was acknowledged before is safe. Write more slowly.",
         ),
       );
-    return new Promise((resolve, reject) => {
-      this.#commits.add({ items: writes, leaves, strict: durability === "strict", bytes, resolve, reject });
-    });
+    this.#commits.add({ items: writes, leaves, durability, bytes, ended });
+  }
+
+  /** Resolves when the commits that were called so far have ended. */
+  committed(): Promise<void> {
+    return this.#commits.ended();
   }
 
   /**
    * A read sees the commits that had resolved before it was called, and no others need to be visible: the node
    * never reads a key while it writes it.
    */
-  read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
-    if (this.#closing !== undefined) return Promise.reject(closedError());
+  read(reads: readonly StorageRead[]): Promise<Values> {
+    return promised((ended) => this.addRead(reads, ended));
+  }
+
+  /** `read` without a promise. */
+  addRead(reads: readonly StorageRead[], ended: Ended<Values>): void {
+    if (this.#closing !== undefined) return refuse(ended, closedError());
     if (this.#reads.waiting.length >= WAITING_CALLS_MAX)
-      return Promise.reject(
+      return refuse(
+        ended,
         new StorageError(
           `The disk is behind: ${WAITING_CALLS_MAX} reads wait for it. Nothing was changed. Read more slowly.`,
         ),
       );
-    return new Promise((resolve, reject) => this.#reads.add({ items: reads, bytes: 0, resolve, reject }));
+    this.#reads.add({ items: reads, bytes: 0, ended });
   }
 
   /** Scans are not grouped: each is a transaction of its own. */
@@ -166,29 +184,57 @@ export class GroupCommit implements Storage {
 
   /** Refuses new calls, waits for the earlier ones, and closes the wrapped storage. */
   close(): Promise<void> {
-    this.#closing ??= Promise.all([this.#commits.idle(), this.#reads.idle()])
+    this.#closing ??= Promise.all([this.#commits.ended(), this.#reads.ended()])
       .then(() => this.#journal.idle())
       .then(() => this.#storage.close());
     return this.#closing;
   }
 
   async #commit(group: readonly Commit[]): Promise<void> {
-    const leaves = group.flatMap((commit) => commit.leaves);
-    const writes = group.flatMap((commit) => commit.items);
-    if (leaves.length > 0) writes.push(this.#journal.row(leaves));
-    await this.#storage.commit(writes, group.some((commit) => commit.strict) ? "strict" : "relaxed");
-    for (const commit of group) commit.resolve();
-    this.#journal.tidy();
+    // Plain loops: `flatMap` is many times slower.
+    const leaves: LeafChange[] = [];
+    const writes: StorageWrite[] = [];
+    let durability: Durability = "relaxed";
+    for (const commit of group) {
+      for (const change of commit.leaves) leaves.push(change);
+      for (const write of commit.items) writes.push(write);
+      if (commit.durability === "strict") durability = "strict";
+    }
+    let failure: Error | undefined;
+    try {
+      if (leaves.length > 0) writes.push(this.#journal.row(leaves));
+      await this.#storage.commit(writes, durability);
+      this.#journal.tidy();
+    } catch (error) {
+      failure = asError(error);
+    }
+    for (const { ended } of group) ended(failure);
   }
 
   async #read(group: readonly Read[]): Promise<void> {
-    const values = await this.#storage.read(group.length === 1 ? group[0]!.items : group.flatMap(({ items }) => items));
-    let at = 0;
-    for (const { items, resolve } of group) {
-      resolve(values.slice(at, at + items.length));
-      at += items.length;
+    const reads: StorageRead[] = [];
+    for (const { items } of group) for (const read of items) reads.push(read);
+    let values: Values | Error;
+    try {
+      values = await this.#storage.read(reads);
+    } catch (error) {
+      values = asError(error);
     }
+    let at = 0;
+    for (const { items, ended } of group)
+      ended(values instanceof Error ? values : values.slice(at, (at += items.length)));
   }
+}
+
+function promised<Result>(call: (ended: Ended<Result>) => void): Promise<Result> {
+  return new Promise((resolve, reject) =>
+    call((outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))),
+  );
+}
+
+/** Not at once: the caller may be in the middle of a step. */
+function refuse(ended: Ended<never>, error: StorageError): void {
+  void Promise.resolve(error).then(ended);
 }
 
 function closedError(): StorageError {

@@ -49,7 +49,7 @@ export class LeafJournal {
   /** Returns the row for a transaction that makes these changes. */
   row(changes: readonly LeafChange[]): StorageWrite {
     this.#rows++;
-    return { store: "leaves", key: keyOf("row", this.#next++), value: encodeLeafRow(changes) };
+    return { store: "leaves", key: keyOf("row", this.#next++), value: encodeLeafRow(changes), isNew: true };
   }
 
   /** Starts a fold if one is due. Call it after each transaction. */
@@ -69,7 +69,10 @@ export class LeafJournal {
   }
 
   async #fold(): Promise<void> {
-    const { rows, stretches } = await this.#read();
+    // A scan may see some of the rows that are written meanwhile and miss others, so they are left for the next fold.
+    const end = keyOf("row", this.#next);
+    const { rows: found, stretches } = await this.#read();
+    const rows = found.filter(({ key }) => key < end);
     const before = new Map<number, Map<Leaf, Digest>>();
     for (const { key, changes } of stretches) {
       const sums = new Map<Leaf, Digest>();

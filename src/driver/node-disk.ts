@@ -7,6 +7,7 @@
 import { TabringError } from "../base/errors.ts";
 import type { Effect, NodeMeta, ReadRecord } from "../core/protocol/effect.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
+import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../wire/record.ts";
 import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
@@ -34,7 +35,6 @@ export interface NodeDiskHandlers {
 export class NodeDisk {
   readonly #storage: GroupCommit;
   readonly #handlers: NodeDiskHandlers;
-  readonly #commits = new Set<Promise<void>>();
   /** Why the disk refused the last records or hints; undefined if it stored them. */
   refusal: string | undefined;
 
@@ -44,46 +44,45 @@ export class NodeDisk {
   }
 
   /** Resolves with the node's own state, undefined at its first start. Rejects if the state is damaged. */
-  async open(): Promise<NodeMeta | undefined> {
-    await this.#storage.open();
+  async open(slicesPerSecond: () => number): Promise<NodeMeta | undefined> {
+    await this.#storage.open(slicesPerSecond);
     const [bytes] = await this.#storage.read([{ store: "meta", key: META_KEY }]);
     return bytes === undefined ? undefined : decodeMeta(bytes);
   }
 
-  async load({ ticket, reads }: EffectOf<"load">): Promise<void> {
-    let records: (ReadRecord | undefined)[];
-    try {
-      const values = await this.#storage.read(reads.map(({ store, address }) => ({ store, key: address })));
-      records = values.map((value) => (value === undefined ? undefined : decoded(value)));
-    } catch {
-      records = reads.map(() => "failed");
-    }
-    this.#handlers.ended({ kind: "loaded", ticket, records });
+  load({ ticket, reads }: EffectOf<"load">): void {
+    const keys = reads.map(({ store, address }) => ({ store, key: address }));
+    this.#storage.addRead(keys, (values) => {
+      const records =
+        values instanceof Error ? reads.map(() => "failed" as const) : values.map((value) => value && decoded(value));
+      this.#handlers.ended({ kind: "loaded", ticket, records });
+    });
   }
 
-  async store({ ticket, writes, durability }: EffectOf<"store">): Promise<void> {
-    const leaves = writes.filter((write) => write.store === "leaves");
-    const commit = this.#storage.commit(writes.flatMap(asStorageWrite), durability, leaves);
-    this.#commits.add(commit);
+  store({ ticket, writes, durability }: EffectOf<"store">): void {
+    const leaves: LeafChange[] = [];
+    const encoded: StorageWrite[] = [];
     // A full disk still takes removals and the node's own small state: they say nothing about its room.
-    const needsRoom = writes.some((write) => "record" in write && write.record !== null);
-    try {
-      await commit;
-      if (needsRoom) this.#setRefusal(undefined);
+    let needsRoom = false;
+    for (const write of writes) {
+      if (write.store === "leaves") leaves.push(write);
+      else if (write.store === "meta") encoded.push({ store: "meta", key: META_KEY, value: encodeMeta(write.meta) });
+      else {
+        encoded.push({ store: write.store, key: write.address, value: write.record && encodeRecord(write.record) });
+        needsRoom ||= write.record !== null;
+      }
+    }
+    this.#storage.addCommit(encoded, durability, leaves, (error) => {
+      if (needsRoom) this.#setRefusal(error?.message);
+      if (error !== undefined) return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message });
       this.#handlers.stored(writes);
       this.#handlers.ended({ kind: "stored", ticket });
-    } catch (error) {
-      const reason = asError(error).message;
-      if (needsRoom) this.#setRefusal(reason);
-      this.#handlers.ended({ kind: "storage-failed", ticket, reason });
-    } finally {
-      this.#commits.delete(commit);
-    }
+    });
   }
 
   async scan({ ticket, store, after, before, countMax, bytesMax }: EffectOf<"scan">): Promise<void> {
     try {
-      await Promise.allSettled(this.#commits);
+      await this.#storage.committed();
       const page = await this.#storage.scan(store, { after, before, countMax, bytesMax });
       const entries = page.entries.map(([address, bytes]) => ({ address, record: decoded(bytes) }));
       this.#handlers.ended({ kind: "scanned", ticket, entries, done: page.done });
@@ -106,7 +105,7 @@ export class NodeDisk {
   }
 
   async close(): Promise<void> {
-    await Promise.allSettled(this.#commits);
+    await this.#storage.committed();
     await this.#storage.close();
   }
 
@@ -124,11 +123,4 @@ function decoded(bytes: Uint8Array): ReadRecord {
     if (error instanceof TabringError) return "damaged";
     throw error;
   }
-}
-
-/** Changes of leaves are no writes of their own: group commit adds them to the transaction as one row. */
-function asStorageWrite(write: Writes[number]): StorageWrite[] {
-  if (write.store === "leaves") return [];
-  if (write.store === "meta") return [{ store: "meta", key: META_KEY, value: encodeMeta(write.meta) }];
-  return [{ store: write.store, key: write.address, value: write.record === null ? null : encodeRecord(write.record) }];
 }

@@ -15,6 +15,8 @@ export interface StorageWrite {
   readonly key: string;
   /** null removes the key. It is no error if the key does not exist. */
   readonly value: Uint8Array | null;
+  /** The writer knows that the key does not exist. A storage may use that to save work. */
+  readonly isNew?: boolean;
 }
 
 export interface StorageRead {
@@ -44,9 +46,9 @@ export type Durability = "relaxed" | "strict";
 export interface Storage {
   /**
    * Must resolve before any other call. Rejects with a `StorageError` that says what to do. Never waits forever
-   * for another tab.
+   * for another tab. A storage with background work asks `slicesPerSecond` how much of it the node admits now.
    */
-  open(): Promise<void>;
+  open(slicesPerSecond?: () => number): Promise<void>;
   /**
    * Returns one value for each read, in order; undefined if the key does not exist. A read sees all commits that
    * had resolved before it was called.
@@ -55,7 +57,8 @@ export interface Storage {
   /**
    * Applies all writes in order, or none. Resolves only when they are as durable as asked: after a transaction's
    * `complete`, not after a request's `success`. Commits take effect in the order of the calls. After a rejection
-   * with a `StorageError`, it is unknown whether the writes were applied.
+   * with a `StorageError`, it is unknown whether the writes were applied. A strict commit also flushes all earlier
+   * ones, even if it has no writes.
    */
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void>;
   /**

@@ -1,0 +1,262 @@
+/**
+ * A journal in front of a storage whose cost is by the record, as IndexedDB's is. A commit appends one packed row.
+ * All rows are also in memory, where they answer reads before the stores do. `meta` bypasses the journal, in the same
+ * transaction, because other tabs read it.
+ *
+ * A fold takes the oldest rows. It stores their writes that no later row has replaced, flushes, and then removes the
+ * rows. It may stop anywhere and be repeated. A key that is written often is hardly ever folded.
+ *
+ * Limits: `JOURNAL_LIMITS`. Group commit limits the calls that wait.
+ */
+
+import { StorageError } from "../base/errors.ts";
+import { JournalIndex } from "./journal-index.ts";
+import { type Entry, decodeRow, encodeRow, valueOf } from "./journal-row.ts";
+import type { Clock, Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+
+export const JOURNAL_LIMITS = {
+  /** Folding begins when the oldest row is this old, or when the rows weigh this much. */
+  foldAfterMs: 30_000,
+  foldAboveBytes: 64 * 1_048_576,
+  /** Above this weight, commits wait for folds. */
+  bytesMax: 80 * 1_048_576,
+  /** A fold takes no further row once it has this many writes or this weight. */
+  foldWrites: 128,
+  foldBytes: 1_048_576,
+};
+/** What a row and an entry weigh beside their bytes: they take memory, and time at the next start. */
+const ROW_WEIGHT = 2_048;
+const ENTRY_WEIGHT = 64;
+const FOLD_AGAIN_MS = 1_000;
+/** The number of the row that keeps room for a fold: on a full disk, a fold needs room before it frees any. */
+const RESERVE = 0;
+
+export type NumberedRow = readonly [number: number, row: Uint8Array];
+
+/** A storage with a place for numbered rows. Calls that touch the same data take effect in their order. */
+export interface RowStorage extends Storage {
+  /** Known after `open`. If false, the journal passes all calls on. */
+  readonly hasRows: boolean;
+  /** Like `commit`, with a row in the same transaction. Appends take effect in the order of the calls. */
+  append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void>;
+  /** In order. Both bounds are included, here and below. */
+  readRows(first: number, last: number): Promise<NumberedRow[]>;
+  removeRows(first: number, last: number): Promise<void>;
+}
+
+/** How a `RowStorage` refuses a write for which it has no room. Callers see a `StorageError`. */
+export class DiskFullError extends StorageError {}
+
+interface Row {
+  readonly number: number;
+  readonly entries: readonly Entry[];
+  readonly weight: number;
+  readonly dueAt: number;
+}
+
+export class Journal implements Storage {
+  readonly #storage: RowStorage;
+  readonly #clock: Clock;
+  readonly #limits: typeof JOURNAL_LIMITS;
+  #index: JournalIndex;
+  /** Oldest first. */
+  #rows: Row[] = [];
+  #weight = 0;
+  /** The last row whose append has begun; whose append has ended; and up to which memory agrees with the disk. */
+  #begun = 0;
+  #ended = 0;
+  #known = 0;
+  /** Otherwise the storage answers all calls, or refuses them. */
+  #isActive = false;
+  /** The disk has refused a write for lack of room, and the journal has not been empty since. */
+  #isFull = false;
+  #hasReserve = false;
+  /** Resolves when the last commit that waits for room has ended. */
+  #waiting: Promise<unknown> | undefined;
+  #folding: Promise<void> | undefined;
+  #slicesPerSecond = (): number => Infinity;
+  #pausedUntil = 0;
+  #armedFor = Infinity;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(storage: RowStorage, clock: Clock, limits = JOURNAL_LIMITS) {
+    this.#storage = storage;
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#index = new JournalIndex(storage);
+  }
+
+  async open(slicesPerSecond = this.#slicesPerSecond): Promise<void> {
+    this.#slicesPerSecond = slicesPerSecond;
+    await this.#storage.open();
+    if (this.#isActive || !this.#storage.hasRows) return;
+    this.#isActive = true;
+    try {
+      // These rows are due soon, so that short visits do not pile them up.
+      for (const [number, row] of await this.#storage.readRows(RESERVE + 1, Infinity))
+        this.#add(number, row, decodeRow(row), FOLD_AGAIN_MS);
+    } catch (error) {
+      // Without the rows, the stores would answer with old values.
+      await this.close();
+      throw error;
+    }
+    this.#begun = this.#ended = this.#known;
+    this.#schedule();
+  }
+
+  async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
+    if (this.#known < this.#ended) await this.#catchUp();
+    return (this.#isActive ? this.#index : this.#storage).read(reads);
+  }
+
+  async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
+    if (this.#known < this.#ended) await this.#catchUp();
+    return (this.#isActive ? this.#index : this.#storage).scan(store, range);
+  }
+
+  commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
+    if (!this.#isActive) return this.#storage.commit(writes, durability);
+    if (this.#waiting === undefined && !this.#mustWait) return this.#append(writes, durability);
+    const commit = this.#makeRoom(this.#waiting).then(() => this.#append(writes, durability));
+    const ended = (): void => {
+      if (this.#waiting === waiting) this.#waiting = undefined;
+    };
+    const waiting = (this.#waiting = commit.then(ended, ended));
+    return commit;
+  }
+
+  /** Leaves the rows for the next start: a page that is closing has no time to fold. */
+  async close(): Promise<void> {
+    if (this.#waiting !== undefined) await this.#waiting;
+    this.#isActive = false;
+    this.#cancelTimer?.();
+    await this.#storage.close();
+    this.#rows = [];
+    this.#index = new JournalIndex(this.#storage);
+  }
+
+  get #mustWait(): boolean {
+    return this.#known < this.#ended || this.#weight > (this.#isFull ? 0 : this.#limits.bytesMax);
+  }
+
+  async #makeRoom(earlier: Promise<unknown> | undefined): Promise<void> {
+    await earlier;
+    try {
+      while (this.#isActive && this.#mustWait) await (this.#known < this.#ended ? this.#catchUp() : this.#fold());
+    } catch (error) {
+      // A disk that has no room for a fold may still have room for this commit.
+      if (this.#known < this.#ended || this.#weight > this.#limits.bytesMax) throw error;
+    }
+  }
+
+  async #append(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
+    const packed = writes.filter(({ store }) => store !== "meta");
+    // Removals of keys that no row has need no row, so a full disk takes them.
+    if (packed.every((write) => write.value === null && this.#known === this.#begun && !this.#index.get(write)))
+      return await this.#storage.append(writes, durability);
+    const { row, entries } = encodeRow(packed);
+    const number = ++this.#begun;
+    const meta = writes.filter(({ store }) => store === "meta");
+    try {
+      await this.#storage.append(meta, durability, [number, row]);
+      if (this.#known === number - 1) this.#add(number, row, entries);
+    } catch (error) {
+      this.#onFailed(error);
+      throw error;
+    } finally {
+      this.#ended = Math.max(this.#ended, number);
+      this.#schedule();
+    }
+    if (!this.#hasReserve && !this.#isFull && this.#weight > this.#limits.foldBytes) this.#reserve();
+  }
+
+  #add(number: number, row: Uint8Array, entries: readonly Entry[], dueInMs = this.#limits.foldAfterMs): void {
+    const weight = row.length + ROW_WEIGHT + entries.length * ENTRY_WEIGHT;
+    for (const entry of entries) this.#index.add(entry);
+    this.#rows.push({ number, entries, weight, dueAt: this.#clock.now() + dueInMs });
+    this.#weight += weight;
+    this.#known = number;
+  }
+
+  /** A failed append may have stored its row. Reads must show what the next start will find, so the disk is asked. */
+  async #catchUp(): Promise<void> {
+    const last = this.#begun;
+    for (const [number, row] of await this.#storage.readRows(this.#known + 1, last))
+      if (number > this.#known) this.#add(number, row, decodeRow(row));
+    this.#known = Math.max(this.#known, last);
+    this.#schedule();
+  }
+
+  #reserve(): void {
+    this.#hasReserve = true;
+    // Twice a fold's weight, because its last row may exceed that. Random, because browsers compress what they store.
+    const noise = new Uint32Array(this.#limits.foldBytes >> 1).map(() => Math.random() * 2 ** 32);
+    this.#storage
+      .append([], "relaxed", [RESERVE, new Uint8Array(noise.buffer)])
+      .catch((error) => this.#onFailed(error));
+  }
+
+  #onFailed(error: unknown): void {
+    if (error instanceof DiskFullError && this.#weight > 0) this.#isFull = true;
+  }
+
+  /** Starts a fold if one is due, or sets the timer. Each commit calls it, because timers of hidden tabs are late. */
+  #schedule(): void {
+    const [oldest] = this.#rows;
+    if (!this.#isActive || oldest === undefined || this.#folding !== undefined) return;
+    const isUrgent = this.#isFull || this.#weight > this.#limits.foldAboveBytes;
+    const at = Math.max(this.#pausedUntil, isUrgent ? 0 : oldest.dueAt);
+    const delayMs = at - this.#clock.now();
+    if (delayMs <= 0) this.#fold().catch(() => undefined);
+    else if (at < this.#armedFor) {
+      this.#cancelTimer?.();
+      this.#armedFor = at;
+      this.#cancelTimer = this.#clock.after(delayMs, () => {
+        this.#armedFor = Infinity;
+        this.#schedule();
+      });
+    }
+  }
+
+  /** One fold at a time. Each is a slice of the node's background work. */
+  #fold(): Promise<void> {
+    const ended = (pauseMs: number): void => {
+      this.#folding = undefined;
+      this.#pausedUntil = this.#clock.now() + pauseMs;
+      this.#schedule();
+    };
+    return (this.#folding ??= this.#foldOldest().then(
+      () => ended(1_000 / this.#slicesPerSecond()),
+      (error: unknown) => {
+        this.#onFailed(error);
+        ended(FOLD_AGAIN_MS);
+        throw error;
+      },
+    ));
+  }
+
+  async #foldOldest(): Promise<void> {
+    if (this.#isFull) await this.#storage.removeRows(RESERVE, RESERVE);
+    const rows = this.#rows;
+    const latest: Entry[] = [];
+    let count = 0;
+    let weight = 0;
+    while (count < rows.length && latest.length < this.#limits.foldWrites && weight < this.#limits.foldBytes) {
+      const row = rows[count++]!;
+      weight += row.weight;
+      for (const entry of row.entries) if (this.#index.get(entry) === entry) latest.push(entry);
+    }
+    for (const entry of latest) entry.isNew = false;
+    // Strict even without writes: the rows may be flushed, so whatever replaces them must be flushed before they go.
+    await this.#storage.commit(
+      latest.map((entry) => ({ store: entry.store, key: entry.key, value: valueOf(entry) ?? null })),
+      "strict",
+    );
+    const isLast = count === rows.length;
+    await this.#storage.removeRows(isLast ? RESERVE : rows[0]!.number, rows[count - 1]!.number);
+    for (const entry of latest) this.#index.drop(entry);
+    rows.splice(0, count);
+    this.#weight -= weight;
+    if (isLast) this.#isFull = this.#hasReserve = false;
+  }
+}
