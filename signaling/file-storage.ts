@@ -55,6 +55,7 @@ interface WaitingCommit {
 }
 
 export class FileStorage implements Storage {
+  readonly takesViews = true;
   readonly #folder: string;
   readonly #logPath: string;
   readonly #nextPath: string;

@@ -11,10 +11,12 @@ const NEEDS_ROOM: ReadonlySet<StoreName> = new Set(["records", "hints", "history
 
 export class FaultyStorage implements Storage {
   readonly #storage: Storage;
+  readonly takesViews: boolean | undefined;
   isFull = false;
 
   constructor(storage: Storage) {
     this.#storage = storage;
+    this.takesViews = storage.takesViews;
   }
 
   open: Storage["open"] = (slicesPerSecond) => this.#storage.open(slicesPerSecond);

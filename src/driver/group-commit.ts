@@ -39,7 +39,7 @@ interface Commit extends Call<StorageWrite, undefined> {
 }
 type Read = Call<StorageRead, Values>;
 
-/** Runs waiting calls in groups, in order. There is no timer: a single call starts in the next microtask. */
+/** Runs waiting calls in groups, in order. There is no timer: a single call starts in the same task. */
 class Groups<Waiting extends Call<unknown, never>> {
   readonly #runningMax: number;
   readonly #run: (group: readonly Waiting[]) => Promise<void>;
@@ -58,10 +58,13 @@ class Groups<Waiting extends Call<unknown, never>> {
     this.waitingBytes += call.bytes;
     if (this.#startDue) return;
     this.#startDue = true;
-    void Promise.resolve().then(() => {
-      this.#startDue = false;
-      this.#start();
-    });
+    // Two microtasks: the frames of this turn leave in the first, so that peers work while the transaction starts.
+    void Promise.resolve()
+      .then()
+      .then(() => {
+        this.#startDue = false;
+        this.#start();
+      });
   }
 
   /** Resolves when the calls that were added so far have ended. */

@@ -55,6 +55,7 @@ interface Row {
 }
 
 export class Journal implements Storage {
+  readonly takesViews = true;
   readonly #storage: RowStorage;
   readonly #clock: Clock;
   readonly #limits: typeof JOURNAL_LIMITS;

@@ -37,13 +37,15 @@ export class LeafJournal {
 
   /** Returns all sums that are not 0. Rejects if the storage does. */
   async load(): Promise<{ leaf: Leaf; digest: Digest }[]> {
-    const sums = new Map<Leaf, Digest>();
+    const sums: Sums = new Map();
     const { rows, stretches } = await this.#read();
-    for (const { changes } of [...stretches, ...rows]) apply(sums, changes);
+    for (const { bytes } of [...stretches, ...rows]) apply(sums, decoded(bytes));
     const last = rows.at(-1);
     if (last !== undefined) this.#next = Math.max(this.#next, numberOf(last.key) + 1);
     this.#rows = rows.length;
-    return [...sums].flatMap(([leaf, digest]) => (digest === 0 ? [] : [{ leaf, digest }]));
+    const leaves: { leaf: Leaf; digest: Digest }[] = [];
+    for (const [stretch, digests] of sums) eachSum(stretch, digests, (leaf, digest) => leaves.push({ leaf, digest }));
+    return leaves;
   }
 
   /** Returns the row for a transaction that makes these changes. */
@@ -73,23 +75,15 @@ export class LeafJournal {
     const end = keyOf("row", this.#next);
     const { rows: found, stretches } = await this.#read();
     const rows = found.filter(({ key }) => key < end);
-    const before = new Map<number, Map<Leaf, Digest>>();
-    for (const { key, changes } of stretches) {
-      const sums = new Map<Leaf, Digest>();
-      apply(sums, changes);
-      before.set(numberOf(key), sums);
-    }
+    const changed = rows.map(({ bytes }) => decoded(bytes));
     const touched = new Set<number>();
-    for (const { changes } of rows)
-      for (const change of changes) {
-        const stretch = Math.floor(change.leaf / STRETCH);
-        touched.add(stretch);
-        apply(before.get(stretch) ?? before.set(stretch, new Map()).get(stretch)!, [change]);
-      }
-    const writes: StorageWrite[] = [...touched].map((stretch) => {
-      const changes = [...before.get(stretch)!].flatMap(([leaf, digest]): LeafChange[] =>
-        digest === 0 ? [] : [{ leaf, change: "set", digest }],
-      );
+    for (const changes of changed) for (const { leaf } of changes) touched.add(Math.floor(leaf / STRETCH));
+    const sums: Sums = new Map();
+    for (const { key, bytes } of stretches) if (touched.has(numberOf(key))) apply(sums, decoded(bytes));
+    for (const changes of changed) apply(sums, changes);
+    const writes: StorageWrite[] = [...sums].map(([stretch, digests]) => {
+      const changes: LeafChange[] = [];
+      eachSum(stretch, digests, (leaf, digest) => changes.push({ leaf, change: "set", digest }));
       return {
         store: "leaves",
         key: keyOf("stretch", stretch),
@@ -111,8 +105,7 @@ export class LeafJournal {
         countMax: ROWS_PER_SCAN,
         bytesMax: BYTES_PER_SCAN,
       });
-      for (const [key, bytes] of page.entries)
-        (key.startsWith("row") ? rows : stretches).push({ key, changes: decoded(bytes) });
+      for (const [key, bytes] of page.entries) (key.startsWith("row") ? rows : stretches).push({ key, bytes });
       const last = page.entries.at(-1);
       if (page.done || last === undefined) return { rows, stretches };
       after = last[0];
@@ -122,8 +115,11 @@ export class LeafJournal {
 
 interface Row {
   readonly key: string;
-  readonly changes: readonly LeafChange[];
+  readonly bytes: Uint8Array;
 }
+
+/** By stretch. A map by leaf would take most of the time that a large store needs to open. */
+type Sums = Map<number, Float64Array>;
 
 function decoded(bytes: Uint8Array): readonly LeafChange[] {
   try {
@@ -134,9 +130,17 @@ function decoded(bytes: Uint8Array): readonly LeafChange[] {
   }
 }
 
-function apply(sums: Map<Leaf, Digest>, changes: readonly LeafChange[]): void {
-  for (const { leaf, change, digest } of changes)
-    sums.set(leaf, change === "set" ? digest : addDigests(sums.get(leaf) ?? 0, digest));
+function apply(sums: Sums, changes: readonly LeafChange[]): void {
+  for (const { leaf, change, digest } of changes) {
+    const stretch = Math.floor(leaf / STRETCH);
+    let digests = sums.get(stretch);
+    if (digests === undefined) sums.set(stretch, (digests = new Float64Array(STRETCH)));
+    digests[leaf % STRETCH] = change === "set" ? digest : addDigests(digests[leaf % STRETCH]!, digest);
+  }
+}
+
+function eachSum(stretch: number, digests: Float64Array, take: (leaf: Leaf, digest: Digest) => void): void {
+  for (let i = 0; i < STRETCH; i++) if (digests[i] !== 0) take(stretch * STRETCH + i, digests[i]!);
 }
 
 function keyOf(kind: "row" | "stretch", number: number): string {

@@ -129,6 +129,7 @@ export class MemoryDisk {
 }
 
 export class MemoryStorage implements Storage {
+  readonly takesViews = true;
   readonly disk: MemoryDisk;
   readonly #bytesMax: number;
   #state: "new" | "open" | "closed" = "new";

@@ -5,10 +5,11 @@
  */
 
 import { TabringError } from "../base/errors.ts";
+import { Slab } from "../base/slab.ts";
 import type { Effect, NodeMeta, ReadRecord } from "../core/protocol/effect.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../wire/record.ts";
+import { decodeMeta, decodeRecord, encodeMeta, lendRecord } from "../wire/record.ts";
 import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";
@@ -35,12 +36,15 @@ export interface NodeDiskHandlers {
 export class NodeDisk {
   readonly #storage: GroupCommit;
   readonly #handlers: NodeDiskHandlers;
+  readonly #slab: Slab | undefined;
+  #storesUnderWay = 0;
   /** Why the disk refused the last records or hints; undefined if it stored them. */
   refusal: string | undefined;
 
   constructor(storage: Storage, handlers: NodeDiskHandlers) {
     this.#storage = new GroupCommit(storage);
     this.#handlers = handlers;
+    this.#slab = storage.takesViews === true ? new Slab() : undefined;
   }
 
   /** Resolves with the node's own state, undefined at its first start. Rejects if the state is damaged. */
@@ -68,11 +72,18 @@ export class NodeDisk {
       if (write.store === "leaves") leaves.push(write);
       else if (write.store === "meta") encoded.push({ store: "meta", key: META_KEY, value: encodeMeta(write.meta) });
       else {
-        encoded.push({ store: write.store, key: write.address, value: write.record && encodeRecord(write.record) });
+        const lent = write.record && lendRecord(write.record);
+        encoded.push({
+          store: write.store,
+          key: write.address,
+          value: lent && (this.#slab?.copy(lent) ?? lent.slice()),
+        });
         needsRoom ||= write.record !== null;
       }
     }
+    this.#storesUnderWay++;
     this.#storage.addCommit(encoded, durability, leaves, (error) => {
+      if (--this.#storesUnderWay === 0) this.#slab?.reuse();
       if (needsRoom) this.#setRefusal(error?.message);
       if (error !== undefined) return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message });
       this.#handlers.stored(writes);

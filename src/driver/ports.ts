@@ -44,6 +44,8 @@ export type Durability = "relaxed" | "strict";
 
 /** Ordered byte storage of one node. Keys sort by UTF-16 code units. */
 export interface Storage {
+  /** It copies what it keeps, so written values may be views into a shared buffer. Otherwise each has its own. */
+  readonly takesViews?: boolean | undefined;
   /**
    * Must resolve before any other call. Rejects with a `StorageError` that says what to do. Never waits forever
    * for another tab. A storage with background work asks `slicesPerSecond` how much of it the node admits now.

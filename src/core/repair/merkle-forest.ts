@@ -28,6 +28,8 @@ export const DEPTH = 3;
 export const LEAVES_PER_PARTITION = FANOUT ** DEPTH;
 export const LEAVES_MAX = PARTITIONS_MAX * LEAVES_PER_PARTITION;
 
+/** The nodes on each level of a tree. A power in their place would be most of the cost of a change. */
+const WIDTHS = [1, FANOUT, FANOUT ** 2, FANOUT ** 3] as const;
 /** Where each level starts in the array of a tree. */
 const OFFSETS = [0, 1, 1 + FANOUT, 1 + FANOUT + FANOUT ** 2] as const;
 const NUMBERS = 1 + FANOUT + FANOUT ** 2 + FANOUT ** 3;
@@ -98,7 +100,7 @@ export class MerkleForest {
   }
 
   digest(level: number, index: number): Digest {
-    const partition = Math.floor(index / FANOUT ** level);
+    const partition = Math.floor(index / WIDTHS[level]!);
     return this.#trees.get(partition)?.[place(level, index, partition)] ?? 0;
   }
 
@@ -264,5 +266,5 @@ export class MerkleForest {
 }
 
 function place(level: number, index: number, partition: Partition): number {
-  return OFFSETS[level]! + index - partition * FANOUT ** level;
+  return OFFSETS[level]! + index - partition * WIDTHS[level]!;
 }
