@@ -9,9 +9,9 @@
  * simple-peer is loaded for the first connection, or by `preloadWebRtc`. If that fails, so does the connection.
  */
 
+import { sha256 } from "@noble/hashes/sha2.js";
 import type SimplePeer from "simple-peer/simplepeer.min.js";
 import { fromHex } from "../base/bytes.ts";
-import { sha256 } from "../base/sha256.ts";
 import { type LinkOptions, LOW_WATER_BYTES } from "../wire/link.ts";
 import { deadline, pageClock } from "./page-clock.ts";
 import { parseRtcSignal, type RtcSignal } from "./signal-payload.ts";

@@ -9,37 +9,24 @@
  * signals are rebuilt field by field.
  */
 
-import * as v from "valibot";
+import { fitting, integer, object, or, text, variant } from "../wire/shapes.ts";
 
-const description = v.pipe(v.string(), v.minLength(1), v.maxLength(12_000));
-const rtcSignal = v.variant("type", [
-  v.object({ type: v.literal("offer"), sdp: description }),
-  v.object({ type: v.literal("answer"), sdp: description }),
-  v.object({
-    type: v.literal("candidate"),
-    candidate: v.object({
-      candidate: v.pipe(v.string(), v.maxLength(1_024)),
-      sdpMLineIndex: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(255))),
-      sdpMid: v.nullable(v.pipe(v.string(), v.maxLength(64))),
-    }),
-  }),
-]);
-const signalPayload = v.object({
-  sequence: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
-  signal: v.variant("type", [
-    v.object({ type: v.literal("knock") }),
-    v.object({ type: v.literal("want") }),
-    ...rtcSignal.options,
-  ]),
+const description = { sdp: text(1, 12_000) };
+const candidate = object({
+  candidate: text(0, 1_024),
+  sdpMLineIndex: or(null, integer(0, 255)),
+  sdpMid: or(null, text(0, 64)),
 });
+const ofBrowser = { offer: description, answer: description, candidate: { candidate } };
+const rtcSignal = variant(ofBrowser);
+const signalPayload = object({ sequence: integer(0), signal: variant({ knock: {}, want: {}, ...ofBrowser }) });
 
 /** The signals that the browser itself makes. */
-export type RtcSignal = v.InferOutput<typeof rtcSignal>;
-export type SignalPayload = v.InferOutput<typeof signalPayload>;
+export type RtcSignal = ReturnType<typeof rtcSignal>;
+export type SignalPayload = ReturnType<typeof signalPayload>;
 
 export function parseRtcSignal(data: unknown): RtcSignal | undefined {
-  const result = v.safeParse(rtcSignal, data);
-  return result.success ? result.output : undefined;
+  return fitting(rtcSignal, data);
 }
 
 export function parseSignalPayload(text: string): SignalPayload | undefined {
@@ -49,8 +36,7 @@ export function parseSignalPayload(text: string): SignalPayload | undefined {
   } catch {
     return undefined;
   }
-  const result = v.safeParse(signalPayload, parsed);
-  return result.success ? result.output : undefined;
+  return fitting(signalPayload, parsed);
 }
 
 export function formatSignalPayload(payload: SignalPayload): string {

@@ -12,6 +12,9 @@
  */
 
 import { equalBytes } from "@noble/ciphers/utils.js";
+import { hkdf } from "@noble/hashes/hkdf.js";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
 import { assert, unreachable } from "../base/assert.ts";
 import { fromHex, toHex, utf8Decode, utf8Encode } from "../base/bytes.ts";
 import {
@@ -21,7 +24,6 @@ import {
   TabringError,
   WrongSecretError,
 } from "../base/errors.ts";
-import { hkdf, hmac, sha256 } from "../base/sha256.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import {

@@ -5,10 +5,10 @@
  *     server news    2 | JSON        (`link-payload.ts` has the kinds 0 and 1)
  */
 
-import * as v from "valibot";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
-import { isNodeId, type NodeId } from "../core/protocol/identifiers.ts";
+import type { NodeId } from "../core/protocol/identifiers.ts";
 import { malformed } from "./primitives.ts";
+import { fitting, list, node, object, or, type Shape, text, where } from "./shapes.ts";
 
 /** Older builds close a link that carries news. */
 export const NEWS_SINCE_PROTOCOL = 3;
@@ -16,24 +16,29 @@ export const NEWS_SINCE_PROTOCOL = 3;
 export const SERVERS_MAX = 8;
 const SERVER_NEWS = 2;
 
-const text = v.pipe(v.string(), v.maxLength(2_048));
-const iceUrl = v.pipe(text, v.regex(/^(stun|turn)s?:[^\s/]+$/));
-const iceServer = v.pipe(
-  v.object({
-    urls: v.union([iceUrl, v.pipe(v.array(iceUrl), v.minLength(1), v.maxLength(16))]),
-    username: v.optional(text),
-    credential: v.optional(text),
-  }),
+const CHARACTERS_MAX = 2_048;
+const iceUrl = text(1, CHARACTERS_MAX, /^(stun|turn)s?:[^\s/]+$/);
+const iceUrls = where(list(16, iceUrl), ({ length }) => length > 0);
+const oneOrMore: Shape<string | string[]> = (given, path) => (Array.isArray(given) ? iceUrls : iceUrl)(given, path);
+const login = or(undefined, text(0, CHARACTERS_MAX));
+const iceServer = where(
+  object({ urls: oneOrMore, username: login, credential: login }),
   // Browsers make no connection at all if a TURN server lacks these.
-  v.check(
-    ({ urls, username = "", credential = "" }) =>
-      (username !== "" && credential !== "") || [urls].flat().every((url) => url.startsWith("stun")),
-  ),
+  ({ urls, username = "", credential = "" }) =>
+    (username !== "" && credential !== "") || [urls].flat().every((url) => url.startsWith("stun")),
 );
-const iceServers = v.pipe(v.array(iceServer), v.maxLength(16));
-const node = v.custom<NodeId>((input) => typeof input === "string" && isNodeId(input));
-const address = v.pipe(text, v.regex(/^wss?:\/\/[^\s#]+$/), v.url());
-const news = v.object({ iceServers, servers: v.pipe(v.array(v.object({ node, address })), v.maxLength(SERVERS_MAX)) });
+const iceServers = list(16, iceServer);
+const address = where(text(1, CHARACTERS_MAX, /^wss?:\/\/[^\s#]+$/), isUrl);
+const news = object({ iceServers, servers: list(SERVERS_MAX, object({ node, address })) });
+
+/** Older browsers lack `URL.canParse`. */
+function isUrl(given: string): boolean {
+  try {
+    return new URL(given).host !== "";
+  } catch {
+    return false;
+  }
+}
 
 /** A STUN or TURN server, as `RTCPeerConnection` takes it. */
 export interface IceServer {
@@ -56,8 +61,7 @@ export const ICE_SERVERS_WANTED =
 
 /** A copy of a valid list; undefined for anything else. */
 export function parseIceServers(given: unknown): IceServer[] | undefined {
-  const parsed = v.safeParse(iceServers, given);
-  return parsed.success ? (parsed.output as IceServer[]) : undefined;
+  return fitting(iceServers, given) as IceServer[] | undefined;
 }
 
 /** The option `iceServers` of a store or a server. */
@@ -67,7 +71,7 @@ export const ICE_OPTION = {
 };
 
 export function isServerAddress(given: unknown): given is string {
-  return v.is(address, given);
+  return fitting(address, given) !== undefined;
 }
 
 /** Whether an address leads every device to itself. */
@@ -83,7 +87,7 @@ export function encodeServerNews(told: ServerNews): Uint8Array {
 export function decodeServerNews(message: Uint8Array): ServerNews | undefined {
   if (message[0] !== SERVER_NEWS) return undefined;
   try {
-    return v.parse(news, JSON.parse(utf8Decode(message.subarray(1)) ?? "")) as ServerNews;
+    return news(JSON.parse(utf8Decode(message.subarray(1)) ?? ""), []) as ServerNews;
   } catch {
     throw malformed("they are no news of a server");
   }

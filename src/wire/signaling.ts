@@ -11,10 +11,9 @@
  * unknown fields are never passed on.
  */
 
-import * as v from "valibot";
 import { LoneSurrogateError, utf8Length } from "../base/bytes.ts";
 import { OversizedError, ProtocolVersionError } from "../base/errors.ts";
-import { isNodeId, type NodeId } from "../core/protocol/identifiers.ts";
+import type { NodeId } from "../core/protocol/identifiers.ts";
 import {
   finishEncoding,
   malformed,
@@ -26,6 +25,7 @@ import {
   writeByte,
   writeRaw,
 } from "./primitives.ts";
+import { fitting, integer, list, Misfit, node, object, oneOf, or, type Shape, text, variant } from "./shapes.ts";
 import { NODE_BYTES, nodeId } from "./values.ts";
 
 /** The version of these messages and envelopes. Both ends must use the same. */
@@ -55,58 +55,50 @@ export const signalingErrorCodes = [
 ] as const;
 export type SignalingErrorCode = (typeof signalingErrorCodes)[number];
 
-const node = v.custom<NodeId>((input) => typeof input === "string" && isNodeId(input), "no node id");
-const session = v.pipe(v.string(), v.minLength(1), v.maxLength(64));
-const payload = v.pipe(v.string(), v.maxLength(PAYLOAD_CHARACTERS_MAX));
+const session = text(1, 64);
+const payload = text(0, PAYLOAD_CHARACTERS_MAX);
+const protocol = oneOf(SIGNALING_PROTOCOL);
 
-const join = v.strictObject({
-  type: v.literal("join"),
-  protocol: v.literal(SIGNALING_PROTOCOL),
-  cluster: v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{1,64}$/, "no cluster name")),
-  node,
-});
 /** A greeting of another protocol version may have other fields, so the version is checked first. */
-const anyGreeting = v.object({
-  type: v.picklist(["join", "here"]),
-  protocol: v.pipe(v.number(), v.safeInteger()),
-});
-const clientMessage = v.variant("type", [
-  join,
-  v.strictObject({ type: v.literal("signal"), to: node, session, payload }),
-  v.strictObject({ type: v.literal("leave") }),
-]);
+const anyGreeting = object({ type: oneOf("join", "here"), protocol: integer() });
+const clientMessage = variant(
+  {
+    join: { protocol, cluster: text(1, Infinity, /^[A-Za-z0-9_-]{1,64}$/), node },
+    signal: { to: node, session, payload },
+    leave: {},
+  },
+  "refused",
+);
 
-const serverMessage = v.variant("type", [
-  v.strictObject({
-    type: v.literal("joined"),
-    node,
-    /** The nodes present in the room. */
-    members: v.pipe(v.array(node), v.maxLength(ROOM_MEMBERS_MAX)),
-    /** The server's own node in this cluster, if it has one. */
-    seed: v.nullable(node),
-  }),
-  v.strictObject({ type: v.literal("present"), node }),
-  v.strictObject({ type: v.literal("absent"), node }),
-  v.strictObject({ type: v.literal("signal"), from: node, session, payload }),
-  v.strictObject({ type: v.literal("undeliverable"), to: node, session }),
-  v.strictObject({
-    type: v.literal("error"),
-    code: v.picklist(signalingErrorCodes),
-    message: v.pipe(v.string(), v.maxLength(1_024)),
-  }),
-]);
+const serverMessage = variant(
+  {
+    joined: {
+      node,
+      /** The nodes present in the room. */
+      members: list(ROOM_MEMBERS_MAX, node),
+      /** The server's own node in this cluster, if it has one. */
+      seed: or(null, node),
+    },
+    present: { node },
+    absent: { node },
+    signal: { from: node, session, payload },
+    undeliverable: { to: node, session },
+    error: { code: oneOf(...signalingErrorCodes), message: text(0, 1_024) },
+  },
+  "refused",
+);
 
-const roomMessage = v.variant("type", [
-  v.strictObject({ type: v.literal("here"), protocol: v.literal(SIGNALING_PROTOCOL), node }),
-  v.strictObject({ type: v.literal("signal"), from: node, to: node, session, payload }),
-]);
+const roomMessage = variant(
+  { here: { protocol, node }, signal: { from: node, to: node, session, payload } },
+  "refused",
+);
 
 /** From a tab to the server. */
-export type ClientMessage = v.InferOutput<typeof clientMessage>;
+export type ClientMessage = ReturnType<typeof clientMessage>;
 /** From the server to a tab. */
-export type ServerMessage = v.InferOutput<typeof serverMessage>;
+export type ServerMessage = ReturnType<typeof serverMessage>;
 /** From a tab to all tabs of the same browser in the same room. */
-export type RoomMessage = v.InferOutput<typeof roomMessage>;
+export type RoomMessage = ReturnType<typeof roomMessage>;
 
 /** @throws MalformedMessageError, OversizedError, or ProtocolVersionError for a `join` of another protocol. */
 export function parseClientMessage(text: string): ClientMessage {
@@ -159,8 +151,8 @@ export function decodeRelay(envelope: Uint8Array): { node: NodeId; bytes: Uint8A
 
 function greeted(text: string): unknown {
   const parsed = parseJson(text);
-  const greeting = v.safeParse(anyGreeting, parsed);
-  if (greeting.success) demandProtocol(greeting.output.protocol);
+  const greeting = fitting(anyGreeting, parsed);
+  if (greeting !== undefined) demandProtocol(greeting.protocol);
   return parsed;
 }
 
@@ -188,12 +180,15 @@ function demandProtocol(theirs: number): void {
   if (theirs !== SIGNALING_PROTOCOL) throw new ProtocolVersionError(`${SIGNALING_PROTOCOL}`, `${theirs}`);
 }
 
-function validate<Schema extends v.GenericSchema>(schema: Schema, parsed: unknown): v.InferOutput<Schema> {
-  const result = v.safeParse(schema, parsed, { abortEarly: true });
-  if (result.success) return result.output;
-  const [issue] = result.issues;
-  const place = v.getDotPath(issue);
-  if (issue.type === "max_length" && place !== null)
-    throw new OversizedError(`The field ${place} is too long. The message was dropped and changed nothing.`);
-  throw malformed(place === null ? "no such message" : `the field ${place.slice(0, 64)} is missing, wrong or unknown`);
+function validate<T>(shape: Shape<T>, parsed: unknown): T {
+  try {
+    return shape(parsed, []);
+  } catch (error) {
+    if (!(error instanceof Misfit)) throw error;
+    if (error.path.length === 0) throw malformed("no such message");
+    const place = error.path.join(".");
+    if (error.isTooLong)
+      throw new OversizedError(`The field ${place} is too long. The message was dropped and changed nothing.`);
+    throw malformed(`the field ${place.slice(0, 64)} is missing, wrong or unknown`);
+  }
 }

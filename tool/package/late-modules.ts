@@ -13,8 +13,6 @@ import { type Edit, type Source, type Sources, edited, importOf, nameOf, parse, 
 
 /** A page uses little or nothing of these at the start. They have no state, so late files get copies. */
 const COPIED = new Set(["src/core/backup/partition-reader.js", "src/core/load/load-plan.js"]);
-/** Only late files use these, but they import packages that a page has at the start. */
-const PASSED = new Set(["src/base/sha256.js", "src/browser/signal-payload.js"]);
 
 const beside = (path: string, kind: "load" | "late"): string => path.replace(/js$/, `${kind}.js`);
 const specifier = (from: string, to: string): string => `"./${posix.relative(posix.dirname(from), to)}"`;
@@ -47,8 +45,7 @@ export async function lateFiles(
   atStart: ReadonlySet<string>,
   path: string,
 ): Promise<[path: string, text: string][]> {
-  const isPassed = (id: string): boolean =>
-    !COPIED.has(id) && (atStart.has(id) || PASSED.has(id) || id.endsWith(".load.js"));
+  const isPassed = (id: string): boolean => !COPIED.has(id) && (atStart.has(id) || id.endsWith(".load.js"));
   const { text, program } = parse(path, await bundled(files, path, isPassed));
   const imports: string[] = [];
   const packages: string[] = [];
