@@ -108,6 +108,7 @@ async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
     await clock.during(member.rewind("notes", before)),
     await clock.during(member.plan({ kind: "move" })),
     await clock.during(member.inspector.recordsOf("notes/today")),
+    [member, light].map(({ inspector, status }) => [inspector.view, status]),
   ];
   expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
   await cluster.close();

@@ -5,11 +5,13 @@ import { transformWithOxc } from "vite";
 import { inlinedConstants } from "./constants.ts";
 import { ENTRIES } from "./entries.ts";
 import { lateFiles, lateImports, loadedWith } from "./late-modules.ts";
+import { shortNames, shortened } from "./short-names.ts";
 import { type Edit, ROOT, type Source, type Sources, edited, importOf, nameOf, parse, replacing } from "./syntax.ts";
 
 /** The text of each module, by its path in `dist`. */
 export async function compile(): Promise<Map<string, string>> {
-  const modules = await readModules();
+  const modules = await readModules(ENTRIES.map((entry) => entry.replace(/ts$/, "js")));
+  const names = shortNames(await readModules(ENTRIES), ENTRIES);
   const files = new Map<string, string>();
   const allLate = new Set<string>();
   for (const module of modules.values()) {
@@ -17,7 +19,12 @@ export async function compile(): Promise<Map<string, string>> {
     for (const path of late) allLate.add(path);
     files.set(
       module.path,
-      edited(module.text, [...edits, ...withoutMemory(module), ...inlinedConstants(modules, module)]),
+      edited(module.text, [
+        ...edits,
+        ...withoutMemory(module),
+        ...inlinedConstants(modules, module),
+        ...shortened(names, module),
+      ]),
     );
   }
   const atStart = loadedWith(modules, "src/index.js");
@@ -25,14 +32,15 @@ export async function compile(): Promise<Map<string, string>> {
   return files;
 }
 
-/** The entries and all that they import, without types. */
-async function readModules(): Promise<Sources> {
+/** The entries and all that they import. A path that ends in `.js` is read without its types. */
+async function readModules(entries: readonly string[]): Promise<Sources> {
   const modules = new Map<string, Source>();
-  const paths = new Set(ENTRIES.map((entry) => entry.replace(/ts$/, "js")));
+  const paths = new Set(entries);
   const options = { target: "es2022", sourcemap: false, typescript: { rewriteImportExtensions: true } };
   for (const path of paths) {
     const file = ROOT + path.replace(/js$/, "ts");
-    const module = parse(path, (await transformWithOxc(readFileSync(file, "utf8"), file, options)).code);
+    const text = readFileSync(file, "utf8");
+    const module = parse(path, path.endsWith(".ts") ? text : (await transformWithOxc(text, file, options)).code);
     modules.set(path, module);
     for (const node of module.nodes) {
       const from = importOf(node, path) ?? "";
