@@ -6,10 +6,8 @@
 import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
 import { defaultParameters } from "../src/core/protocol/config.ts";
-import { provideCodec } from "../src/driver/message-codec.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
-import * as codec from "../src/wire/codec.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { keepCertificate, ownCertificate } from "./certificate.ts";
 import { ClusterRooms } from "./cluster-rooms.ts";
@@ -108,7 +106,6 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     });
     transport.handOut(firstIceServers);
     const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
-    provideCodec(codec);
     const store = new TabringStore({
       node,
       cluster,

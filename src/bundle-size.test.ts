@@ -66,14 +66,12 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
   const start = loadedWith(chunks, "core/node.js");
   const bytes = {
     start: bytesOf(start),
-    linked: bytesOf(
-      loadedWith(chunks, "core/node.js", "webrtc-transport.late.js", "codec.late.js", "simplepeer.min.js"),
-    ),
+    linked: bytesOf(loadedWith(chunks, "core/node.js", "webrtc-transport.late.js", "simplepeer.min.js")),
     all: bytesOf(chunks),
   };
   await annotate(JSON.stringify(bytes));
   const later =
-    /simplepeer|\/(codec|archive|rewind|partition-reader|light-client|presence|yjs)\.(?!load)|\/src\/(sim|lab|paper)\//;
+    /simplepeer|\/(archive|rewind|partition-reader|light-client|presence|yjs)\.(?!load)|\/src\/(sim|lab|paper)\//;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(120_000);
   expect(bytes.linked).toBeLessThanOrEqual(167_000);

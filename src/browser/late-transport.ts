@@ -9,7 +9,6 @@
 
 import type { Lane } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { loadCodec } from "../driver/message-codec.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import type { Transport, TransportHandlers } from "../driver/ports.ts";
 import type { Cut } from "./cuttable-channel.ts";
@@ -19,11 +18,9 @@ import type { WebRtcTransport, WebRtcTransportOptions } from "./webrtc-transport
 
 const LOAD_MS = 5_000;
 
-const transportCode = onDemand("links", () => import("./webrtc-transport.ts"));
-const linkCode: typeof transportCode = async () => (await Promise.all([transportCode(), loadCodec()]))[0];
+const linkCode = onDemand("links", () => import("./webrtc-transport.ts"));
 
 export class LateTransport implements Transport {
-  readonly loadsCodec = true;
   readonly borrowsBytes = true;
   readonly #options: WebRtcTransportOptions;
   readonly #code: typeof linkCode;

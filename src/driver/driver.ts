@@ -26,10 +26,9 @@ import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
 import type { PartitionReader } from "../core/backup/partition-reader.ts";
 import type { LightClient } from "../core/light-client.ts";
 import { MemberNode, type NodeView } from "../core/node.ts";
-import type { decodeMessage } from "../wire/codec.ts";
+import { decodeMessage, encodeMessage, lendMessage } from "../wire/codec.ts";
 import { type DistributedOmit, FreezableInput, type Happening } from "./freezable-input.ts";
 import type { DiskRecords } from "./disk-records.ts";
-import { hasCodec, loadCodec, messageCodec } from "./message-codec.ts";
 import { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
@@ -139,7 +138,6 @@ export class Driver {
       this.#node instanceof MemberNode ? this.#node.slicesPerSecond : Infinity,
     );
     const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
-    if (!hasCodec() && transport.loadsCodec !== true) await loadCodec();
     // If it was closed meanwhile, nothing would close the links.
     if (this.#closed) throw notOpenError();
     const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [] };
@@ -357,7 +355,7 @@ export class Driver {
   #onReceived(peer: NodeId, bytes: Uint8Array): void {
     let decoded: ReturnType<typeof decodeMessage>;
     try {
-      decoded = messageCodec().decodeMessage(bytes);
+      decoded = decodeMessage(bytes);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
       this.#options.onRefused?.(error, peer);
@@ -473,11 +471,9 @@ export class Driver {
 
   /** A record that has outgrown the largest message is not sent; the request that waits for it times out. */
   #send({ to, epoch, lane, message, protocol }: Effect & { kind: "send" }): void {
-    // There is no link yet, so the transport would drop it.
-    if (!hasCodec()) return;
     try {
       const { transport } = this.#options;
-      const encode = transport.borrowsBytes === true ? messageCodec().lendMessage : messageCodec().encodeMessage;
+      const encode = transport.borrowsBytes === true ? lendMessage : encodeMessage;
       transport.send(to, encode(message, epoch, protocol), lane);
     } catch (error) {
       if (!(error instanceof OversizedError)) throw error;

@@ -7,11 +7,8 @@ import { FaultyTransport } from "./faulty-transport.ts";
 import { encodeMessage } from "../wire/codec.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
-import { loadCodec } from "./message-codec.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 import { describeTransportContract } from "./transport-contract.ts";
-
-await loadCodec();
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];

@@ -12,8 +12,8 @@
 import type { Lane } from "../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Message } from "../core/protocol/message.ts";
+import { decodeMessage } from "../wire/codec.ts";
 import { DelayLine } from "./delay-line.ts";
-import { messageCodec } from "./message-codec.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 
 export const CAUGHT_MAX = 64;
@@ -53,10 +53,6 @@ export class FaultyTransport implements Transport {
     this.#random = random;
     this.#onCaught = onCaught;
     this.#late = new DelayLine(clock);
-  }
-
-  get loadsCodec(): boolean | undefined {
-    return this.#transport.loadsCodec;
   }
 
   open(handlers: TransportHandlers): Promise<void> {
@@ -115,7 +111,7 @@ export class FaultyTransport implements Transport {
   /** Finds and removes the fault that this message meets. Decodes the message only if there is a fault for the peer. */
   #caught(peer: NodeId, bytes: Uint8Array): MessageFault | undefined {
     if (this.toCatch.every(({ to }) => to !== peer)) return undefined;
-    const { message } = messageCodec().decodeMessage(bytes);
+    const { message } = decodeMessage(bytes);
     const fault = this.toCatch.find(({ to, kind }) => to === peer && kind === message.kind);
     if (fault === undefined) return undefined;
     this.toCatch = this.toCatch.filter((each) => each !== fault);

@@ -10,12 +10,10 @@ import { assert } from "../base/assert.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { OversizedError } from "../base/errors.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
-import * as codec from "../wire/codec.ts";
 import { FRAME_BYTES_MAX, MESSAGE_BYTES_MAX } from "../wire/frame.ts";
 import { NONCE_BYTES, type Role } from "../wire/handshake.ts";
 import type { LinkOptions } from "../wire/link.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "./link-runner.ts";
-import { provideCodec } from "./message-codec.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 
 /** One end of an ordered channel. Frames that were put before it closed still arrive. */
@@ -73,7 +71,6 @@ export class MemoryHub {
    */
   constructor(schedule: (task: () => void) => void = (task) => queueMicrotask(task)) {
     this.schedule = schedule;
-    provideCodec(codec);
   }
 
   /** Stops all traffic between the two nodes, in both directions. Neither is told; frames wait. */

@@ -105,8 +105,6 @@ export interface LinkInfo {
 
 /** Links to peers. Messages arrive whole and in order within their lane, or the link is lost. */
 export interface Transport {
-  /** Set by the transport of a page, which loads the codec of messages before its first link. Others leave it out. */
-  readonly loadsCodec?: boolean | undefined;
   open(handlers: TransportHandlers): Promise<void>;
   /**
    * Makes a link unless there is one or one is being made. The handlers report success; a failure may stay unreported.

@@ -27,7 +27,7 @@ import {
   writeUint,
   writeUint32,
 } from "./primitives.ts";
-import { caughtUp } from "./log-positions.ts";
+import { caughtUp } from "./repair-messages.ts";
 import { actor, dvvSet, partitions, view } from "./values.ts";
 
 const FORMAT = 1;

@@ -4,7 +4,8 @@
  */
 
 import { HASH52_END } from "../base/hash52.ts";
-import { PARTITIONS_MAX } from "../core/protocol/identifiers.ts";
+import type { CaughtUp } from "../core/protocol/effect.ts";
+import { MEMBERS_MAX, PARTITIONS_MAX } from "../core/protocol/identifiers.ts";
 import type {
   FetchReply,
   FetchRequest,
@@ -29,6 +30,7 @@ import {
   choice,
   exactly,
   type Field,
+  hex,
   list,
   message,
   optional,
@@ -39,9 +41,19 @@ import {
   uint,
   when,
 } from "./fields.ts";
-import { logId, position, since } from "./log-positions.ts";
 import { readUint, writeUint } from "./primitives.ts";
-import { address, digest, key, partitions, recordDigests, records, request } from "./values.ts";
+import {
+  address,
+  digest,
+  inNodeOrder,
+  key,
+  NODE_BYTES,
+  nodeId,
+  partitions,
+  recordDigests,
+  records,
+  request,
+} from "./values.ts";
 
 // Merkle trees
 
@@ -110,9 +122,23 @@ export const fetchReply = message<FetchReply>("fetch-reply", {
 
 // Logs of recent writes
 
+const LOG_ID_BYTES = 8;
+export const logId = hex("a log's id", LOG_ID_BYTES);
+export const position = uint("a position");
 /** The most keys in one page of a log. */
 const LOGGED_CHANGES_MAX = 4_096;
 const change = struct<LoggedChange>({ key, digest: uint("a digest", 1, HASH52_END - 1) });
+
+/** Positions ascending, each with its partitions */
+const since: Field<CaughtUp["since"]> = checked(
+  list("positions", PARTITIONS_MAX, 3, struct<CaughtUp["since"][number]>({ position, partitions })),
+  (positions) => {
+    if (!ascends(positions, (each) => each.position)) return "the positions are not in order";
+    if (positions.some((each) => each.partitions.length === 0)) return "a position is of no partition";
+    const told = positions.flatMap((each) => each.partitions);
+    return new Set(told).size < told.length ? "a partition has two positions" : undefined;
+  },
+);
 
 export const recentRequest = message<RecentRequest>("recent-request", {
   request,
@@ -128,6 +154,12 @@ export const recentReply = message<RecentReply>("recent-reply", {
   upTo: position,
   more: boolean("whether there are more"),
 });
+
+/** How far a node has followed the logs of its peers, peers ascending. record.ts stores it on disk. */
+export const caughtUp = inNodeOrder(
+  list("logs", MEMBERS_MAX, NODE_BYTES + LOG_ID_BYTES + 1, struct<CaughtUp>({ peer: nodeId, log: logId, since })),
+  ({ peer }) => peer,
+);
 
 // Reaping
 

@@ -19,7 +19,7 @@ import type {
 } from "../core/protocol/message.ts";
 import { boolean, choice, message, millis, optional, paged, struct, text, uint, uint32, when } from "./fields.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
-import { logId, position } from "./log-positions.ts";
+import { logId, position } from "./repair-messages.ts";
 import {
   address,
   dvvSet,
