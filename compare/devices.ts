@@ -10,22 +10,24 @@ declare const shared: {
   now(): number;
 };
 
+/** A script for the start of a page. */
+export const NO_ICE_SERVERS = `window.RTCPeerConnection = class extends RTCPeerConnection {
+  constructor(config) {
+    if (config?.iceServers?.length) throw new Error("The comparison uses no STUN or TURN server.");
+    super(config);
+  }
+};`;
+
 export function pageHtml(server: unknown): string {
   return `<!doctype html><script>
-    window.RTCPeerConnection = class extends RTCPeerConnection {
-      constructor(config) {
-        if (config?.iceServers?.length) throw new Error("The comparison uses no STUN or TURN server.");
-        super(config);
-      }
-    };
+    ${NO_ICE_SERVERS}
     const shared = { shownAt: new Map(), now: () => performance.timeOrigin + performance.now() };
     const show = (text) => shared.shownAt.has(text) || shared.shownAt.set(text, shared.now());
     shared.opened = import("./page.js").then(({ share }) => share(${JSON.stringify(server)}, show));
   </script>`;
 }
 
-export function openDevice(profile: string): Promise<BrowserContext> {
-  const { args = [], ...launch } = chromiumLaunch();
+export function openDevice(profile: string, { args = [], ...launch } = chromiumLaunch()): Promise<BrowserContext> {
   return chromium.launchPersistentContext(profile, {
     ...launch,
     // No other name is resolved, so no library reaches a public server.

@@ -1,5 +1,6 @@
 /** The libraries of the comparison, and what can be measured of them without a browser. */
 
+import { execSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -30,7 +31,12 @@ export const LIBRARIES: readonly Library[] = [
   { title: "TinyBase", npm: "tinybase", server: "tinybase", page: new URL("./pages/tinybase.js", import.meta.url) },
 ];
 
-export function versionOf({ npm }: Library): string {
+/** Prints to stderr only, because stdout may be JSON. */
+export function installLibraries(): void {
+  execSync("npm install --no-audit --no-fund --loglevel=error", { cwd: HERE, stdio: ["ignore", 2, 2] });
+}
+
+export function versionOf({ npm }: Pick<Library, "npm">): string {
   const folder = npm === "tabring" ? ROOT : join(HERE, "node_modules", npm);
   return (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 }
@@ -54,7 +60,7 @@ export function typesOf({ npm }: Library): string {
 }
 
 /** The minified scripts of a page, by their names. The first to load is `page.js`. */
-export async function scriptsOf({ page }: Library): Promise<ReadonlyMap<string, Uint8Array>> {
+export async function scriptsOf({ page }: Pick<Library, "page">): Promise<ReadonlyMap<string, Uint8Array>> {
   const { outputFiles } = await build({
     entryPoints: { page: fileURLToPath(page) },
     alias: { tabring: join(ROOT, "dist/src/index.js") },

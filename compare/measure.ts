@@ -1,6 +1,5 @@
 /** Measures one library in real tabs. docs/comparison.md explains the method. */
 
-import { fork } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -8,6 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { BrowserContext } from "@playwright/test";
 import { openTab, pageHtml, shownAt, write } from "./devices.ts";
 import { type Library, gzippedBytes, scriptsOf } from "./libraries.ts";
+import { startLibraryServer } from "./start-server.ts";
 
 const WARM_UPS = 5;
 const WRITES = 30;
@@ -40,27 +40,17 @@ export async function measure(library: Library, devices: Devices, folder: string
   }).listen(0, "127.0.0.1");
   await once(pages, "listening");
   const origin = `http://127.0.0.1:${(pages.address() as AddressInfo).port}`;
-  const server = fork(new URL("./server.js", import.meta.url), [library.server, origin], {
-    cwd: folder,
-    execArgv: [],
-    stdio: ["ignore", "ignore", "inherit", "ipc"],
-  });
-  const ended = once(server, "exit");
-  const demandServer = (): void => {
-    if (server.exitCode !== null) throw new Error(`The server of ${library.title} has ended; see above.`);
-  };
+  const server = startLibraryServer(library.server, folder, origin);
   try {
-    html = pageHtml((await Promise.race([once(server, "message"), ended]))[0]);
-    demandServer();
+    html = pageHtml(await server.address);
     const latenciesMs = await latencies(devices, origin);
     const bytes = gzippedBytes(loaded);
     const onNewDevice = await remains(devices.newcomer, origin);
-    demandServer();
-    server.kill();
-    await ended;
+    server.demand();
+    await server.stop();
     return { bytes, latenciesMs, onNewDevice, withoutServer: await remains(devices.reader, origin) };
   } finally {
-    server.kill();
+    await server.stop();
     pages.close().closeAllConnections();
   }
 }

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { BrowserContext } from "@playwright/test";
 import { openDevice } from "./devices.ts";
-import { HERE, LIBRARIES, type Library, ROOT, linesOf, typesOf, versionOf } from "./libraries.ts";
+import { LIBRARIES, type Library, ROOT, installLibraries, linesOf, typesOf, versionOf } from "./libraries.ts";
 import { type Measured, measure } from "./measure.ts";
 
 const PAGE = join(ROOT, "docs/comparison.md");
@@ -41,7 +41,7 @@ function rowOf(library: Library, { bytes, latenciesMs, withoutServer, onNewDevic
 // Refuses all arguments.
 parseArgs({});
 const load = loadavg()[0]!.toFixed(1);
-execSync("npm install --no-audit --no-fund --loglevel=error", { cwd: HERE, stdio: "inherit" });
+installLibraries();
 execSync("npm run prepare", { cwd: ROOT, stdio: "inherit" });
 
 const folder = mkdtempSync(join(tmpdir(), "tabring-compare-"));

@@ -72,6 +72,26 @@ const SERVERS = {
     return addressOf((await startSignalingServerSimplePeer(LOCAL)).server);
   },
 
+  /** Only the relay. GUN's whole server would also look for others by multicast, and keep a fourth copy on disk. */
+  async gun() {
+    const { default: Gun } = await import("gun/gun.js");
+    await import("gun/lib/yson.js");
+    await import("gun/lib/wire.js");
+    const web = http.createServer().listen(LOCAL);
+    Gun({ web, ws: { path: "/notes" }, peers: [], super: true, faith: true, localStorage: false, multicast: false });
+    return addressOf(web);
+  },
+
+  async automerge() {
+    const { Repo } = await import("@automerge/automerge-repo");
+    const { WebSocketServerAdapter } = await import("@automerge/automerge-repo-network-websocket");
+    const server = new WebSocketServer(LOCAL);
+    // By default it drops a page that is busy for five seconds.
+    const repo = new Repo({ network: [new WebSocketServerAdapter(server, 60_000)] });
+    const { url } = repo.create(Object.fromEntries(Array.from({ length: 64 }, (_, i) => [`group${i}`, {}])));
+    return { address: await addressOf(server), document: url };
+  },
+
   async tinybase() {
     const { createMergeableStore } = await import("tinybase/mergeable-store");
     const { createFilePersister } = await import("tinybase/persisters/persister-file");

@@ -1,7 +1,8 @@
 /** Tests the load itself, on a system that answers at once. */
 
 import { describe, expect, test } from "vitest";
-import { type Sample, type System, VALUE_BYTES, type Workload, closedLoop, keyOf, load } from "./closed-loop.ts";
+import { type Sample, type System, type Workload, closedLoop, load } from "./closed-loop.ts";
+import { VALUE_BYTES, keyOf, range } from "./items.ts";
 
 const KEYS = 20;
 
@@ -43,7 +44,7 @@ async function requests(table: Table, workload: Workload, inFlight = 1): Promise
 
 async function loaded(): Promise<Table> {
   const table = new Table();
-  await load(table, KEYS);
+  await load(table, range(0, KEYS));
   return table;
 }
 

@@ -3,12 +3,15 @@
  * All keys are equally likely.
  *
  * It runs in closed loops, side by side. Each has one request under way, and sends the next when that is
- * answered. The same seed gives both systems the same requests.
+ * answered. The same seed gives all systems the same requests.
  */
 
 import { Prng } from "../../src/base/prng.ts";
+import { Items, demandItem, keyOf } from "./items.ts";
 
 export interface System {
+  /** Its values must be ASCII. */
+  readonly isText?: boolean;
   /** The value; undefined if there is none. */
   get(key: string): Promise<Uint8Array | undefined>;
   put(key: string, value: Uint8Array): Promise<void>;
@@ -16,12 +19,17 @@ export interface System {
 
 export type Workload = "a" | "b";
 
-export interface Round {
+export interface Mix {
   readonly workload: Workload;
-  readonly inFlight: number;
-  readonly durationMs: number;
   readonly keys: number;
   readonly seed: number;
+  /** If given, each key has one writer: this tab writes every `of`th key, from `tab` on. */
+  readonly writer?: { readonly tab: number; readonly of: number };
+}
+
+export interface Round extends Mix {
+  readonly inFlight: number;
+  readonly durationMs: number;
 }
 
 /** What one tab measured in a round. */
@@ -33,59 +41,61 @@ export interface Sample {
   readonly puts: readonly number[];
 }
 
-export const VALUE_BYTES = 900;
 const READ_SHARE: Readonly<Record<Workload, number>> = { a: 0.5, b: 0.95 };
-/** How many different values are written. Their bytes are random, so that compression on the way saves nothing. */
-const VALUES = 64;
-const LOADS_IN_FLIGHT = 64;
+const LOADS_IN_FLIGHT = 256;
 
-export function keyOf(number: number): string {
-  return `user${number}`;
-}
-
-function someValues(random: Prng): Uint8Array[] {
-  return Array.from({ length: VALUES }, () => Uint8Array.from({ length: VALUE_BYTES }, () => random.below(256)));
-}
-
-/** Puts every key once. */
-export async function load(system: System, keys: number): Promise<void> {
-  const values = someValues(Prng.fromNumber(keys));
+/** Calls `work` for all numbers in their order, with this many calls under way. */
+export async function forEach(
+  numbers: readonly number[],
+  inFlight: number,
+  work: (number: number) => Promise<unknown>,
+): Promise<void> {
   let next = 0;
   const loop = async (): Promise<void> => {
-    while (next < keys) {
-      const key = next++;
-      await system.put(keyOf(key), values[key % VALUES]!);
-    }
+    while (next < numbers.length) await work(numbers[next++]!);
   };
-  await Promise.all(Array.from({ length: LOADS_IN_FLIGHT }, loop));
+  await Promise.all(Array.from({ length: inFlight }, loop));
 }
 
-/**
- * Rejects if a request fails or a get does not return an item, because the figures of a broken system mean nothing.
- */
-export async function closedLoop(
+/** Puts each of the keys once. */
+export function load(system: System, keys: readonly number[], inFlight = LOADS_IN_FLIGHT): Promise<void> {
+  const items = Items.of(system);
+  return forEach(keys, inFlight, (key) => system.put(keyOf(key), items.next(key)));
+}
+
+/** Each call of the returned function starts one request. */
+export function requestsOf(
   system: System,
-  { workload, inFlight, durationMs, keys, seed }: Round,
-): Promise<Sample> {
+  { workload, keys, seed, writer }: Mix,
+): () => { readonly reads: boolean; readonly answer: Promise<void> } {
   const random = Prng.fromNumber(seed);
-  const values = someValues(random);
+  const items = Items.of(system);
+  const { tab, of } = writer ?? { tab: 0, of: 1 };
+  return () => {
+    const reads = random.chance(READ_SHARE[workload]);
+    const key = reads ? random.below(keys) : random.below(Math.floor(keys / of)) * of + tab;
+    const answer = reads
+      ? system.get(keyOf(key)).then((value) => demandItem(key, value))
+      : system.put(keyOf(key), items.next(key));
+    return { reads, answer };
+  };
+}
+
+/** Rejects if a request fails or a get does not return its item: the figures of a broken system mean nothing. */
+export async function closedLoop(system: System, round: Round): Promise<Sample> {
+  const request = requestsOf(system, round);
   const gets: number[] = [];
   const puts: number[] = [];
   const startedAt = performance.now();
-  const until = startedAt + durationMs;
   const loop = async (): Promise<void> => {
-    for (let at = performance.now(); at < until;) {
-      const key = keyOf(random.below(keys));
-      const reads = random.chance(READ_SHARE[workload]);
-      if (reads) {
-        const value = await system.get(key);
-        if (value?.length !== VALUE_BYTES) throw new Error(`A get of ${key} gave ${value?.length ?? "no"} bytes.`);
-      } else await system.put(key, random.pick(values)!);
+    for (let at = performance.now(); at < startedAt + round.durationMs;) {
+      const { reads, answer } = request();
+      await answer;
       const now = performance.now();
       (reads ? gets : puts).push(now - at);
       at = now;
     }
   };
-  await Promise.all(Array.from({ length: inFlight }, loop));
+  await Promise.all(Array.from({ length: round.inFlight }, loop));
   return { elapsedMs: performance.now() - startedAt, gets, puts };
 }

@@ -63,12 +63,16 @@ export function figuresOf(samples: readonly Sample[], cpuSeconds: number): Figur
   };
 }
 
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
 function ofEach(figure: (name: keyof Figures) => number): Figures {
   return Object.fromEntries(FIGURES.map((name) => [name, figure(name)])) as unknown as Figures;
 }
 
-export function medians(rounds: readonly Figures[]): Figures {
-  return ofEach((name) => median(rounds.map((round) => round[name])));
+/** The median of each field. */
+export function medians<Round extends Record<keyof Round, number>>(rounds: readonly Round[]): Round {
+  const names = Object.keys(rounds[0]!) as (keyof Round)[];
+  return Object.fromEntries(names.map((name) => [name, median(rounds.map((round) => round[name]))])) as Round;
 }
 
 /**
@@ -80,14 +84,14 @@ export function ratios(ours: readonly Figures[], base: readonly Figures[]): Figu
 }
 
 export function groupingOf(tabs: readonly Traffic[], requests: number): Grouping {
-  const sum = (name: keyof Traffic): number => tabs.reduce((total, tab) => total + tab[name], 0);
+  const all = (name: keyof Traffic): number => sum(tabs.map((tab) => tab[name] ?? 0));
   return {
-    recordsPerTransaction: sum("recordsWritten") / sum("writeTransactions"),
-    readsPerTransaction: sum("recordsRead") / sum("readTransactions"),
-    transactionsPerRequest: (sum("writeTransactions") + sum("readTransactions")) / requests,
-    messagesPerFrame: sum("messages") / sum("frames"),
-    framesPerRequest: sum("frames") / requests,
-    bytesPerRequest: sum("frameBytes") / requests,
+    recordsPerTransaction: all("recordsWritten") / all("writeTransactions"),
+    readsPerTransaction: all("recordsRead") / all("readTransactions"),
+    transactionsPerRequest: (all("writeTransactions") + all("readTransactions")) / requests,
+    messagesPerFrame: all("messages") / all("frames"),
+    framesPerRequest: all("frames") / requests,
+    bytesPerRequest: all("frameBytes") / requests,
   };
 }
 

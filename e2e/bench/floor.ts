@@ -7,7 +7,7 @@
  * A message is: kind (1 byte), request (4), for put and get the length of the key (1) and the key in ASCII, for
  * put and found the length of the value (2) and the value.
  *
- * Limits: a message must fit into one frame. Nothing else is bounded, because the only caller is a closed loop.
+ * Limits: a message must fit into one frame. Nothing else is bounded, so its load must end when it falls behind.
  */
 
 export const FRAME_BYTES = 16_384;
@@ -179,6 +179,8 @@ export class Floor {
   #requests = 0;
   /** Messages sent to all peers together. */
   messagesSent = 0;
+  /** Hears of each put of another tab twice: when it has arrived, and when it is stored. */
+  onPut: ((value: Uint8Array, isStored: boolean) => void) | undefined;
 
   private constructor(storage: FloorStorage) {
     this.#storage = storage;
@@ -192,7 +194,7 @@ export class Floor {
     return new Floor(await FloorStorage.open());
   }
 
-  // Signaling: run.ts carries the descriptions, complete with all candidates, from tab to tab.
+  // Signaling: systems.ts carries the descriptions, complete with all candidates, from tab to tab.
 
   /** The first step, on the offering side. */
   async offer(): Promise<{ peer: number; sdp: string }> {
@@ -259,7 +261,11 @@ export class Floor {
     const { request } = message;
     switch (message.kind) {
       case "put":
-        this.#storage.write(message.key, message.value, () => this.#send(from, { kind: "stored", request }));
+        this.onPut?.(message.value, false);
+        this.#storage.write(message.key, message.value, () => {
+          this.onPut?.(message.value, true);
+          this.#send(from, { kind: "stored", request });
+        });
         break;
       case "get":
         this.#storage.read(message.key, (value) =>
@@ -316,7 +322,7 @@ export class Floor {
 }
 
 /** Returns the local description when it has all candidates. */
-async function gathered(connection: RTCPeerConnection): Promise<string> {
+export async function gathered(connection: RTCPeerConnection): Promise<string> {
   if (connection.iceGatheringState !== "complete")
     await new Promise<void>((resolve) => {
       connection.addEventListener("icegatheringstatechange", () => {

@@ -1,81 +1,261 @@
-/**
- * One tab of the benchmark. It is a replica of both systems, and runs the load on either of them. run.ts
- * controls it from outside.
- */
+/** One tab of the benchmark. It is a replica of each open system, and runs the load. The files in parts/ call it. */
 
+import type { PeerName } from "../../compare/peers.ts";
+import type { Key } from "../../src/core/protocol/identifiers.ts";
+import { positionOf } from "../../src/core/ring/address.ts";
 import { openStore, type OpenStoreOptions, type Store } from "../../src/index.ts";
-import { closedLoop, load, type Round, type Sample, type System } from "./closed-loop.ts";
+import { closedLoop, forEach, load, type Round, type Sample } from "./closed-loop.ts";
+import { sum } from "./figures.ts";
 import { Floor } from "./floor.ts";
-import { startCounting, type Traffic } from "./traffic.ts";
+import { Items, keyIn, keyOf, range, versionIn } from "./items.ts";
+import { type OpenRound, type OpenSample, openLoop } from "./open-loop.ts";
+import { Receipts } from "./receipts.ts";
+import { type Replica, floorReplica, peerReplica, tabringReplica } from "./replicas.ts";
+import { startCounting, type Traffic, watchCommits } from "./traffic.ts";
 
-export type SystemName = "tabring" | "floor";
+export type SystemName = "tabring" | "floor" | PeerName;
 
-class BenchPage {
+/** A value was written or shown. `at` is on a clock that all tabs share. */
+export interface Sighting {
+  readonly key: number;
+  readonly version: number;
+  readonly at: number;
+  readonly isEarly?: boolean;
+}
+
+const ARRIVAL_MS = 30_000;
+const SPREAD_IN_FLIGHT = 128;
+
+declare const scheduler: { postTask(task: () => void, options: { delay: number }): Promise<void> };
+/** Unlike `setTimeout` in a loop, it can wait less than 4 ms. */
+const sleep = (ms: number): Promise<void> => scheduler.postTask(() => undefined, { delay: Math.max(0, Math.ceil(ms)) });
+
+function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error!);
+  });
+}
+
+export class BenchPage {
   floor: Floor | undefined;
   store: Store | undefined;
+  peer: Awaited<ReturnType<typeof peerReplica>> | undefined;
+  readonly receipts = new Receipts();
+  readonly #replicas = new Map<SystemName, Replica>();
   #traffic: { stop(): Traffic } | undefined;
   #messagesBefore = 0;
+  #clockOffset = 0;
+  #sightings: Sighting[] = [];
+  /** The highest version shown, by key. */
+  readonly #shown = new Map<number, number>();
+  #storedAt = 0;
+  #unfilled: number[] = [];
 
   async openFloor(): Promise<void> {
     this.floor = await Floor.open();
+    this.#replicas.set("floor", floorReplica(this.floor));
   }
 
   async openTabring(options: OpenStoreOptions): Promise<void> {
     this.store = await openStore(options);
+    this.#replicas.set("tabring", tabringReplica(this.store));
   }
 
-  /** Whether this tab sees this many members, each with a copy of every partition, and has a direct link to each. */
+  async openPeer(script: string, server: unknown): Promise<void> {
+    this.peer = await peerReplica(script, server, this.receipts);
+  }
+
+  /** Whether this tab has direct links to this many members, and each partition is on its owners and nowhere else. */
   settled(members: number): boolean {
     const { store } = this;
-    const partitions = store?.status.parameters?.partitions;
     if (store?.status.state !== "online") return false;
+    const { parameters, partitionsOwned, partitionsHeld } = store.status;
     const keepers = store.nodes().filter((node) => node.capacity > 0);
     return (
       keepers.length === members &&
-      keepers.every((node) => node.partitionsHeld === partitions && (node.self || node.link === "webrtc"))
+      partitionsOwned === partitionsHeld &&
+      sum(keepers.map((node) => node.partitionsHeld)) === parameters!.partitions * Math.min(parameters!.n, members) &&
+      keepers.every((node) => node.partitionsHeld > 0 && (node.self || node.link === "webrtc"))
     );
   }
 
-  load(name: SystemName, keys: number): Promise<void> {
-    return load(this.#system(name), keys);
+  // Requests
+
+  /** Returns the first version that it wrote. */
+  async load(name: SystemName, from: number, before: number, inFlight?: number): Promise<number> {
+    const first = this.version(name, 0) + 1;
+    await load(this.#replica(name), range(from, before), inFlight);
+    return first;
+  }
+
+  /** Raises the version of the last write to at least this, and returns it. */
+  version(name: SystemName, least: number): number {
+    const items = Items.of(this.#replica(name));
+    return (items.version = Math.max(items.version, least));
+  }
+
+  check(name: SystemName, keys: readonly number[], since: number): Promise<void> {
+    const replica = this.#replica(name);
+    return forEach(keys, 32, async (key) => Items.of(replica).demandWhole(key, await replica.get(keyOf(key)), since));
   }
 
   run(name: SystemName, round: Round): Promise<Sample> {
-    return closedLoop(this.#system(name), round);
+    return closedLoop(this.#replica(name), round);
   }
 
-  /**
-   * Starts to count what `name` writes to disk and wire. Counting costs time, so it is not done in a measured round.
-   */
-  count(name: SystemName): void {
+  async runOpen(name: SystemName, round: OpenRound): Promise<OpenSample> {
+    return openLoop(this.#replica(name), round, { now: () => performance.now(), sleep });
+  }
+
+  // Changes that other tabs show
+
+  /** Finds the moment at which `Date.now` ticks. The `timeOrigin` of two tabs can be a millisecond apart. */
+  setClock(): void {
+    this.#clockOffset = -Infinity;
+    for (const until = performance.now() + 5; performance.now() < until;)
+      this.#clockOffset = Math.max(this.#clockOffset, Date.now() - performance.now());
+  }
+
+  watch(name: SystemName, keys: readonly number[]): void {
+    this.#replica(name).watch(keys.map(keyOf), (value, isEarly = false) => {
+      const { key, version, at } = this.#sighting(value);
+      if (version <= (this.#shown.get(key) ?? 0)) return;
+      if (!isEarly) this.#shown.set(key, version);
+      this.#sightings.push({ key, version, at, isEarly });
+    });
+  }
+
+  /** Writes the key at each of these times, but not before the last write has returned. */
+  async change(name: SystemName, key: number, times: readonly number[]): Promise<Sighting[]> {
+    const replica = this.#replica(name);
+    const written: Sighting[] = [];
+    for (const at of times) {
+      const value = Items.of(replica).next(key);
+      await sleep(at - this.#now());
+      written.push(this.#sighting(value));
+      await replica.change(keyOf(key), value);
+    }
+    return written;
+  }
+
+  /** Writes the keys as fast as the system takes them, as one of `drivers` tabs. */
+  async spread(
+    name: SystemName,
+    keys: readonly number[],
+    drivers: number,
+    perCall: number,
+  ): Promise<{ from: number; to: number }> {
+    const replica = this.#replica(name);
+    const items = Items.of(replica);
+    const from = this.#now();
+    await forEach(range(0, keys.length, perCall), Math.ceil(SPREAD_IN_FLIGHT / drivers / perCall), async (first) => {
+      await replica.spread(keys.slice(first, first + perCall).map((key) => [keyOf(key), items.next(key)]));
+      // A library whose writes return at once needs turns in which it can send them.
+      if (replica === this.peer) await sleep(0);
+    });
+    return { from, to: this.#now() };
+  }
+
+  /** Waits until these versions are shown, and returns all that was shown since the last call. */
+  async sightings(wanted: readonly Pick<Sighting, "key" | "version">[]): Promise<Sighting[]> {
+    const until = performance.now() + ARRIVAL_MS;
+    for (const { key, version } of wanted)
+      while ((this.#shown.get(key) ?? 0) < version) {
+        if (performance.now() > until) throw new Error(`A write of ${keyOf(key)} did not reach every tab.`);
+        await sleep(50);
+      }
+    return this.#sightings.splice(0);
+  }
+
+  watchDisk(): void {
+    watchCommits(() => (this.#storedAt = this.#now()));
+  }
+
+  storedAt(): number {
+    return this.#storedAt;
+  }
+
+  // A large store in one tab
+
+  /** Orders the keys as the disk does, because that fills it fastest. */
+  planFilling(from: number, before: number): void {
+    const placed = range(from, before).map((key) => ({ key, position: positionOf(keyOf(key) as Key) }));
+    this.#unfilled = placed.sort((a, b) => (a.position < b.position ? -1 : 1)).map(({ key }) => key);
+  }
+
+  /** Returns how many keys are left. */
+  async fill(keys: number, bytes: number): Promise<number> {
+    const [store, items] = [this.store!, Items.of({})];
+    await forEach(this.#unfilled.slice(0, keys), 512, (key) =>
+      store.put(keyOf(key), items.next(key, bytes), { w: 1, timeoutMs: 60_000 }),
+    );
+    this.#unfilled = this.#unfilled.slice(keys);
+    return this.#unfilled.length;
+  }
+
+  /** Times count from the start of the page's navigation. */
+  async reopen(
+    options: OpenStoreOptions,
+    keys: readonly number[],
+    bytes: number,
+  ): Promise<Record<"calledMs" | "onlineMs" | "firstGetMs", number>> {
+    const calledMs = performance.now();
+    await this.openTabring(options);
+    const store = this.store!;
+    while (store.status.state !== "online") await sleep(2);
+    const onlineMs = performance.now();
+    await store.get(keyOf(0), { r: 1 });
+    const firstGetMs = performance.now();
+    await forEach(keys, 32, async (key) =>
+      Items.of({}).demandWhole(key, (await store.get(keyOf(key), { r: 1 })).values[0], 0, bytes),
+    );
+    return { calledMs, onlineMs, firstGetMs };
+  }
+
+  // Counts
+
+  /** Starts to count what goes to disk and wire. Counting costs time, so it is not done in a measured round. */
+  count(name: "tabring" | "floor"): void {
     this.#messagesBefore = this.floor?.messagesSent ?? 0;
     this.#traffic = startCounting(name);
   }
 
-  counted(name: SystemName): Traffic {
+  counted(name: "tabring" | "floor"): Traffic {
     const traffic = this.#traffic!.stop();
     const floorMessages = (this.floor?.messagesSent ?? 0) - this.#messagesBefore;
     return name === "floor" ? { ...traffic, messages: floorMessages } : traffic;
   }
 
-  async close(): Promise<void> {
-    await this.store?.close();
+  hintsWritten(): number {
+    return this.store?.statistics().counts["hints-kept"] ?? 0;
   }
 
-  #system(name: SystemName): System {
-    const { floor, store } = this;
-    if (floor === undefined || store === undefined) throw new Error("Open both systems first.");
-    switch (name) {
-      case "floor":
-        return floor;
-      case "tabring":
-        return {
-          get: async (key) => (await store.get(key)).values[0],
-          // An update of YCSB has not read what it replaces. A blind put would pile up siblings, so the last
-          // write wins, as in the floor.
-          put: async (key, value) => void (await store.put(key, value, { policy: "last-write-wins" })),
-        };
+  /** Work that Tabring has put off: rows of its journal, and hints. */
+  async deferred(): Promise<number> {
+    let count = this.store?.status.hintsOwed ?? 0;
+    for (const { name = "" } of await indexedDB.databases()) {
+      if (!name.startsWith("tabring/")) continue;
+      const database = await resultOf(indexedDB.open(name));
+      if (database.objectStoreNames.contains("journal"))
+        count += await resultOf(database.transaction("journal").objectStore("journal").count());
+      database.close();
     }
+    return count;
+  }
+
+  #now(): number {
+    return performance.now() + this.#clockOffset;
+  }
+
+  #sighting(value: Uint8Array): Sighting {
+    return { key: keyIn(value), version: versionIn(value), at: this.#now() };
+  }
+
+  #replica(name: SystemName): Replica {
+    const replica = this.peer ?? this.#replicas.get(name);
+    if (replica === undefined) throw new Error(`Open ${name} first.`);
+    return replica;
   }
 }
 

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import type { Page } from "@playwright/test";
 
 const SAMPLING_MICROS = 200;
+const FUNCTIONS_SHOWN = 40;
 const REPOSITORY = fileURLToPath(new URL("../..", import.meta.url));
 
 export interface ProfiledFunction {
@@ -77,6 +78,21 @@ export async function profile(page: Page, builtFolder: string, work: () => Promi
     packages: shareOf((place) => place !== "" && !isOurs(place)),
     functions,
   };
+}
+
+export function profileTable(title: string, { durationMs, busy, sources, packages, functions }: Profile): string {
+  const rows = functions
+    .slice(0, FUNCTIONS_SHOWN)
+    .map(
+      ({ name, place, selfMs, share }) =>
+        `${selfMs.toFixed(0).padStart(6)} ms ${(share * 100).toFixed(1).padStart(5)} %  ` +
+        `${name.padEnd(32)} ${place}`.trimEnd(),
+    );
+  const percent = (share: number): string => `${(share * 100).toFixed(0)} %`;
+  const whole =
+    `${title}: ${durationMs.toFixed(0)} ms, busy ${percent(busy)}; of that ` +
+    `${percent(sources)} in src, ${percent(packages)} in packages, the rest the browser's own. Self time:`;
+  return [whole, ...rows].join("\n");
 }
 
 /** Finds the place in the repository by the source map of the bundle. */

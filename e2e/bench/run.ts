@@ -1,271 +1,212 @@
 /**
- * The benchmark compares the store with a floor written by hand (floor.ts): three tabs, 900-byte items, N=3,
- * R=2, W=2, and a closed loop with 1 and with 32 requests in flight. The systems take turns, round by round,
- * so that both see the same machine. It reports and asserts nothing.
+ * `npm run bench`: measures Tabring beside a floor written by hand (floor.ts) and beside other libraries (compare/).
+ * plan.ts has the flags, parts/ the measurements, and docs/performance.md the method.
  *
- *   npm run bench -- [--workload a] [--quick] [--json] [--profile]
- *
- * --workload: YCSB's a (half of the requests are reads) or b (95 of 100). --quick: 1,000 keys and 3 short
- * rounds. --json: the figures as the last line instead of a table. --profile: also where a tab spends its
- * time, with 32 in flight.
+ * Each measurement has its own browser, so one that fails takes no other with it; the exit code is then 1. A missed
+ * target is no failure. Progress goes to stderr. The figures are saved after each measurement.
  */
 
-import { availableParallelism } from "node:os";
-import { parseArgs } from "node:util";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { availableParallelism, cpus, loadavg, type } from "node:os";
+import { PEERS } from "../../compare/peers.ts";
 import { defaultParameters } from "../../src/core/protocol/config.ts";
-import { VALUE_BYTES, type Workload } from "./closed-loop.ts";
-import { type Figures, figuresOf, type Grouping, groupingOf, medians, ratios, rounded } from "./figures.ts";
-import type { SystemName } from "./page.ts";
-import { type Profile, profile } from "./profile.ts";
-import { openTabs, type Tabs } from "./tabs.ts";
+import { VALUE_BYTES } from "./items.ts";
+import { type Measurement, type Row, fromFile, rowsOf, toFile, toJson } from "./measurements.ts";
+import { closed, keys } from "./parts/closed.ts";
+import { converged } from "./parts/converged.ts";
+import { live } from "./parts/live.ts";
+import { open } from "./parts/open.ts";
+import { peers } from "./parts/peers.ts";
+import { reopen } from "./parts/reopen.ts";
+import { rings } from "./parts/rings.ts";
+import { HELP, type PartName, type Plan, UsageError, planOf } from "./plan.ts";
+import type { Job } from "./rounds.ts";
+import { Scope } from "./scope.ts";
+import { buildPage } from "./site.ts";
+import { conditionsOf, summaryOf } from "./summary.ts";
+import { type Subject, TABS } from "./systems.ts";
+import { tablesOf } from "./tables.ts";
+import { Tabs } from "./tabs.ts";
 
-const SYSTEMS: readonly SystemName[] = ["tabring", "floor"];
-const flag = { type: "boolean", default: false } as const;
-const text = { type: "string" } as const;
-const { values } = parseArgs({
-  options: {
-    parts: text,
-    workload: text,
-    "in-flight": text,
-    keys: text,
-    drivers: text,
-    rounds: text,
-    "round-ms": text,
-    quick: flag,
-    json: flag,
-    profile: flag,
-  },
-});
-const IN_FLIGHT = (values["in-flight"] ?? "1,32").split(",").map(Number);
-const IN_FLIGHT_MOST = Math.max(...IN_FLIGHT);
-const DRIVERS = Number(values.drivers ?? 3);
-const WARM_UP_MS = 500;
-const FUNCTIONS_SHOWN = 25;
+const SAVED = "test-results/bench.json";
+/** A measurement that makes no progress for this long, beyond the time of its rounds, is given up. */
+const STALLED_MS = 120_000;
+const HEARTBEAT_MS = 15_000;
 
-interface Plan {
-  readonly keys: number;
-  readonly rounds: number;
-  readonly roundMs: number;
-}
-const QUICK: Plan = { keys: 1_000, rounds: 3, roundMs: 2_000 };
-const WHOLE: Plan = { keys: 10_000, rounds: 3, roundMs: 1_000 };
+const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
+  closed,
+  open,
+  live,
+  converged,
+  peers,
+  keys,
+  reopen,
+  rings,
+  simulated: rings,
+};
 
-interface Result {
-  readonly workload: Workload;
-  readonly inFlight: number;
-  readonly tabring: Figures & Grouping;
-  readonly floor: Figures & Grouping;
-  /**
-   * Tabring's figures divided by the floor's. Above 1 means more throughput, more milliseconds, more processor time.
-   */
-  readonly ratio: Figures;
+function subjectsOf(part: PartName, { systems }: Plan): readonly Subject[] {
+  if (part === "live" || part === "converged") return systems;
+  return systems.filter((subject) => (subject === "tabring") !== (part === "peers"));
 }
 
-class Bench {
-  readonly #tabs: Tabs;
-  readonly #plan: Plan;
-  readonly #workload: Workload;
-  #seed = 0;
-
-  constructor(tabs: Tabs, plan: Plan, workload: Workload) {
-    this.#tabs = tabs;
-    this.#plan = plan;
-    this.#workload = workload;
-  }
-
-  async prepare(): Promise<void> {
-    const { pages } = this.#tabs;
-    for (const system of SYSTEMS) {
-      await pages[0]!.evaluate(([name, keys]) => window.bench.load(name, keys), [system, this.#plan.keys] as const);
-      await this.#round(system, IN_FLIGHT_MOST, this.#nextSeed(), WARM_UP_MS);
-    }
-  }
-
-  /** Plays all rounds. The systems take turns, and so does the one that goes first. */
-  async results(): Promise<Result[]> {
-    const rounds = IN_FLIGHT.map((): Record<SystemName, Figures[]> => ({ floor: [], tabring: [] }));
-    for (let number = 1; number <= this.#plan.rounds; number++)
-      for (const [i, inFlight] of IN_FLIGHT.entries()) {
-        progress(`round ${number} of ${this.#plan.rounds}, ${inFlight} in flight`);
-        const seed = this.#nextSeed();
-        for (const system of number % 2 === 0 ? SYSTEMS : SYSTEMS.toReversed())
-          rounds[i]![system].push(await this.#round(system, inFlight, seed));
-      }
-    const results: Result[] = [];
-    for (const [i, inFlight] of IN_FLIGHT.entries()) {
-      const { tabring, floor } = rounds[i]!;
-      results.push({
-        workload: this.#workload,
-        inFlight,
-        tabring: { ...medians(tabring), ...(await this.#grouping("tabring", inFlight)) },
-        floor: { ...medians(floor), ...(await this.#grouping("floor", inFlight)) },
-        ratio: ratios(tabring, floor),
-      });
-    }
-    return results;
-  }
-
-  profile(): Promise<Profile> {
-    const { pages, builtFolder } = this.#tabs;
-    return profile(pages[0]!, builtFolder, () => this.#round("tabring", IN_FLIGHT_MOST, this.#nextSeed()));
-  }
-
-  async #round(
-    system: SystemName,
-    inFlight: number,
-    seed: number,
-    durationMs = this.#plan.roundMs,
-  ): Promise<Figures & { readonly requests: number }> {
-    const { pages, cpuSeconds } = this.#tabs;
-    const { keys } = this.#plan;
-    const before = await cpuSeconds();
-    const samples = await Promise.all(
-      pages.slice(0, DRIVERS).flatMap((page, tab) => {
-        // The loops are shared out among the tabs in turn.
-        const share = Math.ceil((inFlight - tab) / DRIVERS);
-        if (share === 0) return [];
-        const round = { workload: this.#workload, inFlight: share, durationMs, keys, seed: seed + tab };
-        return [page.evaluate(([name, each]) => window.bench.run(name, each), [system, round] as const)];
-      }),
-    );
-    const requests = samples.reduce((sum, { gets, puts }) => sum + gets.length + puts.length, 0);
-    const after = await cpuSeconds();
-    const used = (["renderers", "browser", "network"] as const).map(
-      (kind) => [kind, after[kind] - before[kind]] as const,
-    );
-    if (durationMs !== WARM_UP_MS)
-      progress(
-        `  ${system}, µs a request: ${used.map(([kind, seconds]) => `${kind} ${rounded((seconds * 1e6) / requests)}`).join(", ")}`,
-      );
-    return {
-      ...figuresOf(
-        samples,
-        used.reduce((sum, [, seconds]) => sum + seconds, 0),
-      ),
-      requests,
-    };
-  }
-
-  /** Plays a separate round, because counting costs time. */
-  async #grouping(system: SystemName, inFlight: number): Promise<Grouping> {
-    const { pages } = this.#tabs;
-    for (const page of pages) await page.evaluate((name) => window.bench.count(name), system);
-    const { requests } = await this.#round(system, inFlight, this.#nextSeed(), WARM_UP_MS);
-    const traffic = await Promise.all(pages.map((page) => page.evaluate((name) => window.bench.counted(name), system)));
-    return groupingOf(traffic, requests);
-  }
-
-  #nextSeed(): number {
-    return (this.#seed += this.#tabs.pages.length);
-  }
+function tell(text: string): void {
+  const line = `${new Date(performance.now()).toISOString().slice(11, 19)} ${text}`;
+  process.stderr.write(`${line}\n`);
 }
 
-function progress(text: string): void {
-  process.stderr.write(`${text}\n`);
+let installed: Promise<void> | undefined;
+
+/** Installs the other libraries at the first call. */
+async function versionOf(subject: Subject): Promise<string | undefined> {
+  if (subject === "tabring") return undefined;
+  const libraries = await import("../../compare/libraries.ts");
+  await (installed ??= Promise.resolve().then(libraries.installLibraries));
+  return libraries.versionOf(PEERS[subject]);
 }
 
-const ROWS: readonly (readonly [keyof Figures | keyof Grouping, string])[] = [
-  ["throughput", "requests a second"],
-  ["getP50Ms", "get, p50, ms"],
-  ["getP99Ms", "get, p99, ms"],
-  ["putP50Ms", "put, p50, ms"],
-  ["putP99Ms", "put, p99, ms"],
-  ["cpuMicrosPerRequest", "processor time a request, µs"],
-  ["recordsPerTransaction", "records a write transaction"],
-  ["readsPerTransaction", "records a read transaction"],
-  ["transactionsPerRequest", "transactions a request"],
-  ["messagesPerFrame", "messages a frame"],
-  ["framesPerRequest", "frames a request"],
-  ["bytesPerRequest", "bytes sent a request"],
-];
-
-function table({ workload, inFlight, tabring, floor, ratio }: Result): string {
-  const cell = (value: number | undefined): string =>
-    (value === undefined ? "" : (rounded(value)?.toLocaleString("en") ?? "none")).padStart(10);
-  const line = (label: string, cells: readonly string[]): string => `  ${label.padEnd(30)}${cells.join("")}`;
-  const rows = ROWS.map(([name, label]) =>
-    line(label, [
-      cell(tabring[name]),
-      cell(floor[name]),
-      cell(name in ratio ? ratio[name as keyof Figures] : undefined),
-    ]),
-  );
-  const head = line(
-    `${workload}, ${inFlight} in flight`,
-    ["tabring", "floor", "ratio"].map((text) => text.padStart(10)),
-  );
-  return [head, ...rows].join("\n");
-}
-
-function profileTable({ durationMs, busy, sources, packages, functions }: Profile): string {
-  const rows = functions
-    .slice(0, FUNCTIONS_SHOWN)
-    .map(
-      ({ name, place, selfMs, share }) =>
-        `${selfMs.toFixed(0).padStart(6)} ms ${(share * 100).toFixed(1).padStart(5)} %  ` +
-        `${name.padEnd(32)} ${place}`.trimEnd(),
-    );
-  const percent = (share: number): string => `${(share * 100).toFixed(0)} %`;
-  const whole =
-    `One tab of tabring, ${IN_FLIGHT_MOST} in flight: ${durationMs.toFixed(0)} ms, busy ${percent(busy)}; of that ` +
-    `${percent(sources)} in src, ${percent(packages)} in packages, the rest the browser's own. Self time:`;
-  return [whole, ...rows].join("\n");
-}
-
-async function main(): Promise<void> {
-  const { workload = "a,b" } = values;
-  const workloads = workload.split(",").map((each) => {
-    if (each !== "a" && each !== "b") throw new Error(`--workload is a or b, not ${each}`);
-    return each;
-  });
-  const base = values.quick ? QUICK : WHOLE;
-  const plan = {
-    keys: Number(values.keys ?? base.keys),
-    rounds: Number(values.rounds ?? base.rounds),
-    roundMs: Number(values["round-ms"] ?? base.roundMs),
+/** Never rejects. */
+async function attempt(
+  part: PartName,
+  job: Omit<Job, "progress">,
+  label: string,
+): Promise<Pick<Measurement, "version" | "failure" | "rows">> {
+  const rows: Row[] = [];
+  let version: string | undefined;
+  let watchdog: NodeJS.Timeout | undefined;
+  let silentMs = 0;
+  const progress = (text: string): void => {
+    silentMs = 0;
+    watchdog?.refresh();
+    tell(`${label}: ${text}`);
   };
-  const say = (text: string): void => void process.stdout.write(`${text}\n`);
-  progress("starting");
-  const tabs = await openTabs();
+  const collect = async (): Promise<void> => {
+    for await (const row of RUN[part]({ ...job, progress })) rows.push(row);
+  };
   try {
-    const benches = workloads.map((each) => new Bench(tabs, plan, each));
-    await benches[0]!.prepare();
-    const results: Result[] = [];
-    for (const bench of benches) results.push(...(await bench.results()));
-    const { n, r, w } = defaultParameters;
-    const setting = {
-      benchmark: `ycsb-${workload}`,
-      tabs: tabs.pages.length,
-      browser: tabs.browserVersion,
-      processors: availableParallelism(),
-      n,
-      r,
-      w,
-      keys: plan.keys,
-      keyDistribution: "uniform",
-      valueBytes: VALUE_BYTES,
-      rounds: plan.rounds,
-      roundMs: plan.roundMs,
+    progress(`starting ${job.subject}`);
+    version = await versionOf(job.subject);
+    await new Promise<void>((resolve, reject) => {
+      watchdog = setInterval(() => {
+        silentMs += HEARTBEAT_MS;
+        if (silentMs < STALLED_MS + (10 + job.plan.rounds) * job.plan.roundMs) tell(`${label}: still at it`);
+        else reject(new Error(`No progress for ${silentMs / 1_000} s.`));
+      }, HEARTBEAT_MS);
+      collect().then(resolve, reject);
+    });
+    return { version, rows };
+  } catch (error) {
+    tell(`${label}: FAILED. ${String(error)}`);
+    return {
+      version,
+      failure: String(error)
+        .split("\n")[0]!
+        .replace(/^(Error: |page\.\w+: )+/, ""),
+      rows: [...rows],
     };
-    progress("");
-    if (values.profile) for (const bench of benches) say(profileTable(await bench.profile()));
-    if (values.json)
-      say(
-        JSON.stringify({ ...setting, results }, (_, value: unknown) =>
-          typeof value === "number" ? rounded(value) : value,
-        ),
-      );
-    else {
-      say(
-        `YCSB ${workload.toUpperCase()}, ${plan.keys.toLocaleString("en")} uniform keys of ${VALUE_BYTES} bytes, ` +
-          `N=${n} R=${r} W=${w}, ${setting.tabs} tabs of Chromium ${setting.browser} on ${setting.processors} ` +
-          `processors; medians of ${plan.rounds} rounds of ${plan.roundMs / 1_000} s`,
-      );
-      for (const result of results) say(table(result));
+  } finally {
+    clearInterval(watchdog);
+    watchdog = undefined;
+    await job.tabs.scope.close();
+  }
+}
+
+async function measure(plan: Plan): Promise<Measurement[]> {
+  const jobs = plan.parts.flatMap((part) => subjectsOf(part, plan).map((subject) => ({ part, subject })));
+  if (jobs.length === 0) throw new UsageError("None of these parts measures one of these systems.");
+  const conditions = {
+    machine: `${cpus()[0]?.model}, ${type()}, Node ${process.versions.node}`,
+    processors: availableParallelism(),
+    load: loadavg()[0]!,
+    date: new Date().toISOString().slice(0, 10),
+    rounds: plan.rounds,
+    roundMs: plan.roundMs,
+  };
+  const all: Measurement[] = [];
+  const scope = new Scope();
+  let isStopped = false;
+  // Closing the browser ends the current measurement. What was measured until then is still printed.
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
+    process.on(signal, () => {
+      isStopped = true;
+      process.exitCode = 1;
+      void scope.close();
+    });
+  try {
+    const builtFolder = await scope.folder("page");
+    await buildPage(builtFolder);
+    for (const [i, { part, subject }] of jobs.entries()) {
+      if (isStopped) break;
+      const startedAt = performance.now();
+      const tabs = new Tabs(new Scope(), builtFolder);
+      scope.defer(() => tabs.scope.close());
+      const outcome = await attempt(part, { plan, subject, tabs }, `[${i + 1}/${jobs.length}] ${part}`);
+      if (outcome.failure !== undefined) process.exitCode = 1;
+      all.push({
+        part,
+        subject,
+        ...conditions,
+        browser: tabs.browserVersion,
+        seconds: (performance.now() - startedAt) / 1_000,
+        ...outcome,
+      });
+      mkdirSync("test-results", { recursive: true });
+      writeFileSync(SAVED, toFile(all));
     }
   } finally {
-    await tabs.close();
+    await scope.close();
+  }
+  tell(`The figures are in ${SAVED}.`);
+  return all;
+}
+
+function saved(path: string): Measurement[] {
+  try {
+    return fromFile(readFileSync(path, "utf8"));
+  } catch (error) {
+    throw new UsageError(`${path} cannot be used (${(error as Error).message}).`);
   }
 }
 
-await main();
+function jsonOf(measurements: readonly Measurement[]): string {
+  const results = rowsOf(measurements, "closed");
+  const { browser, processors, rounds, roundMs } = measurements[0] ?? {};
+  const { n, r, w } = defaultParameters;
+  return toJson({
+    benchmark: ["ycsb", ...new Set(results.map(({ workload }) => workload))].join("-"),
+    tabs: TABS,
+    browser,
+    processors,
+    n,
+    r,
+    w,
+    keys: results[0]?.keys,
+    keyDistribution: "uniform",
+    valueBytes: VALUE_BYTES,
+    rounds,
+    roundMs,
+    results,
+    measurements,
+  });
+}
+
+async function main(plan: Plan): Promise<void> {
+  if (plan.help) return console.log(HELP);
+  const all = plan.from === undefined ? await measure(plan) : saved(plan.from);
+  if (plan.json) console.log(jsonOf(all));
+  else
+    for (const [title, text] of Object.entries({
+      ...tablesOf(all),
+      Summary: summaryOf(all),
+      Conditions: conditionsOf(all),
+    }))
+      if (text !== "") console.log(`\n${title}\n\n${text}`);
+}
+
+try {
+  await main(planOf(process.argv.slice(2)));
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  console.error(`${error.message} Nothing was measured. --help lists the flags.`);
+  process.exitCode = 2;
+}

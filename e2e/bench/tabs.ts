@@ -1,199 +1,139 @@
-/**
- * The environment of the benchmark: its page, built by vite into a temporary folder; three tabs of one
- * browser profile on disk; and the real server as a process.
- *
- * The page is served from three ports, so that each tab has its own origin and its own database. `close` ends
- * and removes everything.
- */
+/** One browser with a new profile on disk. Each tab has its own origin, and so its own process and database. */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { extname, join } from "node:path";
-import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
-import { chromium, type Page } from "@playwright/test";
-import { build } from "vite";
+import { setTimeout as pause } from "node:timers/promises";
+import type { BrowserContext, CDPSession, Page } from "@playwright/test";
+import { NO_ICE_SERVERS, openDevice } from "../../compare/devices.ts";
 import { chromiumLaunch } from "../browser.ts";
-import { inviteParts } from "../cluster.ts";
+import { sum } from "./figures.ts";
+import type { BenchPage } from "./page.ts";
+import type { Scope } from "./scope.ts";
+import { serve } from "./site.ts";
 
-const TABS = 3;
-const SETTLED_MS = 60_000;
-const REPOSITORY = fileURLToPath(new URL("../..", import.meta.url));
+/** The browser is quiet if it uses less than this share of one core for QUIET_MS. */
+const QUIET_SHARE = 0.2;
+const QUIET_MS = 300;
+/** How long Tabring may stay quiet before it begins work that it has put off. */
+const DEFERRED_MS = 6_000;
+const REST_MS_MAX = 90_000;
+const ERRORS_SHOWN = 5;
 
+/** Processor seconds. IndexedDB runs in `browser`, which also has all other helper processes. */
 export type Cpu = Readonly<Record<"renderers" | "browser" | "network", number>>;
 
-export interface Tabs {
-  readonly browserVersion: string;
-  /** Both systems are open in each page, and linked to the other two. */
-  readonly pages: readonly Page[];
+export const totalOf = (cpu: Cpu): number => sum(Object.values(cpu));
+
+type Methods = { [Name in keyof BenchPage]: Extract<BenchPage[Name], (...given: never[]) => unknown> };
+type Answer<Name extends keyof Methods> = Awaited<ReturnType<Methods[Name]>>;
+
+/** Calls a method of the page. JSON costs the tab far less than Playwright's own way to carry long lists. */
+export async function call<Name extends keyof Methods>(
+  page: Page,
+  name: Name,
+  ...given: Parameters<Methods[Name]>
+): Promise<Answer<Name>> {
+  const text = await page.evaluate<string>(
+    `(async () => JSON.stringify([await bench.${name}(...${JSON.stringify(given)})]))()`,
+  );
+  return (JSON.parse(text) as [Answer<Name>])[0];
+}
+
+export class Tabs {
+  readonly pages: Page[] = [];
+  readonly scope: Scope;
   /** The folder of the built page and its source maps. */
   readonly builtFolder: string;
-  /** Processor time that all processes of the browser have used since its start. */
-  readonly cpuSeconds: () => Promise<Cpu>;
-  close(): Promise<void>;
-}
+  browserVersion: string | undefined;
+  #browser: { readonly context: BrowserContext; readonly inspector: CDPSession } | undefined;
+  #errors = 0;
 
-export async function openTabs(): Promise<Tabs> {
-  // Undone in the opposite order, even if only a part of it was set up.
-  const undo: (() => Promise<unknown>)[] = [];
-  let closing = Promise.resolve();
-  // May be called again while it runs: by a signal, and then by the code that failed because of it.
-  const close = (): Promise<void> =>
-    (closing = closing.then(async () => {
-      for (let each = undo.pop(); each !== undefined; each = undo.pop())
-        await each().catch((error: unknown) => process.stderr.write(`Not cleaned up: ${String(error)}\n`));
-    }));
-  const stop = (): void => void close().finally(() => process.exit(1));
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    process.once(signal, stop);
-    undo.push(() => Promise.resolve(process.off(signal, stop)));
+  constructor(scope: Scope, builtFolder: string) {
+    this.scope = scope;
+    this.builtFolder = builtFolder;
   }
-  const temporaryFolder = async (name: string): Promise<string> => {
-    const folder = await mkdtemp(join(tmpdir(), `tabring-bench-${name}-`));
-    undo.push(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
-    return folder;
-  };
-  try {
-    const builtFolder = await temporaryFolder("page");
-    await buildPage(builtFolder);
-    const server = startServer(await temporaryFolder("data"));
-    undo.push(() => server.stop());
-    const seed = await server.seed;
-    const context = await chromium.launchPersistentContext(await temporaryFolder("profile"), {
-      ...chromiumLaunch("whole"),
-      handleSIGINT: false,
-      handleSIGTERM: false,
-    });
-    undo.push(() => context.close());
-    const pages: Page[] = [];
-    for (let tab = 0; tab < TABS; tab++) {
-      const site = await serve(builtFolder);
-      undo.push(() => site.close());
-      const page = await context.newPage();
-      page.on("pageerror", (error) => process.stderr.write(`Tab ${tab}: ${String(error)}\n`));
-      await page.goto(site.address);
-      pages.push(page);
+
+  /** Opens tabs until there are this many. */
+  async grow(tabs: number): Promise<void> {
+    if (this.#browser === undefined) await this.#launch();
+    while (this.pages.length < tabs) {
+      const site = await serve(this.builtFolder);
+      this.scope.defer(() => site.close());
+      this.pages.push(await this.#open(site.address));
     }
-    await linkFloors(pages);
-    await joinTabring(pages, seed);
-    const browser = context.browser();
-    if (browser === null) throw new Error("The browser is gone.");
-    const inspector = await browser.newBrowserCDPSession();
-    const cpuSeconds = async (): Promise<Cpu> => {
-      const { processInfo } = await inspector.send("SystemInfo.getProcessInfo");
-      const cpu = { renderers: 0, browser: 0, network: 0 };
-      for (const { type, cpuTime } of processInfo)
-        cpu[type === "renderer" ? "renderers" : /network/i.test(type) ? "network" : "browser"] += cpuTime;
-      return cpu;
-    };
-    return { browserVersion: browser.version(), pages, builtFolder, cpuSeconds, close };
-  } catch (error) {
-    await close();
-    throw error;
   }
-}
 
-/** Keeps names and writes source maps, for the profile. */
-async function buildPage(outDir: string): Promise<void> {
-  await build({
-    root: fileURLToPath(new URL(".", import.meta.url)),
-    configFile: false,
-    logLevel: "warn",
-    build: {
-      outDir,
-      emptyOutDir: true,
-      target: "es2022",
-      minify: false,
-      sourcemap: true,
-      modulePreload: { polyfill: false },
-    },
-  });
-}
+  /** Closes all tabs as a user does, without a call of `store.close`. */
+  async clear(): Promise<void> {
+    await Promise.all(this.pages.splice(0).map((page) => page.close()));
+  }
 
-const MEDIA_TYPES: Readonly<Record<string, string>> = { ".html": "text/html", ".js": "text/javascript" };
+  /** Closes all tabs, and opens the address of the first again. */
+  async reopen(): Promise<Page> {
+    const address = this.pages[0]!.url();
+    await this.clear();
+    await this.quiet();
+    this.pages.push(await this.#open(address));
+    return this.pages[0]!;
+  }
 
-/** Serves the folder as a separate origin. It is isolated, so that the tab has its own process and an exact clock. */
-async function serve(folder: string): Promise<{ address: string; close(): Promise<unknown> }> {
-  const server = createServer((request, response) => {
-    const path = new URL(request.url ?? "/", "http://localhost").pathname;
-    const type = MEDIA_TYPES[extname(path)] ?? "text/html";
-    readFile(join(folder, path === "/" ? "index.html" : path)).then(
-      (content) =>
-        response
-          .writeHead(200, {
-            "Content-Type": type,
-            "Cross-Origin-Opener-Policy": "same-origin",
-            "Cross-Origin-Embedder-Policy": "require-corp",
-          })
-          .end(content),
-      () => response.writeHead(404).end(),
-    );
-  });
-  server.listen(0, "localhost");
-  await once(server, "listening");
-  return {
-    address: `http://localhost:${(server.address() as AddressInfo).port}/`,
-    close: () => {
-      server.closeAllConnections();
-      return new Promise((resolve) => server.close(resolve));
-    },
-  };
-}
+  all<Name extends keyof Methods>(name: Name, ...given: Parameters<Methods[Name]>): Promise<Answer<Name>[]> {
+    return Promise.all(this.pages.map((page) => call(page, name, ...given)));
+  }
 
-interface Seed {
-  readonly cluster: string;
-  readonly secret: string;
-  readonly signal: string;
-}
+  /** What all processes of the browser use while `work` runs. */
+  async timed<Result>(work: () => Promise<Result>): Promise<{ result: Result; cpu: Cpu }> {
+    const processes = async () => (await this.#browser!.inspector.send("SystemInfo.getProcessInfo")).processInfo;
+    const before = new Map((await processes()).map(({ id, cpuTime }) => [id, cpuTime]));
+    const result = await work();
+    const cpu = { renderers: 0, browser: 0, network: 0 };
+    for (const { id, type, cpuTime } of await processes())
+      cpu[type === "renderer" ? "renderers" : /network/i.test(type) ? "network" : "browser"] +=
+        cpuTime - (before.get(id) ?? 0);
+    return { result, cpu };
+  }
 
-/** Starts the server as `npm start` does, but without the demo: signaling and the seed node. */
-function startServer(data: string): { readonly seed: Promise<Seed>; stop(): Promise<void> } {
-  const server = spawn(process.execPath, ["--import", "tsx", "signaling/main.ts", "--port", "0", "--data", data], {
-    cwd: REPOSITORY,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const stop = async (): Promise<void> => {
-    if (server.exitCode !== null || server.signalCode !== null) return;
-    const exit = once(server, "exit");
-    server.kill("SIGKILL");
-    await exit;
-  };
-  const seed = new Promise<Seed>((resolve, reject) => {
-    createInterface({ input: server.stdout }).on("line", (line) => {
-      const invite = /Invite: (\S+)/.exec(line)?.[1];
-      if (invite !== undefined) resolve({ ...inviteParts(invite), signal: `ws://${new URL(invite).host}/signal` });
-    });
-    server.once("exit", (code) => reject(new Error(`The server ended before it was ready (code ${code}).`)));
-  });
-  return { seed, stop };
-}
+  async quiet(until = performance.now() + REST_MS_MAX): Promise<void> {
+    while (totalOf((await this.timed(() => pause(QUIET_MS))).cpu) * 1_000 > QUIET_SHARE * QUIET_MS)
+      if (performance.now() > until)
+        throw new Error(`The browser is still busy ${REST_MS_MAX / 1_000} s after its load.`);
+  }
 
-/** Carries the descriptions of each pair from tab to tab. */
-async function linkFloors(pages: readonly Page[]): Promise<void> {
-  for (const page of pages) await page.evaluate(() => window.bench.openFloor());
-  for (const [i, answering] of pages.entries())
-    for (const offering of pages.slice(0, i)) {
-      const offer = await offering.evaluate(() => window.bench.floor!.offer());
-      const answer = await answering.evaluate((sdp) => window.bench.floor!.answer(sdp), offer.sdp);
-      await offering.evaluate(({ peer, sdp }) => window.bench.floor!.accept(peer, sdp), {
-        peer: offer.peer,
-        sdp: answer.sdp,
-      });
+  /** Waits until the work that was put off is done, so that it is not billed to the next system. */
+  async rest(): Promise<void> {
+    const until = performance.now() + REST_MS_MAX;
+    for (let before = 0, quietMs = 0; quietMs < DEFERRED_MS;) {
+      await this.quiet(until);
+      const left = sum(await this.all("deferred"));
+      if (left === 0) return;
+      quietMs = left < before ? 0 : quietMs + QUIET_MS;
+      before = left;
     }
-  for (const page of pages) await page.evaluate(() => window.bench.floor!.linked());
-}
+  }
 
-async function joinTabring(pages: readonly Page[], seed: Seed): Promise<void> {
-  const { cluster, secret, signal } = seed;
-  for (const page of pages)
-    await page.evaluate((options) => window.bench.openTabring(options), { cluster, secret, seeds: [signal] });
-  for (const page of pages)
-    await page.waitForFunction((members) => window.bench.settled(members), pages.length, {
-      polling: 50,
-      timeout: SETTLED_MS,
+  /** The JavaScript heap and the buffers of the first tab, after garbage collection. */
+  async memoryBytes(): Promise<number> {
+    const inspector = await this.#browser!.context.newCDPSession(this.pages[0]!);
+    // The second collection frees the buffers that the first one found.
+    for (let i = 0; i < 2; i++) await inspector.send("HeapProfiler.collectGarbage");
+    const { usedSize, backingStorageSize } = await inspector.send("Runtime.getHeapUsage");
+    await inspector.detach();
+    return usedSize + backingStorageSize;
+  }
+
+  async #launch(): Promise<void> {
+    const launch = { ...chromiumLaunch("whole"), handleSIGINT: false, handleSIGTERM: false };
+    const context = await openDevice(await this.scope.folder("profile"), launch);
+    this.scope.defer(() => context.close());
+    await context.addInitScript(NO_ICE_SERVERS);
+    this.browserVersion = context.browser()!.version();
+    this.#browser = { context, inspector: await context.browser()!.newBrowserCDPSession() };
+  }
+
+  async #open(address: string): Promise<Page> {
+    const page = await this.#browser!.context.newPage();
+    page.on("pageerror", (error) => {
+      if (this.#errors++ < ERRORS_SHOWN) process.stderr.write(`In a tab: ${String(error).slice(0, 300)}\n`);
     });
+    await page.goto(address);
+    return page;
+  }
 }

@@ -13,6 +13,8 @@ export interface Traffic {
   readonly frames: number;
   readonly frameBytes: number;
   readonly messages: number;
+  /** Sent by WebSocket. */
+  readonly serverBytes?: number;
 }
 
 /** Counts the traffic of this page's database and channels of `name` until `stop`. */
@@ -25,6 +27,7 @@ export function startCounting(name: "tabring" | "floor"): { stop(): Traffic } {
     frames: 0,
     frameBytes: 0,
     messages: 0,
+    serverBytes: 0,
   };
   const isOurs = (database: IDBDatabase): boolean => database.name.split("/")[0] === name;
   const undo = [
@@ -33,8 +36,13 @@ export function startCounting(name: "tabring" | "floor"): { stop(): Traffic } {
       if (mode === "readwrite") counts.writeTransactions++;
       else counts.readTransactions++;
     }),
-    standBefore(IDBObjectStore.prototype, "put", (store) => {
-      if (isOurs(store.transaction.db)) counts.recordsWritten++;
+    ...(["put", "add"] as const).map((method) =>
+      standBefore(IDBObjectStore.prototype, method, (store) => {
+        if (isOurs(store.transaction.db)) counts.recordsWritten++;
+      }),
+    ),
+    standBefore(WebSocket.prototype, "send", (_, [data]) => {
+      counts.serverBytes += (data as Uint8Array | string).length;
     }),
     standBefore(IDBObjectStore.prototype, "get", (store) => {
       if (isOurs(store.transaction.db)) counts.recordsRead++;
@@ -54,6 +62,14 @@ export function startCounting(name: "tabring" | "floor"): { stop(): Traffic } {
       return counts;
     },
   };
+}
+
+/** Calls `stored` whenever a transaction of this page that has written is complete, until the result is called. */
+export function watchCommits(stored: () => void): () => void {
+  const undo = (["put", "add"] as const).map((method) =>
+    standBefore(IDBObjectStore.prototype, method, (store) => store.transaction.addEventListener("complete", stored)),
+  );
+  return () => undo.forEach((each) => each());
 }
 
 /** Shows `look` each call of a method before it happens. The returned function removes the wrapper. */

@@ -1,0 +1,70 @@
+/** The figures of the benchmark as data: what is saved, printed as JSON, and turned into tables. */
+
+import { rounded } from "./figures.ts";
+import type { ClosedRow, KeysRow } from "./parts/closed.ts";
+import type { ConvergedRow } from "./parts/converged.ts";
+import type { LiveRow } from "./parts/live.ts";
+import type { OpenRow } from "./parts/open.ts";
+import type { PeerRow } from "./parts/peers.ts";
+import type { ReopenRow } from "./parts/reopen.ts";
+import type { RingRow } from "./parts/rings.ts";
+import { PARTS, type PartName, UsageError } from "./plan.ts";
+import type { Subject } from "./systems.ts";
+
+export type Row = ClosedRow | KeysRow | ConvergedRow | LiveRow | OpenRow | PeerRow | ReopenRow | RingRow;
+
+/** One part for one subject. */
+export interface Measurement {
+  readonly part: PartName;
+  readonly subject: Subject;
+  /** Of another library. */
+  readonly version?: string | undefined;
+  readonly browser?: string | undefined;
+  readonly machine: string;
+  readonly processors: number;
+  /** The load average before the run. */
+  readonly load: number;
+  readonly date: string;
+  readonly rounds: number;
+  readonly roundMs: number;
+  readonly seconds: number;
+  /** Why it ended early. The rows are those that were complete by then. */
+  readonly failure?: string | undefined;
+  readonly rows: readonly Row[];
+}
+
+export function rowsOf<Kind extends Row["kind"]>(
+  all: readonly Measurement[],
+  kind: Kind,
+): Extract<Row, { kind: Kind }>[] {
+  return all.flatMap(({ rows }) => rows).filter((row): row is Extract<Row, { kind: Kind }> => row.kind === kind);
+}
+
+/** Newer measurements replace older ones, but one that failed does not replace one that did not. */
+export function merged(older: readonly Measurement[], newer: readonly Measurement[]): Measurement[] {
+  const kept = new Map<string, Measurement>();
+  for (const each of [...older, ...newer]) {
+    const name = `${each.part} ${each.subject}`;
+    if (each.failure === undefined || !kept.has(name) || kept.get(name)!.failure !== undefined) kept.set(name, each);
+  }
+  return [...kept.values()].sort((a, b) => PARTS.indexOf(a.part) - PARTS.indexOf(b.part));
+}
+
+/** Counts and settings stay exact. */
+export function toJson(value: unknown): string {
+  return JSON.stringify(value, (_, each: unknown) =>
+    typeof each === "number" && !Number.isInteger(each) ? rounded(each) : each,
+  );
+}
+
+/** One line for each row. */
+export function toFile(measurements: readonly Measurement[]): string {
+  return `${toJson({ measurements }).replace(/\{"(part|kind)":/g, "\n$&")}\n`;
+}
+
+export function fromFile(text: string): Measurement[] {
+  const saved = JSON.parse(text, (_, each: unknown) => each ?? Number.NaN) as { measurements?: Measurement[] };
+  if (!Array.isArray(saved.measurements) || !saved.measurements.every(({ rows }) => Array.isArray(rows)))
+    throw new UsageError("It has no figures of this benchmark.");
+  return saved.measurements;
+}

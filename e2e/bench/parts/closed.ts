@@ -1,0 +1,76 @@
+/** YCSB in a closed loop, Tabring beside the floor: the parts "closed" and "keys". */
+
+import { type Figures, type Grouping, groupingOf, medians, ratios } from "../figures.ts";
+import {
+  type CpuSplit,
+  type Job,
+  type Setting,
+  check,
+  play,
+  playTurn,
+  prepare,
+  printProfile,
+  requestsIn,
+  settingsOf,
+  titleOf,
+} from "../rounds.ts";
+import { openSystems } from "../systems.ts";
+
+const SYSTEMS = ["tabring", "floor"] as const;
+const COUNTING_MS = 200;
+
+export interface Compared extends Setting {
+  readonly tabring: Figures & CpuSplit & Partial<Grouping>;
+  readonly floor: Figures & CpuSplit & Partial<Grouping>;
+  /** Tabring's figures divided by the floor's. */
+  readonly ratio: Figures;
+}
+
+export type ClosedRow = Compared & { readonly kind: "closed" };
+export type KeysRow = Compared & { readonly kind: "keys"; readonly memoryBytes: number };
+
+/** The systems take turns, and so does the one that goes first. */
+async function compare(job: Job, settings: readonly Setting[]): Promise<Compared[]> {
+  const turns: Record<"tabring" | "floor", (Figures & CpuSplit)[][]> = { tabring: [], floor: [] };
+  for (let turn = 1; turn <= job.plan.rounds; turn++)
+    for (const system of turn % 2 === 0 ? SYSTEMS : SYSTEMS.toReversed())
+      turns[system].push(await playTurn(job, system, settings, turn, job.plan.roundMs));
+  for (const system of SYSTEMS) await check(job, system, settings[0]!.keys);
+  return settings.map((setting, i) => {
+    const [ours, base] = [turns.tabring.map((turn) => turn[i]!), turns.floor.map((turn) => turn[i]!)];
+    return { ...setting, tabring: medians(ours), floor: medians(base), ratio: ratios(ours, base) };
+  });
+}
+
+export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
+  const { tabs, plan } = job;
+  for (const system of await openSystems(tabs, "tabring")) await prepare(job, system, plan.keys);
+  const rows = await compare(job, settingsOf(plan, plan.keys));
+  job.progress("counting transactions and frames");
+  for (const [i, row] of rows.entries()) {
+    const counted = async (system: "tabring" | "floor"): Promise<Compared["floor"]> => {
+      await tabs.all("count", system);
+      const samples = await play(job, system, row, 1 + i, COUNTING_MS);
+      return { ...row[system], ...groupingOf(await tabs.all("counted", system), requestsIn(samples)) };
+    };
+    yield { kind: "closed", ...row, floor: await counted("floor"), tabring: await counted("tabring") };
+  }
+  for (const [i, row] of rows.entries())
+    if (plan.profile && row.inFlight === plan.inFlight.at(-1) && row.drivers === plan.drivers[0])
+      await printProfile(job, titleOf(row), () => play(job, "tabring", row, 50 + i, 2 * plan.roundMs));
+}
+
+/** The same tabs, first with few keys and then with ten times as many. */
+export async function* keys(job: Job): AsyncGenerator<KeysRow> {
+  const { tabs, plan } = job;
+  await openSystems(tabs, "tabring");
+  const emptyBytes = await tabs.memoryBytes();
+  let loaded = 0;
+  for (const keys of [plan.keys, 10 * plan.keys]) {
+    for (const system of SYSTEMS) await prepare(job, system, keys, loaded);
+    loaded = keys;
+    const rows = await compare(job, settingsOf({ ...plan, inFlight: plan.inFlight.slice(-1) }, keys));
+    const memoryBytes = (await tabs.memoryBytes()) - emptyBytes;
+    for (const row of rows) yield { kind: "keys", ...row, memoryBytes };
+  }
+}

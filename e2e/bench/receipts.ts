@@ -1,0 +1,66 @@
+/**
+ * The other libraries do not say when a write has reached a second tab. So each tab reports what it sees on a data
+ * channel of the benchmark, in one message a turn. A version also stands for all earlier ones of its key.
+ */
+
+import { gathered } from "./floor.ts";
+import { keyIn, versionIn } from "./items.ts";
+
+export class Receipts {
+  readonly #links: { connection: RTCPeerConnection; channel: RTCDataChannel; open: Promise<unknown> }[] = [];
+  readonly #waiting = new Map<number, { readonly version: number; readonly resolve: () => void }[]>();
+  readonly #turn = new MessageChannel();
+  /** Keys and versions, in pairs. */
+  readonly #unsent: number[] = [];
+
+  constructor() {
+    this.#turn.port1.onmessage = () => {
+      const message = Uint32Array.from(this.#unsent.splice(0));
+      for (const { channel } of this.#links) channel.send(message);
+    };
+  }
+
+  /** Resolves when another tab has seen the value. */
+  expect(value: Uint8Array): Promise<void> {
+    const waiting = this.#waiting.get(keyIn(value)) ?? [];
+    this.#waiting.set(keyIn(value), waiting);
+    return new Promise((resolve) => waiting.push({ version: versionIn(value), resolve }));
+  }
+
+  report(value: Uint8Array): void {
+    if (this.#waiting.get(keyIn(value))?.some(({ version }) => version === versionIn(value))) return;
+    if (this.#unsent.push(keyIn(value), versionIn(value)) === 2) this.#turn.port2.postMessage(null);
+  }
+
+  // Signaling, in the same steps as the floor's.
+
+  offer(): Promise<{ peer: number; sdp: string }> {
+    return this.answer(undefined);
+  }
+
+  async answer(sdp: string | undefined): Promise<{ peer: number; sdp: string }> {
+    const connection = new RTCPeerConnection();
+    const channel = connection.createDataChannel("receipts", { negotiated: true, id: 0 });
+    channel.binaryType = "arraybuffer";
+    channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => this.#received(new Uint32Array(data));
+    const peer = this.#links.push({ connection, channel, open: new Promise((open) => (channel.onopen = open)) }) - 1;
+    if (sdp !== undefined) await connection.setRemoteDescription({ type: "offer", sdp });
+    await connection.setLocalDescription();
+    return { peer, sdp: await gathered(connection) };
+  }
+
+  accept(peer: number, sdp: string): Promise<void> {
+    return this.#links[peer]!.connection.setRemoteDescription({ type: "answer", sdp });
+  }
+
+  async linked(): Promise<void> {
+    await Promise.all(this.#links.map(({ open }) => open));
+  }
+
+  #received(pairs: Uint32Array): void {
+    for (let i = 0; i < pairs.length; i += 2) {
+      const waiting = this.#waiting.get(pairs[i]!) ?? [];
+      while (waiting.length > 0 && waiting[0]!.version <= pairs[i + 1]!) waiting.shift()!.resolve();
+    }
+  }
+}

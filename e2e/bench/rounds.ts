@@ -1,0 +1,186 @@
+/** What the parts share: loading keys, and playing rounds of the closed loop in several tabs. */
+
+import { setTimeout as pause } from "node:timers/promises";
+import type { Mix, Sample, Workload } from "./closed-loop.ts";
+import { type Figures, figuresOf, sum } from "./figures.ts";
+import { range } from "./items.ts";
+import type { SystemName } from "./page.ts";
+import type { Plan } from "./plan.ts";
+import { profile, profileTable } from "./profile.ts";
+import type { Subject } from "./systems.ts";
+import { type Cpu, type Tabs, call, totalOf } from "./tabs.ts";
+
+const LOADED_AT_ONCE = 20_000;
+const KEYS_CHECKED = 100;
+
+/** What a part is given. */
+export interface Job {
+  readonly plan: Plan;
+  readonly subject: Subject;
+  readonly tabs: Tabs;
+  readonly progress: (text: string) => void;
+}
+
+export interface Setting {
+  readonly workload: Workload;
+  readonly inFlight: number;
+  /** How many tabs share the requests. */
+  readonly drivers: number;
+  readonly keys: number;
+}
+
+/** The first three add up to `cpuMicrosPerRequest`. The last is the share of it that was spent after the round. */
+export type CpuSplit = Readonly<Record<`${keyof Cpu | "deferred"}Micros`, number>>;
+
+export const isPeer = (system: SystemName): boolean => system !== "tabring" && system !== "floor";
+
+export const titleOf = ({ workload, inFlight, drivers }: Setting): string =>
+  `${workload.toUpperCase()}, ${inFlight} in flight from ${Math.min(inFlight, drivers)}`;
+
+export const requestsIn = (samples: readonly Sample[]): number =>
+  sum(samples.map(({ gets, puts }) => gets.length + puts.length));
+
+export function settingsOf({ drivers: all, workloads, inFlight: counts }: Plan, keys: number): Setting[] {
+  return (
+    all
+      .flatMap((drivers) =>
+        workloads.flatMap((workload) => counts.map((inFlight) => ({ workload, inFlight, drivers, keys }))),
+      )
+      // One request in flight always comes from one tab.
+      .filter(({ inFlight, drivers }) => inFlight > 1 || drivers === all[0])
+  );
+}
+
+/** Loads the keys, and runs gets and puts from all tabs, so that caches are full and code is compiled. */
+export async function prepare(job: Job, system: SystemName, keys: number, loaded = 0): Promise<void> {
+  const { tabs, plan } = job;
+  for (const from of range(loaded, keys, LOADED_AT_ONCE)) {
+    job.progress(`${system}: loading, ${from} of ${keys} keys`);
+    await call(tabs.pages[0]!, "load", system, from, Math.min(keys, from + LOADED_AT_ONCE), isPeer(system) ? 64 : 256);
+  }
+  // A get of another library reads only its own tab, which may not have the key yet.
+  if (isPeer(system)) await tabs.quiet();
+  const drivers = tabs.pages.length;
+  await play(
+    job,
+    system,
+    { workload: "a", inFlight: 64, drivers, keys },
+    0,
+    (Math.min(plan.roundMs, 1_000) * drivers) / 2,
+  );
+  await tabs.rest();
+}
+
+/** The requests of each driving tab. */
+export async function mixesOf(
+  { tabs }: Job,
+  system: SystemName,
+  { workload, keys, drivers }: Omit<Setting, "inFlight">,
+  seed: number,
+): Promise<Mix[]> {
+  // A write that loses a conflict would get no receipt. So each key has one writer, and its versions always grow.
+  if (isPeer(system)) await tabs.all("version", system, Math.max(...(await tabs.all("version", system, 0))));
+  return range(0, drivers).map((tab) => ({
+    workload,
+    keys,
+    seed: seed * 100 + tab,
+    ...(isPeer(system) && { writer: { tab, of: drivers } }),
+  }));
+}
+
+export async function play(
+  job: Job,
+  system: SystemName,
+  setting: Setting,
+  seed: number,
+  durationMs: number,
+): Promise<Sample[]> {
+  const drivers = Math.min(setting.drivers, setting.inFlight);
+  const mixes = await mixesOf(job, system, { ...setting, drivers }, seed);
+  return Promise.all(
+    mixes.map((mix, tab) => {
+      const inFlight = Math.ceil((setting.inFlight - tab) / drivers);
+      return call(job.tabs.pages[tab]!, "run", system, { ...mix, inFlight, durationMs });
+    }),
+  );
+}
+
+/** One turn of a system: a round of each setting, and then a rest. Returns figures in the order of `settings`. */
+export async function playTurn(
+  job: Job,
+  system: SystemName,
+  settings: readonly Setting[],
+  turn: number,
+  durationMs: number,
+): Promise<(Figures & CpuSplit)[]> {
+  const { tabs } = job;
+  const played: Played[] = [];
+  // Light loads go first, so that they do not meet what heavy ones leave behind.
+  for (const [i, setting] of [...settings.entries()].sort(([, a], [, b]) => a.inFlight - b.inFlight)) {
+    // Each round has its own seed, or it would find the keys of the last one in the cache.
+    played[i] = await tabs.timed(() => play(job, system, setting, turn * 100 + i, durationMs));
+    job.progress(
+      `${system}, round ${turn}, ${titleOf(setting)}: ${figuresOf(played[i].result, 0).throughput.toFixed(0)}/s`,
+    );
+  }
+  return billed(played, (await tabs.timed(() => tabs.rest())).cpu);
+}
+
+interface Played {
+  readonly result: readonly Sample[];
+  readonly cpu: Cpu;
+}
+
+/** Shares the processor time of a rest among the rounds before it, by their numbers of puts. */
+export function billed(played: readonly Played[], rest: Cpu): (Figures & CpuSplit)[] {
+  const puts = played.map(({ result }) => sum(result.map((sample) => sample.puts.length)));
+  return played.map(({ result, cpu }, i) => {
+    const share = puts[i]! / Math.max(1, sum(puts));
+    const micros = (seconds: number): number => (seconds * 1e6) / requestsIn(result);
+    return {
+      ...figuresOf(result, totalOf(cpu) + share * totalOf(rest)),
+      renderersMicros: micros(cpu.renderers + share * rest.renderers),
+      browserMicros: micros(cpu.browser + share * rest.browser),
+      networkMicros: micros(cpu.network + share * rest.network),
+      deferredMicros: micros(share * totalOf(rest)),
+    };
+  });
+}
+
+/** Some keys from all over the range. */
+export const someOf = (from: number, before: number): number[] =>
+  range(from, before, Math.ceil((before - from) / KEYS_CHECKED));
+
+/** Rejects unless every tab reads whole items, and reads what another tab has just written. */
+export async function check({ tabs }: Job, system: SystemName, keys: number): Promise<void> {
+  await tabs.all("check", system, someOf(0, keys), 0);
+  await tabs.all("version", system, Math.max(...(await tabs.all("version", system, 0))));
+  const written = Math.min(keys, KEYS_CHECKED);
+  const since = await call(tabs.pages[0]!, "load", system, 0, written);
+  // Only Tabring promises that the next read finds a write.
+  if (system !== "tabring") await tabs.quiet();
+  await tabs.all("check", system, range(0, written), since);
+}
+
+export async function printProfile({ tabs }: Job, title: string, work: () => Promise<unknown>): Promise<void> {
+  console.log(profileTable(`The first tab, ${title}`, await profile(tabs.pages[0]!, tabs.builtFolder, work)));
+}
+
+/** For one tab and one second. */
+export type IdleFigures = Readonly<Record<"idleCpuMs" | "idleBytes" | "idleFrames" | "idleTransactions", number>>;
+
+/** By default for ten seconds, the period of anti-entropy and of the scrub. */
+export async function idle({ tabs, plan, progress }: Job): Promise<IdleFigures> {
+  progress("idle");
+  const ms = 10 * plan.roundMs;
+  await tabs.all("count", "tabring");
+  const { cpu } = await tabs.timed(() => pause(ms));
+  const traffic = await tabs.all("counted", "tabring");
+  const each = (values: readonly number[]): number => sum(values) / traffic.length / (ms / 1_000);
+  return {
+    idleCpuMs: each([totalOf(cpu) * 1_000]),
+    idleBytes: each(traffic.map(({ frameBytes, serverBytes = 0 }) => frameBytes + serverBytes)),
+    idleFrames: each(traffic.map(({ frames }) => frames)),
+    idleTransactions: each(traffic.map((tab) => tab.readTransactions + tab.writeTransactions)),
+  };
+}
