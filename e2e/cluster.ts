@@ -131,7 +131,7 @@ export class ServerProcess {
 
 /** The cluster and secret in an invite link. */
 export function inviteParts(invite: string): { readonly cluster: string; readonly secret: string } {
-  const fields = new URLSearchParams(new URL(invite).hash.replace(/^[^?]*\?/, ""));
+  const fields = new URLSearchParams(new URL(invite).hash.replace(/^#([^?]*\?)?/, ""));
   return { cluster: fields.get("cluster") ?? "", secret: fields.get("secret") ?? "" };
 }
 

@@ -8,10 +8,11 @@ import type { OpenRow } from "./parts/open.ts";
 import type { PeerRow } from "./parts/peers.ts";
 import type { ReopenRow } from "./parts/reopen.ts";
 import type { RingRow } from "./parts/rings.ts";
+import type { SimulatedRow } from "./parts/simulated.ts";
 import { PARTS, type PartName, UsageError } from "./plan.ts";
 import type { Subject } from "./systems.ts";
 
-export type Row = ClosedRow | KeysRow | ConvergedRow | LiveRow | OpenRow | PeerRow | ReopenRow | RingRow;
+export type Row = ClosedRow | KeysRow | ConvergedRow | LiveRow | OpenRow | PeerRow | ReopenRow | RingRow | SimulatedRow;
 
 /** One part for one subject. */
 export interface Measurement {

@@ -5,6 +5,7 @@ import type { Key } from "../../src/core/protocol/identifiers.ts";
 import { positionOf } from "../../src/core/ring/address.ts";
 import { openStore, type OpenStoreOptions, type Store } from "../../src/index.ts";
 import { closedLoop, forEach, load, type Round, type Sample } from "./closed-loop.ts";
+import { finishDeferredWork, journalRow } from "./deferred-work.ts";
 import { sum } from "./figures.ts";
 import { Floor } from "./floor.ts";
 import { Items, keyIn, keyOf, range, versionIn } from "./items.ts";
@@ -29,13 +30,6 @@ const SPREAD_IN_FLIGHT = 128;
 declare const scheduler: { postTask(task: () => void, options: { delay: number }): Promise<void> };
 /** Unlike `setTimeout` in a loop, it can wait less than 4 ms. */
 const sleep = (ms: number): Promise<void> => scheduler.postTask(() => undefined, { delay: Math.max(0, Math.ceil(ms)) });
-
-function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error!);
-  });
-}
 
 export class BenchPage {
   floor: Floor | undefined;
@@ -231,17 +225,10 @@ export class BenchPage {
     return this.store?.statistics().counts["hints-kept"] ?? 0;
   }
 
-  /** Work that Tabring has put off: rows of its journal, and hints. */
-  async deferred(): Promise<number> {
-    let count = this.store?.status.hintsOwed ?? 0;
-    for (const { name = "" } of await indexedDB.databases()) {
-      if (!name.startsWith("tabring/")) continue;
-      const database = await resultOf(indexedDB.open(name));
-      if (database.objectStoreNames.contains("journal"))
-        count += await resultOf(database.transaction("journal").objectStore("journal").count());
-      database.close();
-    }
-    return count;
+  readonly journalRow = journalRow;
+
+  async finishDeferredWork(): Promise<void> {
+    if (this.store !== undefined) await finishDeferredWork(this.store);
   }
 
   #now(): number {

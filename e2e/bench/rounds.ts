@@ -52,7 +52,13 @@ export function settingsOf({ drivers: all, workloads, inFlight: counts }: Plan, 
 }
 
 /** Loads the keys, and runs gets and puts from all tabs, so that caches are full and code is compiled. */
-export async function prepare(job: Job, system: SystemName, keys: number, loaded = 0): Promise<void> {
+export async function prepare(job: Job, system: SystemName, keys: number): Promise<void> {
+  await warmUp(job, system, keys, 0);
+  await job.tabs.rest();
+}
+
+/** The same without a rest, if `loaded` keys are there already. */
+export async function warmUp(job: Job, system: SystemName, keys: number, loaded: number): Promise<void> {
   const { tabs, plan } = job;
   for (const from of range(loaded, keys, LOADED_AT_ONCE)) {
     job.progress(`${system}: loading, ${from} of ${keys} keys`);
@@ -68,7 +74,6 @@ export async function prepare(job: Job, system: SystemName, keys: number, loaded
     0,
     (Math.min(plan.roundMs, 1_000) * drivers) / 2,
   );
-  await tabs.rest();
 }
 
 /** The requests of each driving tab. */
@@ -83,7 +88,7 @@ export async function mixesOf(
   return range(0, drivers).map((tab) => ({
     workload,
     keys,
-    seed: seed * 100 + tab,
+    seed: (seed * 100 + tab) * 2 + Number(workload === "b"),
     ...(isPeer(system) && { writer: { tab, of: drivers } }),
   }));
 }
@@ -113,6 +118,17 @@ export async function playTurn(
   turn: number,
   durationMs: number,
 ): Promise<(Figures & CpuSplit)[]> {
+  const played = await playEach(job, system, settings, turn, durationMs);
+  return billed(played, (await job.tabs.timed(() => job.tabs.rest())).cpu);
+}
+
+export async function playEach(
+  job: Job,
+  system: SystemName,
+  settings: readonly Setting[],
+  turn: number,
+  durationMs: number,
+): Promise<Played[]> {
   const { tabs } = job;
   const played: Played[] = [];
   // Light loads go first, so that they do not meet what heavy ones leave behind.
@@ -123,7 +139,7 @@ export async function playTurn(
       `${system}, round ${turn}, ${titleOf(setting)}: ${figuresOf(played[i].result, 0).throughput.toFixed(0)}/s`,
     );
   }
-  return billed(played, (await tabs.timed(() => tabs.rest())).cpu);
+  return played;
 }
 
 interface Played {
@@ -132,7 +148,10 @@ interface Played {
 }
 
 /** Shares the processor time of a rest among the rounds before it, by their numbers of puts. */
-export function billed(played: readonly Played[], rest: Cpu): (Figures & CpuSplit)[] {
+export function billed(
+  played: readonly Played[],
+  rest: Cpu = { renderers: 0, browser: 0, network: 0 },
+): (Figures & CpuSplit)[] {
   const puts = played.map(({ result }) => sum(result.map((sample) => sample.puts.length)));
   return played.map(({ result, cpu }, i) => {
     const share = puts[i]! / Math.max(1, sum(puts));

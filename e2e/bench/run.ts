@@ -42,7 +42,10 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   keys,
   reopen,
   rings,
-  simulated: rings,
+  // Loading the simulator takes seconds.
+  async *simulated(job) {
+    yield* (await import("./parts/simulated.ts")).simulated(job);
+  },
 };
 
 function subjectsOf(part: PartName, { systems }: Plan): readonly Subject[] {

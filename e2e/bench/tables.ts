@@ -6,6 +6,7 @@ import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
 import type { Compared } from "./parts/closed.ts";
+import type { SimulatedRow } from "./parts/simulated.ts";
 import type { IdleFigures, Setting } from "./rounds.ts";
 
 type Cell = string | number | undefined;
@@ -49,6 +50,7 @@ const both =
     several(row.tabring[name], row.floor[name]);
 const SPEED: Columns<Compared> = { "requests/s": both("throughput"), ratio: (row) => row.ratio.throughput };
 const CPU: Columns<Compared> = { "CPU µs": both("cpuMicrosPerRequest"), "of it deferred": both("deferredMicros") };
+const costOf = ({ messages, bytes, micros }: SimulatedRow["idle"]): string => several(messages, bytes, micros);
 const perThousand = (bytes: number, keys: number): string => several(bytes / 1e6, bytes / keys);
 
 /** By their titles, which are also their marks in the page. */
@@ -157,23 +159,25 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
     "Memory of a tab, MB / kB per 1,000 keys": table(
       [
         ...new Map(
-          rowsOf(all, "keys").map(({ keys, memoryBytes }) => [
+          rowsOf(all, "keys").map(({ keys, writtenBytes, restedBytes }) => [
             keys,
-            [keys, VALUE_BYTES, perThousand(memoryBytes, keys)],
+            [keys, VALUE_BYTES, perThousand(writtenBytes, keys), perThousand(restedBytes, keys)],
           ]),
         ).values(),
         ...reopened.map((row) => [
           row.records,
           row.valueBytes,
           perThousand(row.writtenBytes, row.records),
+          undefined,
           perThousand(row.reopenedBytes, row.records),
         ]),
       ],
       {
         keys: (row) => row[0],
         "bytes a value": (row) => row[1],
-        "after writing all": (row) => row[2],
-        "after reopening": (row) => row[3],
+        "right after writing": (row) => row[2],
+        "journal folded": (row) => row[3],
+        reopened: (row) => row[4],
       },
     ),
     "Rings of real tabs": table(rings, {
@@ -186,6 +190,15 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       frames: (row) => row.framesPerRequest,
       bytes: (row) => row.bytesPerRequest,
       transactions: (row) => row.transactionsPerRequest,
+    }),
+    "Simulated rings, messages / bytes / CPU µs": table(rowsOf(all, "simulated"), {
+      nodes: (row) => row.nodes,
+      "most links": (row) => row.linksMost,
+      "idle, a node and second": (row) => costOf(row.idle),
+      "a request": (row) => costOf(row.request),
+      "gets that missed, %": (row) => row.missed * 100,
+      "a join, for each node": (row) => costOf(row.join),
+      "join, s": (row) => row.joinMs / 1_000,
     }),
     "An idle tab, in one second": table(idle, {
       tabs: (row) => row.tabs,

@@ -12,8 +12,6 @@ import { serve } from "./site.ts";
 /** The browser is quiet if it uses less than this share of one core for QUIET_MS. */
 const QUIET_SHARE = 0.2;
 const QUIET_MS = 300;
-/** How long Tabring may stay quiet before it begins work that it has put off. */
-const DEFERRED_MS = 6_000;
 const REST_MS_MAX = 90_000;
 const ERRORS_SHOWN = 5;
 
@@ -91,7 +89,8 @@ export class Tabs {
     return { result, cpu };
   }
 
-  async quiet(until = performance.now() + REST_MS_MAX): Promise<void> {
+  async quiet(): Promise<void> {
+    const until = performance.now() + REST_MS_MAX;
     while (totalOf((await this.timed(() => pause(QUIET_MS))).cpu) * 1_000 > QUIET_SHARE * QUIET_MS)
       if (performance.now() > until)
         throw new Error(`The browser is still busy ${REST_MS_MAX / 1_000} s after its load.`);
@@ -99,14 +98,8 @@ export class Tabs {
 
   /** Waits until the work that was put off is done, so that it is not billed to the next system. */
   async rest(): Promise<void> {
-    const until = performance.now() + REST_MS_MAX;
-    for (let before = 0, quietMs = 0; quietMs < DEFERRED_MS;) {
-      await this.quiet(until);
-      const left = sum(await this.all("deferred"));
-      if (left === 0) return;
-      quietMs = left < before ? 0 : quietMs + QUIET_MS;
-      before = left;
-    }
+    await this.all("finishDeferredWork");
+    await this.quiet();
   }
 
   /** The JavaScript heap and the buffers of the first tab, after garbage collection. */

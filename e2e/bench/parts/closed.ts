@@ -5,6 +5,9 @@ import {
   type CpuSplit,
   type Job,
   type Setting,
+  billed,
+  playEach,
+  warmUp,
   check,
   play,
   playTurn,
@@ -18,6 +21,7 @@ import { openSystems } from "../systems.ts";
 
 const SYSTEMS = ["tabring", "floor"] as const;
 const COUNTING_MS = 200;
+const SETTLING_ROUNDS_MAX = 40;
 
 export interface Compared extends Setting {
   readonly tabring: Figures & CpuSplit & Partial<Grouping>;
@@ -27,15 +31,21 @@ export interface Compared extends Setting {
 }
 
 export type ClosedRow = Compared & { readonly kind: "closed" };
-export type KeysRow = Compared & { readonly kind: "keys"; readonly memoryBytes: number };
+export type KeysRow = Compared & { readonly kind: "keys"; readonly writtenBytes: number; readonly restedBytes: number };
+
+type Turns = Record<"tabring" | "floor", (Figures & CpuSplit)[][]>;
 
 /** The systems take turns, and so does the one that goes first. */
-async function compare(job: Job, settings: readonly Setting[]): Promise<Compared[]> {
-  const turns: Record<"tabring" | "floor", (Figures & CpuSplit)[][]> = { tabring: [], floor: [] };
+async function compare(job: Job, settings: readonly Setting[], keys: number): Promise<Compared[]> {
+  const turns: Turns = { tabring: [], floor: [] };
   for (let turn = 1; turn <= job.plan.rounds; turn++)
     for (const system of turn % 2 === 0 ? SYSTEMS : SYSTEMS.toReversed())
       turns[system].push(await playTurn(job, system, settings, turn, job.plan.roundMs));
-  for (const system of SYSTEMS) await check(job, system, settings[0]!.keys);
+  for (const system of SYSTEMS) await check(job, system, keys);
+  return compared(settings, turns);
+}
+
+function compared(settings: readonly Setting[], turns: Turns): Compared[] {
   return settings.map((setting, i) => {
     const [ours, base] = [turns.tabring.map((turn) => turn[i]!), turns.floor.map((turn) => turn[i]!)];
     return { ...setting, tabring: medians(ours), floor: medians(base), ratio: ratios(ours, base) };
@@ -45,7 +55,7 @@ async function compare(job: Job, settings: readonly Setting[]): Promise<Compared
 export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
   const { tabs, plan } = job;
   for (const system of await openSystems(tabs, "tabring")) await prepare(job, system, plan.keys);
-  const rows = await compare(job, settingsOf(plan, plan.keys));
+  const rows = await compare(job, settingsOf(plan, plan.keys), plan.keys);
   job.progress("counting transactions and frames");
   for (const [i, row] of rows.entries()) {
     const counted = async (system: "tabring" | "floor"): Promise<Compared["floor"]> => {
@@ -60,17 +70,47 @@ export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
       await printProfile(job, titleOf(row), () => play(job, "tabring", row, 50 + i, 2 * plan.roundMs));
 }
 
-/** The same tabs, first with few keys and then with ten times as many. */
+/** Goes on until the journal has only rows of this load, and folds them as fast as they come. */
+async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
+  const loadedRows = await job.tabs.all("journalRow", "newest");
+  for (let round = 1; round <= SETTLING_ROUNDS_MAX; round++) {
+    if (round % 5 === 1) job.progress("tabring: playing until its journal is in a steady state");
+    await play(job, "tabring", setting, 20_000 + round, job.plan.roundMs);
+    if ((await job.tabs.all("journalRow", "oldest")).every((row, tab) => row > loadedRows[tab]!)) return;
+  }
+}
+
+/**
+ * The same tabs, first with few keys and then with ten times as many. A is played without rests, so that its figures
+ * are those of a lasting load. B would need half a minute to reach that state, and is played in turns.
+ */
 export async function* keys(job: Job): AsyncGenerator<KeysRow> {
   const { tabs, plan } = job;
   await openSystems(tabs, "tabring");
   const emptyBytes = await tabs.memoryBytes();
-  let loaded = 0;
+  let [loaded, fullBytes] = [0, 0];
   for (const keys of [plan.keys, 10 * plan.keys]) {
-    for (const system of SYSTEMS) await prepare(job, system, keys, loaded);
+    const settings = settingsOf({ ...plan, inFlight: plan.inFlight.slice(-1) }, keys);
+    const lasting = settings.filter(({ workload }) => workload === "a");
+    const turns: Turns = { tabring: [], floor: [] };
+    for (const system of SYSTEMS.toReversed()) {
+      await warmUp(job, system, keys, loaded);
+      if (system === "tabring" && lasting.length > 0) await reachSteadyState(job, lasting[0]!);
+      for (let turn = 1; turn <= plan.rounds; turn++)
+        turns[system].push(billed(await playEach(job, system, lasting, turn, plan.roundMs)));
+      if (system === "tabring") fullBytes = await tabs.memoryBytes();
+      await tabs.rest();
+    }
     loaded = keys;
-    const rows = await compare(job, settingsOf({ ...plan, inFlight: plan.inFlight.slice(-1) }, keys));
-    const memoryBytes = (await tabs.memoryBytes()) - emptyBytes;
-    for (const row of rows) yield { kind: "keys", ...row, memoryBytes };
+    const rows = [
+      ...compared(lasting, turns),
+      ...(await compare(
+        job,
+        settings.filter((setting) => !lasting.includes(setting)),
+        keys,
+      )),
+    ];
+    const restedBytes = (await tabs.memoryBytes()) - emptyBytes;
+    for (const row of rows) yield { kind: "keys", ...row, writtenBytes: fullBytes - emptyBytes, restedBytes };
   }
 }
