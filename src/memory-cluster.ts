@@ -8,6 +8,7 @@ import { PROTOCOL } from "./core/protocol/protocol-versions.ts";
 import { MemoryDisk, MemoryStorage } from "./driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
+import type { Storage } from "./driver/ports.ts";
 import { TabringStore } from "./store.ts";
 import type { StoreTransport } from "./store-parts.ts";
 
@@ -24,6 +25,8 @@ export class MemoryCluster {
   readonly disks = new Map<number, MemoryDisk>();
   /** Nodes that have departed and deleted their data, in this order. */
   readonly discarded: number[] = [];
+  /** Replaces the disks in memory. */
+  storageOf: ((n: number) => Storage) | undefined;
   readonly #name: string;
   readonly #parameters: ClusterParameters;
   readonly #config: NodeConfig;
@@ -64,7 +67,7 @@ export class MemoryCluster {
     const store = new TabringStore({
       node: nodeId(n),
       cluster: this.#name,
-      storage: new MemoryStorage({ disk }),
+      storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),
       transport,
       clock: this.clock,
       random,

@@ -59,6 +59,7 @@ export class StoreFaults implements FaultControls {
     this.storage = new FaultyStorage(parts.storage);
     this.clock = {
       now: () => clock.now(),
+      nextTask: async () => clock.nextTask?.(),
       wall: () => clock.wall() + this.#skewMs,
       after: (delayMs, callback) => clock.after(delayMs, callback),
     };

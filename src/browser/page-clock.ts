@@ -7,12 +7,20 @@ import type { Clock } from "../driver/ports.ts";
 /** How much longer a deadline waits if its timer was late. */
 const EXTENSION_MS = 1_000;
 
+let tasks: MessageChannel | undefined;
+const waiting: (() => void)[] = [];
+
 export const pageClock: Clock = {
   now: () => performance.now(),
   wall: () => Date.now(),
   after(delayMs: Millis, callback: () => void) {
     const timer = setTimeout(callback, delayMs);
     return () => clearTimeout(timer);
+  },
+  nextTask() {
+    if (tasks === undefined) (tasks = new MessageChannel()).port1.onmessage = () => waiting.shift()!();
+    tasks.port2.postMessage(0);
+    return new Promise((resolve) => waiting.push(resolve));
   },
 };
 

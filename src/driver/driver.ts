@@ -119,7 +119,7 @@ export class Driver {
 
   constructor(options: DriverOptions) {
     this.#options = options;
-    this.#disk = new NodeDisk(options.storage, {
+    this.#disk = new NodeDisk(options.storage, options.clock, {
       ended: (result) => this.#step(result),
       stored: (writes) => this.#tellStored(writes),
       refusalChanged: () => options.onDisk?.(),

@@ -4,6 +4,7 @@ import { StorageError } from "../base/errors.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { FailingStorage } from "./failing-storage.ts";
 import { GroupCommit } from "./group-commit.ts";
+import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryDisk, MemoryStorage } from "./memory-storage.ts";
 import type { StorageWrite } from "./ports.ts";
 import { describeStorageContract } from "./storage-contract.ts";
@@ -46,7 +47,7 @@ describe("GroupCommit", () => {
     expect(memory.counts.commits).toBe(1);
   });
 
-  test("at most two transactions run at a time, and the waiting commits form the next one", async () => {
+  test("one transaction runs at a time, and the waiting commits form the next one", async () => {
     const { memory, failing, storage } = await opened();
     failing.holdCommits();
     const settled: number[] = [];
@@ -55,12 +56,27 @@ describe("GroupCommit", () => {
       calls.push(storage.commit(put("same", i)).then(() => settled.push(i)));
       await turn();
     }
-    expect(failing.commitsHeld).toBe(2);
+    expect(failing.commitsHeld).toBe(1);
     failing.releaseCommits();
     await Promise.all(calls);
-    expect(memory.counts.commits).toBe(3);
+    expect(memory.counts.commits).toBe(2);
     expect(settled).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
     expect(await storage.read(get("same"))).toEqual([Uint8Array.of(9)]);
+  });
+
+  test("after a group the next transaction waits for the queued tasks, but not after a single commit", async () => {
+    const { memory } = await opened();
+    const tasks: (() => void)[] = [];
+    const nextTask = () => new Promise<void>((resolve) => tasks.push(resolve));
+    const storage = new GroupCommit(memory, Object.assign(new LeapingClock(), { nextTask }));
+    await storage.commit(put("a"));
+    await Promise.all([storage.commit(put("b")), storage.commit(put("c"))]);
+    void storage.commit(put("d"));
+    await turn();
+    const last = storage.commit(put("e"));
+    tasks.shift()!();
+    await last;
+    expect(memory.counts.commits).toBe(3);
   });
 
   test("a failed transaction fails all its commits, and later commits succeed", async () => {

@@ -10,12 +10,12 @@
 import { StorageError } from "../base/errors.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { LeafJournal } from "./leaf-journal.ts";
-import type { Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+import type { Clock, Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
 import { storedBytes } from "./memory-storage.ts";
 import { asError } from "./request-errors.ts";
 
-/** One that the disk works on, and one that is ready behind it. Later commits wait and form the next group. */
-const TRANSACTIONS_MAX = 2;
+/** Later commits wait and form the next group. A second transaction would halve the groups, and wait all the same. */
+const TRANSACTIONS_MAX = 1;
 const READ_GROUPS_MAX = 4;
 /** A call is never split, so that a commit stays atomic: a single larger one has a transaction of its own. */
 const GROUP_ITEMS_MAX = 1_024;
@@ -98,13 +98,15 @@ class Groups<Waiting extends Call<unknown, never>> {
 
 export class GroupCommit implements Storage {
   readonly #storage: Storage;
+  readonly #clock: Clock | undefined;
   /** Adds the changed sums of Merkle leaves to each transaction, as one row. */
   readonly #journal: LeafJournal;
   readonly #commits = new Groups<Commit>(TRANSACTIONS_MAX, (group) => this.#commit(group));
   readonly #reads = new Groups<Read>(READ_GROUPS_MAX, (group) => this.#read(group));
   #closing: Promise<void> | undefined;
 
-  constructor(storage: Storage) {
+  constructor(storage: Storage, clock?: Clock) {
+    this.#clock = clock;
     this.#storage = storage;
     this.#journal = new LeafJournal(storage);
   }
@@ -212,6 +214,8 @@ export class GroupCommit implements Storage {
       failure = asError(error);
     }
     for (const { ended } of group) ended(failure);
+    // Under load, the messages that have arrived meanwhile add their commits to the next group.
+    if (group.length + this.#commits.waiting.length > 1) await this.#clock?.nextTask?.();
   }
 
   async #read(group: readonly Read[]): Promise<void> {

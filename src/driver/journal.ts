@@ -6,6 +6,7 @@
  * A fold takes the oldest rows. It stores their writes that no later row has replaced, flushes, and then removes the
  * rows. It may stop anywhere and be repeated. A key that is written often is hardly ever folded.
  *
+ * Once the disk is full, all rows are folded, and commits go straight to the stores until the next start.
  * Limits: `JOURNAL_LIMITS`. Group commit limits the calls that wait.
  */
 
@@ -44,7 +45,7 @@ export interface RowStorage extends Storage {
   removeRows(first: number, last: number): Promise<void>;
 }
 
-/** How a `RowStorage` refuses a write for which it has no room. Callers see a `StorageError`. */
+/** How a `RowStorage` refuses a write for which it has no room. Nothing of it was stored. */
 export class DiskFullError extends StorageError {}
 
 interface Row {
@@ -69,9 +70,10 @@ export class Journal implements Storage {
   #known = 0;
   /** Otherwise the storage answers all calls, or refuses them. */
   #isActive = false;
-  /** The disk has refused a write for lack of room, and the journal has not been empty since. */
+  /** The disk has refused a write for lack of room. */
   #isFull = false;
   #hasReserve = false;
+  #commits = 0;
   /** Resolves when the last commit that waits for room has ended. */
   #waiting: Promise<unknown> | undefined;
   #folding: Promise<void> | undefined;
@@ -117,7 +119,16 @@ export class Journal implements Storage {
 
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
     if (!this.#isActive) return this.#storage.commit(writes, durability);
-    if (this.#waiting === undefined && !this.#mustWait) return this.#append(writes, durability);
+    const count = ++this.#commits;
+    if (this.#waiting === undefined && !this.#mustWait) {
+      const wasFull = this.#isFull;
+      return this.#append(writes, durability).catch((error: unknown) => {
+        // The journal itself may have taken the room. A second try must not overtake a later commit.
+        if (wasFull || !(error instanceof DiskFullError) || count !== this.#commits || !this.#isActive) throw error;
+        this.#isFull = true;
+        return this.commit(writes, durability);
+      });
+    }
     const commit = this.#makeRoom(this.#waiting).then(() => this.#append(writes, durability));
     const ended = (): void => {
       if (this.#waiting === waiting) this.#waiting = undefined;
@@ -153,8 +164,10 @@ export class Journal implements Storage {
   async #append(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
     const packed = writes.filter(({ store }) => store !== "meta");
     // Removals of keys that no row has need no row, so a full disk takes them.
-    if (packed.every((write) => write.value === null && this.#known === this.#begun && !this.#index.get(write)))
-      return await this.#storage.append(writes, durability);
+    const isDirect = (write: StorageWrite): boolean =>
+      this.#known === this.#begun &&
+      (write.value === null ? !this.#index.get(write) : this.#isFull && this.#weight === 0);
+    if (packed.every(isDirect)) return await this.#storage.append(writes, durability);
     const { row, entries } = encodeRow(packed);
     const number = ++this.#begun;
     const meta = writes.filter(({ store }) => store === "meta");
@@ -198,7 +211,7 @@ export class Journal implements Storage {
   }
 
   #onFailed(error: unknown): void {
-    if (error instanceof DiskFullError && this.#weight > 0) this.#isFull = true;
+    if (error instanceof DiskFullError) this.#isFull = true;
   }
 
   /** Starts a fold if one is due, or sets the timer. Each commit calls it, because timers of hidden tabs are late. */
@@ -258,6 +271,6 @@ export class Journal implements Storage {
     for (const entry of latest) this.#index.drop(entry);
     rows.splice(0, count);
     this.#weight -= weight;
-    if (isLast) this.#isFull = this.#hasReserve = false;
+    if (isLast) this.#hasReserve = false;
   }
 }

@@ -14,7 +14,7 @@ import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { onDemand } from "./on-demand.ts";
-import type { Storage, StorageWrite } from "./ports.ts";
+import type { Clock, Storage, StorageWrite } from "./ports.ts";
 import { asError } from "./request-errors.ts";
 
 /** The key of the node's own state in the store `meta`. */
@@ -41,8 +41,8 @@ export class NodeDisk {
   /** Why the disk refused the last records or hints; undefined if it stored them. */
   refusal: string | undefined;
 
-  constructor(storage: Storage, handlers: NodeDiskHandlers) {
-    this.#storage = new GroupCommit(storage);
+  constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
+    this.#storage = new GroupCommit(storage, clock);
     this.#handlers = handlers;
     this.#slab = storage.takesViews === true ? new Slab() : undefined;
   }

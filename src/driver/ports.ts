@@ -130,4 +130,6 @@ export interface Clock {
   wall(): number;
   /** Calls back once, after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
+  /** Resolves behind the tasks that are queued now. Unlike a timer, it is not late in a hidden tab. */
+  nextTask?(): Promise<void>;
 }

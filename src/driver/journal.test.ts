@@ -1,0 +1,262 @@
+/** The journal on a disk that fails, fills up, damages rows and loses power. */
+
+import { describe, expect, test, vi } from "vitest";
+import { utf8Decode, utf8Encode } from "../base/bytes.ts";
+import { StorageError } from "../base/errors.ts";
+import { Prng } from "../base/prng.ts";
+import { CrashingDisk, type DiskCall } from "./crashing-disk.ts";
+import { decodeRow, encodeRow, valueOf } from "./journal-row.ts";
+import { JOURNAL_LIMITS, Journal } from "./journal.ts";
+import { LeapingClock } from "./leaping-clock.ts";
+import { SortedBytes } from "./memory-storage.ts";
+import type { StorageWrite } from "./ports.ts";
+import { describeStorageContract } from "./storage-contract.ts";
+
+const SMALL = { ...JOURNAL_LIMITS, foldAboveBytes: 12_000, bytesMax: 20_000, foldWrites: 3, foldBytes: 8_000 };
+const EVERYTHING = { after: "", before: "~", countMax: Infinity, bytesMax: Infinity };
+
+/** The records of a disk. */
+type State = Readonly<Record<string, string>>;
+
+const put = (key: string, text: string): StorageWrite => ({ store: "records", key, value: utf8Encode(text) });
+const remove = (key: string): StorageWrite => ({ store: "records", key, value: null });
+const textOf = (state: State): string => JSON.stringify(Object.entries(state).sort());
+
+function applied(state: State, writes: readonly StorageWrite[]): State {
+  const next = new Map(Object.entries(state));
+  for (const { key, value } of writes)
+    if (value === null) next.delete(key);
+    else next.set(key, utf8Decode(value)!);
+  return Object.fromEntries(next);
+}
+
+async function opened(limits: Partial<typeof JOURNAL_LIMITS> = {}, disk = new CrashingDisk(Prng.fromNumber(1))) {
+  const clock = new LeapingClock();
+  const storage = disk.storage();
+  const journal = new Journal(storage, clock, { ...JOURNAL_LIMITS, ...limits });
+  const admission = { perSecond: Infinity };
+  await journal.open(() => admission.perSecond);
+  const state = async (): Promise<State> => {
+    const { entries } = await journal.scan("records", EVERYTHING);
+    return Object.fromEntries(entries.map(([key, value]) => [key, utf8Decode(value)!]));
+  };
+  const write = (...writes: StorageWrite[]) => journal.commit(writes, "relaxed");
+  const fold = () => clock.pass(JOURNAL_LIMITS.foldAfterMs);
+  return { disk, storage, clock, journal, admission, state, write, fold };
+}
+
+function callsOf(disk: CrashingDisk): DiskCall[] {
+  const calls: DiskCall[] = [];
+  disk.fate = (call) => (calls.push(call), "done");
+  return calls;
+}
+
+describeStorageContract("a journal whose folds overtake its commits", {
+  persistent: true,
+  makeDisk: () => {
+    const disk = new CrashingDisk(Prng.fromNumber(1));
+    return { storage: () => new Journal(disk.storage(), new LeapingClock(), SMALL), remove: async () => {} };
+  },
+});
+
+describe("folding", () => {
+  test("a commit is one row, is read from memory, and only a key's last value is folded", async () => {
+    const { disk, storage, clock, journal, write, fold } = await opened();
+    const calls = callsOf(disk);
+    const commit = vi.spyOn(storage, "commit");
+    await write(put("a", "1"), { ...put("brief", "1"), isNew: true });
+    await write(put("a", "2"), remove("brief"));
+    expect(await journal.read([remove("a")])).toEqual([utf8Encode("2")]);
+    await clock.pass(JOURNAL_LIMITS.foldAfterMs - 1);
+    expect(calls).toEqual(["append", "append"]);
+    await fold();
+    expect(commit.mock.calls).toEqual([[[put("a", "2")], "strict"]]);
+    expect([disk.rows.size, clock.pending]).toEqual([0, 0]);
+  });
+
+  test("the node's own state is in its store at once, where other tabs read it", async () => {
+    const { disk, write } = await opened();
+    await write(put("a", "1"), { ...put("node", "m"), store: "meta" });
+    expect([disk.behind.stores.meta.get("node"), disk.unflushed]).toEqual([utf8Encode("m"), 1]);
+  });
+
+  test("folds keep to the rate that the node admits", async () => {
+    const { disk, clock, admission, write, fold } = await opened({ foldWrites: 1 });
+    admission.perSecond = 20;
+    for (let i = 0; i < 50; i++) await write(put(`k${i}`, "x"));
+    await fold();
+    await clock.pass(500);
+    expect(disk.rows.size).toBe(39);
+    admission.perSecond = Infinity;
+    await clock.pass(50);
+    expect(disk.rows.size).toBe(0);
+  });
+
+  test("at the limit commits wait for folds although no timer fires, and fail if those fail", async () => {
+    const { disk, admission, write, state } = await opened(SMALL);
+    admission.perSecond = 1;
+    for (let i = 0; i < 100; i++) await write(put(`k${i}`, "x"));
+    expect(disk.rows.size).toBeLessThan(12);
+    disk.fate = (call) => (call === "commit" ? "lost" : "done");
+    await write(put("large", "x".repeat(SMALL.bytesMax))).catch(() => undefined);
+    await expect(write(put("refused", "x"))).rejects.toBeInstanceOf(StorageError);
+    expect(await state()).not.toHaveProperty("refused");
+  });
+
+  test("a fold that is interrupted at any step, with any loss of power, keeps what was flushed", async () => {
+    const folded = [put("a", "0"), put("b", "0"), put("c", "0")];
+    const commits = [
+      [put("a", "1"), remove("b"), put("d", "1")],
+      [put("e", "2"), put("a", "2")],
+      [remove("d"), put("f", "3")],
+      [put("b", "4"), remove("c")],
+      [put("a", "5"), remove("e")],
+    ];
+    const states = commits.map((_, i) => applied({}, [...folded, ...commits.slice(0, i + 1).flat()]));
+    let isInterrupted = true;
+    let step = 0;
+    for (; isInterrupted; step++)
+      for (const fate of ["lost", "kept"] as const)
+        for (let lost = 0; lost < 6; lost++) {
+          const { disk, journal, write, fold } = await opened({ foldBytes: 1 });
+          await write(...folded);
+          await fold();
+          for (const [i, writes] of commits.entries()) await journal.commit(writes, i === 1 ? "strict" : "relaxed");
+          let calls = 0;
+          disk.fate = () => (calls++ < step ? "done" : fate);
+          await fold();
+          isInterrupted = calls > step;
+          disk.crash(lost);
+          disk.fate = () => "done";
+          const next = await opened({}, disk);
+          const found = await next.state();
+          expect(states.slice(lost === 0 ? -1 : 1)).toContainEqual(found);
+          await next.fold();
+          expect([await next.state(), disk.rows.size]).toEqual([found, 0]);
+        }
+    expect(step).toBe(2 * commits.length + 1);
+  });
+});
+
+test("after any commits, failures, full disks, folds and power cuts the journal agrees with a plain table", async () => {
+  const keys = ["a", "aa", "aa1", "aa2", "aa3", "ab", "ab1", "b", "ba1", "ba2", "c", "cc"];
+  for (let seed = 1; seed <= 60; seed++) {
+    const prng = Prng.fromNumber(seed);
+    const disk = new CrashingDisk(prng);
+    let now = await opened(SMALL, disk);
+    let state: State = {};
+    /** What a power cut may leave: the states since the last strict commit. */
+    let survivors = [state];
+    for (let round = 0; round < 60; round++) {
+      const where = `seed ${seed}, round ${round}`;
+      disk.fate = () => (prng.chance(0.9) ? "done" : prng.pick(["lost", "kept"] as const)!);
+      disk.bytesMax = prng.chance(0.03) ? disk.bytes + prng.below(60) : Infinity;
+      const commits = Array.from({ length: prng.between(1, 3) }, (_, c) => ({
+        writes: Array.from({ length: prng.below(4) }, (_, w) => {
+          const key = prng.pick(keys)!;
+          const isNew = c + w === 0 && !(key in state);
+          return prng.chance(0.4) ? remove(key) : { ...put(key, prng.hex(prng.below(6))), isNew };
+        }),
+        durability: prng.chance(0.1) ? ("strict" as const) : ("relaxed" as const),
+      }));
+      const outcomes = await Promise.allSettled(commits.map((it) => now.journal.commit(it.writes, it.durability)));
+      let histories = [survivors];
+      for (const [i, { writes, durability }] of commits.entries())
+        histories = histories.flatMap((history) => {
+          const next = applied(history.at(-1)!, writes);
+          if (outcomes[i]!.status === "rejected") return [history, [...history, next]];
+          return [durability === "strict" ? [next] : [...history, next]];
+        });
+      disk.fate = () => "done";
+      const lost = prng.chance(0.1) ? prng.below(5) : undefined;
+      if (lost !== undefined) {
+        disk.crash(lost);
+        now = await opened(SMALL, disk);
+      }
+      const values = await now.journal.read(keys.map(remove));
+      state = applied(
+        {},
+        keys.map((key, i) => ({ ...remove(key), value: values[i] ?? null })),
+      );
+      const text = textOf(state);
+      histories = histories.filter((history) => history.slice(lost ? 0 : -1).some((it) => textOf(it) === text));
+      expect(histories.length, where).toBeGreaterThan(0);
+      survivors = [...new Set(histories.flat()), state];
+
+      const table = new SortedBytes();
+      for (const [key, value] of Object.entries(state)) table.set(key, utf8Encode(value));
+      const [after, before] = [prng.pick(["", ...keys])!, prng.pick(["~", ...keys])!].sort() as [string, string];
+      const range = { after, before, countMax: prng.between(1, 6), bytesMax: prng.below(30) };
+      expect(await now.journal.scan("records", range), where).toEqual(table.scan(range));
+      if (prng.chance(0.2)) await now.clock.pass(prng.pick([1_000, 30_000])!);
+    }
+  }
+});
+
+test("a journal whose rows cannot be read answers nothing", async () => {
+  const { disk, write, state } = await opened();
+  disk.fate = (call) => (call === "append" || call === "readRows" ? "kept" : "done");
+  await expect(write(put("a", "1"))).rejects.toBeInstanceOf(StorageError);
+  await expect(state()).rejects.toBeInstanceOf(StorageError);
+  const next = new Journal(disk.storage(), new LeapingClock());
+  await expect(next.open()).rejects.toBeInstanceOf(StorageError);
+  await expect(next.read([remove("a")])).rejects.toBeInstanceOf(StorageError);
+});
+
+describe("a full disk", () => {
+  const LARGE = "x".repeat(1_000);
+
+  test("gets back the room of replaced values, although the oldest row needs room to be folded", async () => {
+    const { disk, write, state } = await opened({ foldBytes: 8_000 });
+    disk.bytesMax = 50_000;
+    for (let i = 0; i < 200; i++) await write(i % 50 === 0 ? put(`k${i}`, LARGE + LARGE) : put("often", LARGE + i));
+    expect(Object.keys(await state())).toEqual(["k0", "k100", "k150", "k50", "often"]);
+  });
+
+  test("holds as much as without a journal, refuses the rest, and still takes removals", async () => {
+    const { disk, write, state, fold } = await opened({ foldBytes: 8_000 });
+    disk.bytesMax = 50_000;
+    const stored: string[] = [];
+    for (let i = 10; i < 70; i++)
+      await write(put(`k${i}`, LARGE)).then(
+        () => stored.push(`k${i}`),
+        (error: unknown) => expect(error).toMatchObject({ name: "StorageError" }),
+      );
+    expect(stored).toHaveLength(49);
+    expect(Object.keys(await state())).toEqual(stored);
+    await write(...stored.map(remove));
+    await fold();
+    expect(disk.bytes).toBe(0);
+  });
+});
+
+describe("a damaged row", () => {
+  const writes = [put("a", "first"), remove("b"), put("c\u{1f600}\ud800", "third")];
+
+  test("keeps all its keys whichever byte is wrong, and only the value with that byte differs", () => {
+    const { row, entries } = encodeRow(writes);
+    for (let at = 0; at < row.length; at++) {
+      const found = decodeRow(row.map((byte, i) => (i === at ? byte ^ (1 << (at % 8)) : byte)));
+      expect(found.map(({ key }) => key)).toEqual(writes.map(({ key }) => key));
+      for (const [i, entry] of entries.entries())
+        if (at < entry.at || at >= entry.at + entry.length)
+          expect(valueOf(found[i]!) ?? null).toEqual(writes[i]!.value);
+    }
+  });
+
+  test("gives no value to another key if it has lost bytes", () => {
+    const { row } = encodeRow(writes);
+    for (let at = 0; at < row.length; at++)
+      for (const short of [row.slice(0, at), row.filter((_, i) => i !== at)]) expect(decodeRow(short)).toEqual([]);
+  });
+
+  test("that cannot be read at all costs only its own commit, and a fold removes it", async () => {
+    const { disk, write } = await opened();
+    for (const key of ["a", "b", "c"]) await write(put(key, "1"));
+    disk.crash();
+    disk.rows.get(2)!.fill(0);
+    const { state, fold } = await opened({}, disk);
+    await fold();
+    expect([await state(), disk.rows.size]).toEqual([{ a: "1", c: "1" }, 0]);
+  });
+});
