@@ -3,10 +3,11 @@
  * read returns what there is, and a write is kept on as many nodes as there are, at least one.
  *
  * They wait for a node that has just opened, because the first request often comes before it has met its cluster.
+ * They also wait while it is overloaded, which costs the disks nothing.
  */
 
 import type { GetOptions, GetResult, PutOptions, PutResult } from "../api.ts";
-import { NotReadyError, QuorumError, TooManySiblingsError } from "../base/errors.ts";
+import { NotReadyError, OverloadedError, QuorumError, TooManySiblingsError } from "../base/errors.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { encodeContext } from "../wire/context.ts";
 
@@ -15,6 +16,7 @@ const QUORUM_MS: Millis = 2_000;
 /** The time limit of a request that names none. A newcomer needs some seconds to meet its cluster. */
 const REQUEST_MS: Millis = 15_000;
 const NOT_READY_PAUSE_MS: Millis = 50;
+const OVERLOADED_PAUSE_MS: Millis = 250;
 
 /** What only the store itself says about a write; see `ClientWrite`. */
 export interface WriteTerms {
@@ -99,7 +101,11 @@ async function kept<Result>(
       if (error instanceof QuorumError && missed === undefined) missed = error;
       else if (error instanceof NotReadyError && !host.closed.aborted && host.now() < deadline)
         await pause(host, NOT_READY_PAUSE_MS);
-      else throw error;
+      else if (!(error instanceof OverloadedError)) throw error;
+      else if (!host.closed.aborted && host.now() + OVERLOADED_PAUSE_MS < deadline)
+        await pause(host, OVERLOADED_PAUSE_MS);
+      // An OverloadedError says that nothing was begun, which is not so after a first attempt.
+      else throw missed ?? error;
     }
   }
 }

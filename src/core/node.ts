@@ -1,7 +1,7 @@
 /**
  * A Dynamo node: gives events, timers and messages to its parts (`node-parts.ts`), and collects their effects.
  *
- * **Calling contract.** The host calls `step` with one event at a time, first `started`, and `at` never decreases. It
+ * **Calling contract.** The host calls `step` or `stepAll` with events, first `started`, and `at` never decreases. It
  * performs the effects in order, answers each storage effect with one event, and calls `step` with `wake` when
  * `wakeAt` is due. The node never throws because of input from outside. An acknowledgement leaves only after its
  * write is durable.
@@ -89,14 +89,15 @@ export class MemberNode {
 
   /**
    * One step for events that came together, such as the messages of a frame. `isQuiet` leaves out the notes that each
-   * write makes.
+   * write makes. `ends` gets the number of effects after each event, for the simulator's checkers.
    */
-  stepAll(events: readonly Happening[], at: Millis, isQuiet = false): Effect[] {
+  stepAll(events: readonly Happening[], at: Millis, isQuiet = false, ends?: number[]): Effect[] {
     this.#env.isQuiet = isQuiet;
     this.#beginStep(at);
     for (const event of events) {
       dispatch(this.#onEvent, event);
       this.#settle();
+      ends?.push(this.#effects.length);
     }
     for (let name = this.#timers.expire(this.#now); name !== undefined; name = this.#timers.expire(this.#now)) {
       const { kind, request } = parseTimerName(name);

@@ -4,52 +4,76 @@
  *
  *   short     few are under way; nothing is measured
  *   long      the rate is measured. All are accepted, so that a burst of requests gets through
- *   shedding  the wait has reached half of the time bound. From then on, only those are accepted that wait a tenth of
- *             it, until a window passes without a rejection
+ *   shedding  the queue still grows, and the wait has reached half of the time bound. From then on, only those are
+ *             accepted that queue for a tenth of it, until SHEDDING_MS pass without a rejection
  *
  * A node has one for gets and one for puts, so that it still reads while its disk is behind. Limits: a few numbers.
  */
 
-import type { Environment } from "../protocol/environment.ts";
+import type { Config } from "../protocol/config.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 
 /** This many may always be under way. */
-export const BACKLOG_MIN = 64;
+export const BACKLOG_MIN = 16;
 const WINDOW_MS: Millis = 500;
+const SHEDDING_MS: Millis = 1_000;
 const BURST_SHARE = 0.5;
 const SHEDDING_SHARE = 0.1;
 
 interface Window {
   readonly since: Millis;
   answers: number;
+  late: number;
+  /** These two go back to the time when the backlog became long. */
+  peak: number;
   fastestMs: Millis;
-  hasRejected: boolean;
+  /** Answers a millisecond in the two windows before. The better one counts, because answers come in batches. */
+  readonly rates: readonly [number, number];
+  /** From this size on, the queue grows. Callers that wait for an answer before they ask again never reach it. */
+  readonly growsFrom: number;
 }
 
 export class Backlog {
-  readonly #env: Environment;
+  readonly #config: Config;
   #size = 0;
   #window: Window | undefined;
-  /** Answers a millisecond in the last window; Infinity if it showed no queue. */
-  #rate = Infinity;
-  #isShedding = false;
+  #shedsUntil: Millis = 0;
 
-  constructor(env: Environment) {
-    this.#env = env;
+  constructor(config: Config) {
+    this.#config = config;
   }
 
   get memory(): unknown {
-    return [this.#window, this.#rate, this.#isShedding];
+    return [this.#window, this.#shedsUntil];
   }
 
   /** A caller that allows more time than usual may wait longer. */
-  admits(timeoutMs: Millis): boolean {
-    if (this.#size < BACKLOG_MIN) return true;
-    const window = (this.#window ??= this.#newWindow());
-    const boundMs = Math.max(timeoutMs, this.#env.config.requestTimeoutMs);
-    if (this.#size / this.#rate <= boundMs * (this.#isShedding ? SHEDDING_SHARE : BURST_SHARE)) return true;
-    this.#isShedding = window.hasRejected = true;
-    return false;
+  admits(now: Millis, timeoutMs: Millis): boolean {
+    const config = this.#config;
+    const size = this.#size;
+    const isShedding = now < this.#shedsUntil;
+    if (size < BACKLOG_MIN) {
+      if (!isShedding) this.#window = undefined;
+      return true;
+    }
+    const window = (this.#window ??= {
+      since: now,
+      answers: 0,
+      late: 0,
+      peak: 0,
+      fastestMs: Infinity,
+      rates: [Infinity, Infinity],
+      growsFrom: Infinity,
+    });
+    const boundMs = Math.max(timeoutMs, config.requestTimeoutMs);
+    const waitMs = size / Math.max(window.rates[0], window.rates[1]);
+    const isInTime = waitMs <= boundMs * BURST_SHARE;
+    // The fastest answer shows the time on slow links, which no rejection shortens.
+    const isShort = isInTime && waitMs - window.fastestMs <= boundMs * SHEDDING_SHARE;
+    const admits = isShedding ? isShort : isInTime || size < window.growsFrom;
+    if (admits) window.peak = Math.max(window.peak, size + 1);
+    else this.#shedsUntil = now + SHEDDING_MS;
+    return admits;
   }
 
   onBegun(): void {
@@ -57,30 +81,21 @@ export class Backlog {
   }
 
   /** `tookMs` is undefined if the request has failed or was abandoned. */
-  onEnded(tookMs?: Millis): void {
+  onEnded(now: Millis, tookMs?: Millis): void {
     const window = this.#window;
-    const { now, config } = this.#env;
-    if (--this.#size === 0) this.#forget();
-    else if (window !== undefined && tookMs !== undefined) {
+    const config = this.#config;
+    this.#size--;
+    if (window === undefined) return;
+    if (tookMs !== undefined) {
       window.answers++;
+      if (tookMs > config.slowReplyMs) window.late++;
       window.fastestMs = Math.min(window.fastestMs, tookMs);
-      if (now - window.since < WINDOW_MS) return;
-      // If some are answered quickly, the others wait for a silent peer and not in a queue.
-      const isQueue = window.hasRejected || window.fastestMs > config.slowReplyMs;
-      this.#rate = isQueue ? window.answers / (now - window.since) : Infinity;
-      this.#isShedding = window.hasRejected;
-      if (window.hasRejected || this.#size >= BACKLOG_MIN) this.#window = this.#newWindow();
-      else this.#forget();
     }
-  }
-
-  #forget(): void {
-    this.#window = undefined;
-    this.#rate = Infinity;
-    this.#isShedding = false;
-  }
-
-  #newWindow(): Window {
-    return { since: this.#env.now, answers: 0, fastestMs: Infinity, hasRejected: false };
+    const { since, answers, late, peak } = window;
+    if (now - since < WINDOW_MS) return;
+    // If most answers are prompt, or none comes, requests wait for a silent peer and not in a queue.
+    const growsFrom = late > answers / 2 ? peak : Infinity;
+    const rates = [window.rates[1], answers / (now - since)] as const;
+    this.#window = { ...window, since: now, answers: 0, late: 0, rates, growsFrom };
   }
 }

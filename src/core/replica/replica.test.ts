@@ -465,3 +465,34 @@ describe("a clock that is shortened", () => {
     expect(own(f)).toBe(long);
   });
 });
+
+test('a peer that has the record is told "same", but not once a hint adds to it', () => {
+  const fixture = new Fixture();
+  const { replica } = fixture;
+  const has = recordDigest(key, foreign(1));
+  const peer: Origin = { kind: "peer", from: other, epoch: 1, request: 1, until: 1, ring: 0, hints: undefined, has };
+  replica.merge(key, foreign(1), "write", origin(1));
+  expect(replica.peek(key)).toBeUndefined();
+  fixture.settle();
+  expect(replica.peek(key)?.digest).toBe(has);
+  replica.read(key, peer);
+  replica.mint(key, write(2), 0, third, origin(2));
+  replica.read(key, peer);
+  expect(fixture.take()).toEqual(["stored", "read:same", "minted", "read:found"]);
+  expect(replica.peek(key)?.digest).not.toBe(has);
+});
+
+test.each([
+  ["soon", [{ kind: "store", writes: [], durability: "strict" }]],
+  ["strict", []],
+] as const)('a write with "soon" and a later one with "%s" cost one flush together', (later, flushes) => {
+  const fixture = new Fixture();
+  fixture.replica.mint(key, write(1), 0, "record", origin(1), "soon");
+  fixture.settle();
+  expect(fixture.completions.at(-1)).toMatchObject({ kind: "stored", durability: "relaxed" });
+  fixture.replica.mint(key, write(2), 0, "record", origin(2), later);
+  fixture.settle();
+  expect(fixture.pass(100)).toEqual(["flush"]);
+  fixture.replica.sharedFlush.begin();
+  expect(fixture.effects).toMatchObject(flushes);
+});

@@ -124,7 +124,11 @@ export class Replica {
   ) {
     this.#env = env;
     this.#hints = hints;
-    this.sharedFlush = new SharedFlush(env);
+    this.sharedFlush = new SharedFlush(env.timers, () => {
+      const ticket = env.nextTicket();
+      env.store(ticket, [], "strict");
+      return ticket;
+    });
     this.#sums = new LeafSums(forest, log, () => env.ring?.view.claims.length);
     this.#touched = touched;
     this.#history = history;
@@ -189,6 +193,11 @@ export class Replica {
     if (this.#buffer.size === 0) return;
     this.#env.timers.clear("buffer");
     for (const [ticket, writes] of this.#buffer.take()) this.#env.store(ticket, writes, "relaxed");
+  }
+
+  /** Treats all stores so far as if they had asked for "soon". */
+  flushSoon(): void {
+    if (!this.sharedFlush.covers(this.#softTo)) this.sharedFlush.owe(this.#softTo, this.#env.now);
   }
 
   /** Writes that were acknowledged from memory and are not on the disk yet, for the simulator's checks. */
@@ -324,7 +333,7 @@ export class Replica {
   onStorageFailed(ticket: Ticket): void {
     const store = this.#stores.get(ticket);
     if (store === undefined) {
-      this.sharedFlush.onFailed(ticket);
+      this.sharedFlush.onFailed(ticket, this.#env.now);
       const load = this.#loads.get(ticket);
       if (load !== undefined) this.onLoaded(ticket, ["failed"]);
       return;
@@ -602,7 +611,7 @@ export class Replica {
     state.storesUnderWay++;
     if (place === "record") state.lastStore = ticket;
     else (state.lastHintStores ??= new Map()).set(place, ticket);
-    if (asked === "soon") this.sharedFlush.owe(ticket);
+    if (asked === "soon") this.sharedFlush.owe(ticket, this.#env.now);
     const waiters = origin === undefined ? [] : [{ origin }];
     if (place !== "record") {
       const durability = asked === "strict" ? "strict" : "relaxed";
@@ -652,7 +661,7 @@ export class Replica {
     const ticket = lastStoreOf(state, place);
     const store = ticket === undefined ? undefined : this.#stores.get(ticket);
     const flushed = store === undefined && this.sharedFlush.covers(ticket ?? state.loadedAfter);
-    if (!flushed && asked === "soon") this.sharedFlush.owe(ticket ?? state.loadedAfter);
+    if (!flushed && asked === "soon") this.sharedFlush.owe(ticket ?? state.loadedAfter, this.#env.now);
     if (flushed) this.#env.complete({ kind: "stored", origin, key: state.key, durability: "strict" });
     else if (asked === "strict" && store?.durability !== "strict")
       this.#write(state, place, at(state, place) ?? null, origin, "strict");

@@ -5,7 +5,7 @@
  * States: nothing owed; owed, and the timer runs; flushing. Limits: one timer, and a ticket for each flush under way.
  */
 
-import type { Environment } from "../protocol/environment.ts";
+import type { TimerTable } from "../protocol/timers.ts";
 import type { Millis, Ticket } from "../protocol/identifiers.ts";
 
 /** Leaves the disk a quarter of the 100 ms that are promised. */
@@ -13,7 +13,8 @@ export const FLUSH_AFTER_MS: Millis = 75;
 const FLUSH_AGAIN_MS: Millis = 1_000;
 
 export class SharedFlush {
-  readonly #env: Environment;
+  readonly #timers: TimerTable;
+  readonly #flush: () => Ticket;
   /**
    * Stores up to here are flushed. The disk has one log, so a strict store flushes all stores before it. Those
    * of earlier starts are flushed because each start is stored strictly.
@@ -24,8 +25,10 @@ export class SharedFlush {
   #isRetrying = false;
   readonly #underWay = new Set<Ticket>();
 
-  constructor(env: Environment) {
-    this.#env = env;
+  /** `flush` begins a strict store without writes. */
+  constructor(timers: TimerTable, flush: () => Ticket) {
+    this.#timers = timers;
+    this.#flush = flush;
   }
 
   get memory(): unknown {
@@ -37,21 +40,18 @@ export class SharedFlush {
   }
 
   /** The stores up to this one must be flushed soon. */
-  owe(ticket: Ticket): void {
-    if (this.#owedTo === 0 || this.#isRetrying) this.#env.timers.set("flush", this.#env.now + FLUSH_AFTER_MS);
+  owe(ticket: Ticket, now: Millis): void {
+    if (this.#owedTo === 0 || this.#isRetrying) this.#timers.set("flush", now + FLUSH_AFTER_MS);
     this.#isRetrying = false;
     this.#owedTo = Math.max(this.#owedTo, ticket);
   }
 
-  /** Flushes what is owed, by a strict store without writes. */
+  /** Flushes what is owed. */
   begin(): void {
     const isOwed = !this.covers(this.#owedTo);
     this.#owedTo = 0;
-    this.#env.timers.clear("flush");
-    if (!isOwed) return;
-    const ticket = this.#env.nextTicket();
-    this.#underWay.add(ticket);
-    this.#env.store(ticket, [], "strict");
+    this.#timers.clear("flush");
+    if (isOwed) this.#underWay.add(this.#flush());
   }
 
   /** A store has ended. `isStrict`: it was a strict one of a record or a hint. */
@@ -59,10 +59,10 @@ export class SharedFlush {
     if (isStrict || this.#underWay.delete(ticket)) this.#flushedTo = Math.max(this.#flushedTo, ticket);
   }
 
-  onFailed(ticket: Ticket): void {
+  onFailed(ticket: Ticket, now: Millis): void {
     if (!this.#underWay.delete(ticket) || this.#owedTo > 0) return;
     this.#owedTo = ticket;
     this.#isRetrying = true;
-    this.#env.timers.set("flush", this.#env.now + FLUSH_AGAIN_MS);
+    this.#timers.set("flush", now + FLUSH_AGAIN_MS);
   }
 }

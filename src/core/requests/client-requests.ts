@@ -46,7 +46,7 @@ type Caller =
     }
   | {
       readonly kind: "peer";
-      readonly what: Pick<ForwardedRequest, "kind">;
+      readonly backlog: Backlog | undefined;
       readonly from: NodeId;
       readonly epoch: Epoch;
       readonly request: RequestId;
@@ -67,7 +67,7 @@ export class ClientRequests {
 
   constructor(env: Environment, statistics: Statistics, actions: ClientRequestsActions, isLight = false) {
     this.#env = env;
-    this.#backlogs = { get: new Backlog(env), put: new Backlog(env) };
+    this.#backlogs = { get: new Backlog(env.config), put: new Backlog(env.config) };
     this.#dots = new OperationDots(env.self, env.random);
     this.#statistics = statistics;
     this.#node = actions;
@@ -91,7 +91,7 @@ export class ClientRequests {
   ): void {
     const refusal = !this.#node.isReady(what.key)
       ? "not-ready"
-      : this.#isFull(what, timeoutMs)
+      : this.#isFull(this.#backlogs[what.kind], timeoutMs)
         ? "overloaded"
         : undefined;
     if (refusal !== undefined) {
@@ -125,10 +125,12 @@ export class ClientRequests {
     const what = requestIn(message);
     const timeoutMs = Math.min(message.ttlMs, this.#env.config.requestTimeoutMs);
     const own = this.#env.nextRequest();
-    const isFull = this.#isFull(what, timeoutMs);
+    // A member has admitted what it forwards. If all owners refused, it would stand in, which costs a hint more.
+    const backlog = hops === 0 ? this.#backlogs[what.kind] : undefined;
+    const isFull = this.#isFull(backlog, timeoutMs);
     const epoch = this.#env.epochOf(from);
-    this.#callers.set(own, { kind: "peer", what: { kind: what.kind }, from, epoch, request, startedAt: this.#env.now });
-    this.#backlogs[what.kind].onBegun();
+    this.#callers.set(own, { kind: "peer", backlog, from, epoch, request, startedAt: this.#env.now });
+    backlog?.onBegun();
     const list = this.#env.listOf(what.key);
     if (isFull) this.onAnswer(own, failure("overloaded"));
     else if (list === undefined || hops >= HOPS_MAX || this.#node.mayCoordinate(what))
@@ -196,13 +198,13 @@ export class ClientRequests {
     return { ...what, write: this.#dots.assign(what.key, what.write, this.#policyOf(what)) };
   }
 
-  #end(request: RequestId, { what }: Caller, tookMs?: Millis): void {
+  #end(request: RequestId, caller: Caller, tookMs?: Millis): void {
     this.#callers.delete(request);
-    this.#backlogs[what.kind].onEnded(tookMs);
+    (caller.kind === "peer" ? caller.backlog : this.#backlogs[caller.what.kind])?.onEnded(this.#env.now, tookMs);
   }
 
-  #isFull({ kind }: ForwardedRequest, timeoutMs: Millis): boolean {
-    return this.#callers.size >= this.#env.config.requestsMax || !this.#backlogs[kind].admits(timeoutMs);
+  #isFull(backlog: Backlog | undefined, timeoutMs: Millis): boolean {
+    return this.#callers.size >= this.#env.config.requestsMax || backlog?.admits(this.#env.now, timeoutMs) === false;
   }
 
   /** Whether another quorum member that can be reached is to coordinate. */

@@ -3,7 +3,7 @@
  *
  *   forwarded  One quorum member is asked, if possible one that is neither slow nor a hidden tab.
  *   hedged     Gets only: the coordinator is slower than 99 in 100, so the next one is asked as well.
- *   retried    The coordinator was lost, was slow or refused: the next one is asked.
+ *   retried    The coordinator was lost, was silent or refused: the next one is asked.
  *   relayed    No quorum member can be reached: another member is asked, which may reach one.
  *   waiting    Light clients only: no member accepts the request, so all are asked again later.
  *   answered   The first answer counts.
@@ -15,6 +15,8 @@ import type { ClientRequests } from "./client-requests.ts";
 import type { ForwardedRequest, ForwardingPlan } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import { BusyNodes } from "../load/busy-nodes.ts";
+import { BACKLOG_MIN } from "../load/backlog.ts";
 import { memberOf } from "../membership/membership.ts";
 import type { ClientResult } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";
@@ -52,6 +54,7 @@ type Clients = Pick<ClientRequests, "onAnswer">;
 export class Forwarding {
   readonly #env: Environment;
   readonly #hedging: Hedging;
+  readonly #busy: BusyNodes;
   readonly #clients: Clients;
   readonly #node: ForwardingActions;
   readonly #isLight: boolean;
@@ -61,6 +64,7 @@ export class Forwarding {
   constructor(env: Environment, hedging: Hedging, clients: Clients, actions: ForwardingActions, isLight = false) {
     this.#env = env;
     this.#hedging = hedging;
+    this.#busy = new BusyNodes(env.config);
     this.#clients = clients;
     this.#node = actions;
     this.#isLight = isLight;
@@ -76,7 +80,7 @@ export class Forwarding {
   }
 
   get memory(): unknown {
-    return this.#requests;
+    return [this.#requests, this.#busy.memory];
   }
 
   start(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void {
@@ -108,6 +112,7 @@ export class Forwarding {
     const forwarded = this.#bySent.get(sent);
     const asked = forwarded?.sent.get(sent);
     if (forwarded === undefined || asked?.node !== from) return;
+    if (result.outcome !== "failed") this.#busy.onAnswer(from, asked.at, this.#env.now);
     if (result.outcome === "got") this.#hedging.record("coordinate-get", this.#env.now - asked.at);
     forwarded.sent.delete(sent);
     this.#bySent.delete(sent);
@@ -126,6 +131,7 @@ export class Forwarding {
   }
 
   onPeerDown(peer: NodeId): void {
+    this.#busy.forget(peer);
     for (const forwarded of [...this.#requests.values()])
       for (const [sent, { node }] of forwarded.sent) {
         if (node !== peer) continue;
@@ -152,11 +158,20 @@ export class Forwarding {
       forwarded.refusal = undefined;
     }
     const hedges = forwarded.sent.size > 0 && this.#env.now < forwarded.slowAt;
-    if (!hedges) this.#next(forwarded);
-    else {
+    if (hedges) {
       this.#env.timers.set(`forward-slow:${request}`, forwarded.slowAt);
       if (this.#hedging.open) this.#hedge(forwarded);
-    }
+    } else if (this.#isQueued(forwarded))
+      this.#env.timers.set(`forward-slow:${request}`, this.#env.now + this.#env.config.slowReplyMs);
+    else this.#next(forwarded);
+  }
+
+  /** Whether it waits among many at a busy coordinator. A second one would send everything to the same replicas. */
+  #isQueued({ sent, deadline }: Forwarded): boolean {
+    const hasTime = deadline - this.#env.now > 3 * this.#env.config.slowReplyMs;
+    return (
+      hasTime && this.size >= BACKLOG_MIN && [...sent.values()].some(({ node }) => this.#busy.has(node, this.#env.now))
+    );
   }
 
   /** The client no longer waits. */

@@ -352,3 +352,19 @@ describe("a hedged get whose quorum members change", () => {
     expect(fixture.answers).toEqual([]);
   });
 });
+
+describe('the reply "same"', () => {
+  test("stands for the version whose digest was sent, whatever the coordinator has by then", () => {
+    const fixture = new CoordinatorFixture();
+    fixture.inMemory = { set: one, digest: 7 };
+    expect(fixture.get().asked(2)?.message).toMatchObject({ has: 7 });
+    fixture.inMemory = { set: both, digest: 8 };
+    fixture.replyGet(2, { outcome: "same" }).replyGet(3, { set: two }).ownRead(both);
+    expect(fixture.result).toMatchObject({ outcome: "got", set: both });
+    expect(fixture.repaired.map(({ node }) => node)).toEqual([2, 3]);
+  });
+
+  test("does not count if no digest was sent", () => {
+    expect(new CoordinatorFixture().get().ownRead().replyGet(2, { outcome: "same" }).answers).toEqual([]);
+  });
+});

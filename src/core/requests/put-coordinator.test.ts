@@ -382,26 +382,26 @@ describe("of the copies of a put", () => {
   ];
 
   // Paper: D39.
-  test("one is strict, the last that can be reached, and the client does not wait for it", () => {
+  test("one is flushed soon, the last that can be reached, and the client does not wait for it", () => {
     const fixture = new CoordinatorFixture().put();
-    expect(durabilities(fixture)).toEqual(["relaxed", [2, "relaxed"], [3, "strict"]]);
+    expect(durabilities(fixture)).toEqual(["relaxed", [2, "relaxed"], [3, "soon"]]);
     fixture.ownStored().replyPut(2);
     expect(fixture.result).toMatchObject({ outcome: "put", report: { strictNeeded: 0, strictAnswered: 0 } });
-    expect(durabilities(new CoordinatorFixture().down(3).put())).toEqual(["relaxed", [2, "strict"], [4, "relaxed"]]);
-    expect(durabilities(new CoordinatorFixture(only(1)).put({ replicas: 1 }))).toEqual(["strict"]);
+    expect(durabilities(new CoordinatorFixture().down(3).put())).toEqual(["relaxed", [2, "soon"], [4, "relaxed"]]);
+    expect(durabilities(new CoordinatorFixture(only(1)).put({ replicas: 1 }))).toEqual(["soon"]);
   });
 
-  test("the strict one stays strict at a stand-in, and as the coordinator's own hint", () => {
+  test("that one is also flushed at a stand-in, and as the coordinator's own hint", () => {
     const fixture = new CoordinatorFixture().put().lose(3);
-    expect(durabilities(fixture).at(-1)).toEqual([4, "strict"]);
+    expect(durabilities(fixture).at(-1)).toEqual([4, "soon"]);
     fixture.lose(4).lose(5);
-    expect(fixture.hints.at(-1)).toMatchObject({ durability: "strict" });
+    expect(fixture.hints.at(-1)).toMatchObject({ durability: "soon" });
   });
 
   // Paper: D39.
   test("all others are in memory in a bucket with a buffer, and the report counts them", () => {
     const fixture = new CoordinatorFixture().put({ buffered: true });
-    expect(durabilities(fixture)).toEqual(["buffered", [2, "buffered"], [3, "strict"]]);
+    expect(durabilities(fixture)).toEqual(["buffered", [2, "buffered"], [3, "soon"]]);
     fixture.ownStored().replyPut(2, { durability: "buffered" });
     expect(fixture.report).toMatchObject({ answered: nodesNamed(1, 2), inMemory: 1 });
     const strict = new CoordinatorFixture().put({ buffered: true, strict: 1 });
@@ -422,5 +422,32 @@ describe("of the copies of a put", () => {
     const two = new CoordinatorFixture(only(2)).put({ strict: 3 });
     two.ownStored("strict").replyPut(2, { durability: "strict" });
     expect(two.result).toMatchObject({ outcome: "put", report: { strictNeeded: 2 } });
+  });
+});
+
+describe("an owner that is late", () => {
+  /** The nodes 2 and 3 have just taken a second for an earlier put. */
+  const busy = () => {
+    const fixture = new CoordinatorFixture().down(4, 5).put().ownStored().pass(1_000).replyPut(2).replyPut(3);
+    fixture.env.down.clear();
+    fixture.answers.length = 0;
+    return fixture;
+  };
+
+  test("gets no stand-in while it is busy, and gets one when it has fallen silent", () => {
+    const fixture = busy().put().ownStored().replyPut(2);
+    expect(fixture.pass(1_200).asked(4)).toBeUndefined();
+    expect(fixture.pass(400).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
+  });
+
+  test("gets a stand-in at once if its link is lost, however busy it was", () => {
+    expect(busy().put().lose(3).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
+  });
+
+  test("gets a hint at the coordinator only when the put ends, and the failure says so", () => {
+    const fixture = new CoordinatorFixture(only(3)).put().ownStored().pass(4_999);
+    expect([fixture.hints, fixture.flushes]).toEqual([[], 1]);
+    expect(targets(fixture.pass(1))).toEqual(nodesNamed(2, 3));
+    expect(fixture.report?.hintedFor).toEqual(nodesNamed(2, 3));
   });
 });

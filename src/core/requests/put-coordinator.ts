@@ -3,7 +3,7 @@
  *
  *   minting     This node's replica loads the key, gives the write a dot and starts to store it.
  *   collecting  The record with all its siblings is sent to the other quorum members; they store it.
- *   answered    W copies are acknowledged and the client has its answer. Silent members get hints.
+ *   answered    W copies are acknowledged and the client has its answer. Silent members get hints; busy ones none.
  *   done        All have answered, or the time is over.
  *
  * Limits: `requestsMax` puts; each ends after its time bound.
@@ -13,6 +13,7 @@ import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
+import { BusyNodes } from "../load/busy-nodes.ts";
 import type { Hedging } from "./hedging.ts";
 import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport } from "../protocol/message.ts";
@@ -22,6 +23,10 @@ import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
+
+/** So many busy nodes, with so many puts under way, mean that the load is the cause and not single nodes. */
+const OVERLOAD_NODES = 3;
+const OVERLOAD_PUTS = 4;
 
 interface Put {
   readonly request: RequestId;
@@ -74,8 +79,6 @@ interface Put {
   /** All nodes that were sent the write. */
   readonly asked: NodeId[];
   set: DvvSet | undefined;
-  /** When the record was sent to the owners. */
-  sentAt: Millis | undefined;
   /** Undefined until it is minted, or if this node had stored the operation before. */
   dot: Dot | undefined;
   answered: boolean;
@@ -84,24 +87,24 @@ interface Put {
 export class PutCoordinator {
   readonly #env: Environment;
   readonly #hedging: Hedging;
-  readonly #replica: Pick<Replica, "mint" | "keepHint">;
+  readonly #replica: Pick<Replica, "mint" | "keepHint" | "flushSoon">;
   readonly #clients: Pick<ClientRequests, "onAnswer">;
   readonly #served: (key: Key) => void;
   readonly #puts = new Map<RequestId, Put>();
   /** The put that each request to a replica belongs to. */
   readonly #bySent = new Map<RequestId, Put>();
-  /** The last acknowledgement of each peer, if it was slow: when it came, and when its write was sent. */
-  readonly #lateAcks = new Map<NodeId, { readonly at: Millis; readonly sentAt: Millis }>();
+  readonly #busy: BusyNodes;
 
   /** `served` is called before each write to this node's own replica. */
   constructor(
     env: Environment,
     hedging: Hedging,
-    replica: Pick<Replica, "mint" | "keepHint">,
+    replica: Pick<Replica, "mint" | "keepHint" | "flushSoon">,
     clients: Pick<ClientRequests, "onAnswer">,
     served: (key: Key) => void,
   ) {
     this.#env = env;
+    this.#busy = new BusyNodes(env.config);
     this.#hedging = hedging;
     this.#replica = replica;
     this.#clients = clients;
@@ -124,7 +127,7 @@ export class PutCoordinator {
       owners: put.owners.memory,
       strict: put.strict.memory,
     }));
-    return [puts, this.#lateAcks];
+    return [puts, this.#busy.memory];
   }
 
   /** Starts a put. `request` is one of this node's own ids; `ClientRequests.onAnswer` is called with it once. */
@@ -169,7 +172,6 @@ export class PutCoordinator {
       refusedBy: [],
       asked: [self],
       set: undefined,
-      sentAt: undefined,
       dot: undefined,
       answered: false,
     };
@@ -220,6 +222,7 @@ export class PutCoordinator {
         break;
       case "stored":
         put.ownUnderWay = false;
+        this.#busy.onAnswer(this.#env.self, put.startedAt, this.#env.now);
         put.ownDurability = completion.durability;
         if (this.#env.listOf(put.key)?.owners.includes(this.#env.self) === true) put.owners.answer(this.#env.self);
         else put.owners.withdraw(this.#env.self);
@@ -256,7 +259,7 @@ export class PutCoordinator {
     this.#extend(put, counted);
     if (outcome !== "refused") {
       this.#forgetSent(put, request);
-      this.#onAcknowledged(from, sent.at);
+      this.#busy.onAnswer(from, sent.at, this.#env.now);
       if (outcome !== "hinted" && sent.owner === from) put.storedBy.set(from, durability);
       if (outcome === "early") put.early.add(from);
       if (outcome === "hinted") put.hintedFor.set(sent.owner, from);
@@ -268,7 +271,7 @@ export class PutCoordinator {
 
   /** The link to the peer is lost: its replies will not come. */
   onPeerDown(peer: NodeId): void {
-    this.#lateAcks.delete(peer);
+    this.#busy.forget(peer);
     for (const put of [...this.#puts.values()])
       for (const [request, { node }] of [...put.sent]) if (node === peer) this.#refused(put, request);
   }
@@ -289,10 +292,15 @@ export class PutCoordinator {
     if (put === undefined) return;
     const { now, config } = this.#env;
     const isUrgent = !put.answered && now + config.slowReplyMs > (put.startedAt + put.deadline) / 2;
+    // A burst reaches all disks at once, this node's too, before the others can answer late.
+    const isLateHere = put.ownUnderWay || this.#busy.has(this.#env.self, this.#env.now);
+    const isBurst = isLateHere && this.#isOverload(put.counted.size) && (!isUrgent || put.answeredBy.size === 0);
     let againAt = put.deadline;
     for (const owner of put.tally.in("waiting"))
-      if (!isUrgent && this.#isQueuedAt(put, owner)) againAt = now + config.slowReplyMs;
+      if (isBurst || this.#waitsFor(owner, isUrgent)) againAt = now + config.slowReplyMs;
       else this.#askStandIn(put, owner);
+    // The copy that was to be flushed is late, so this node flushes its own.
+    if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();
     this.#wake(put, againAt);
     this.#judge(put);
   }
@@ -310,37 +318,29 @@ export class PutCoordinator {
     put.timer = this.#env.timers.replace(put.timer, kind, put.request, Math.min(at, put.deadline));
   }
 
-  #onAcknowledged(peer: NodeId, sentAt: Millis): void {
-    const { now, config } = this.#env;
-    if (config.hedges && now - sentAt > config.slowReplyMs / 4) this.#lateAcks.set(peer, { at: now, sentAt });
-    else this.#lateAcks.delete(peer);
+  /**
+   * Whether to wait for an owner that is late. A hint would add a store, a delivery and a removal to the load.
+   * `isUrgent`: the client needs its copy, or that of a stand-in, now.
+   */
+  #waitsFor(owner: NodeId, isUrgent: boolean): boolean {
+    const isOverload = this.#isOverload(this.#busy.count(this.#env.now));
+    const isBusy = this.#busy.has(owner, this.#env.now);
+    return isUrgent ? isBusy && isOverload : isBusy || isOverload;
   }
 
-  /**
-   * Whether the owner is busy and not silent: it still acknowledges writes from before this one. A hint would add a
-   * store, a delivery and a removal to the load that has made it late.
-   */
-  #isQueuedAt(put: Put, owner: NodeId): boolean {
-    const { now, config, self } = this.#env;
-    // A slow disk here is a reason for a hint only if the client waits for it and no other disk is behind.
-    if (owner === self)
-      return put.answered || put.tally.in("waiting").some((n) => n !== self && this.#isQueuedAt(put, n));
-    const ack = this.#lateAcks.get(owner);
-    if (ack === undefined || now - ack.at > 2 * config.slowReplyMs) return false;
-    return ack.sentAt <= (put.sentAt ?? now) + config.slowReplyMs;
+  #isOverload(lateNodes: number): boolean {
+    return lateNodes >= OVERLOAD_NODES && this.#puts.size >= OVERLOAD_PUTS;
   }
 
   #replicate(put: Put): void {
     const list = this.#env.listOf(put.key);
     if (list === undefined) return;
-    put.sentAt = this.#env.now;
     for (const node of list.counted) {
       if (node === this.#env.self) continue;
       if (this.#send(put, node, node, undefined)) {
         this.#asked(put, node);
         if (list.owners.includes(node)) put.owners.ask(node);
-        if (this.#env.slow(node) && !(this.#isQueuedAt(put, node) && this.#hasPromptQuorum(put)))
-          this.#askStandIn(put, node);
+        if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) this.#askStandIn(put, node);
       } else this.#standIn(put, node);
     }
     for (const node of list.joining) if (node !== this.#env.self) this.#send(put, node, node, undefined);
@@ -511,10 +511,11 @@ export class PutCoordinator {
    * has failed may still take effect: some replicas may have stored it.
    */
   #fail(put: Put, failure: RequestFailure): void {
-    const report = { ...this.#report(put), ...this.#shortfall(put) };
+    const shortfall = this.#shortfall(put);
     const { answered } = put;
     put.answered = true;
     this.#end(put);
+    const report = { ...this.#report(put), ...shortfall };
     if (!answered) this.#clients.onAnswer(put.request, { outcome: "failed", failure, report });
   }
 
@@ -523,6 +524,8 @@ export class PutCoordinator {
     if (put.set !== undefined)
       for (const node of put.counted) {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
+        // The write is still in its queue. If it never gets through, anti-entropy brings it.
+        if (this.#waitsFor(node, true)) continue;
         this.#keepHint(put, node, put.set);
       }
     for (const request of [...put.sent.keys()]) this.#forgetSent(put, request);

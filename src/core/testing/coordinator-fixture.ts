@@ -6,11 +6,21 @@
 
 import { partitionOf, positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY, update } from "../replica/dvvset.ts";
+import type { KnownVersion } from "../replica/replica.ts";
 import { Forwarding } from "../requests/forwarding.ts";
 import type { ForwardedRequest, ForwardingPlan } from "../requests/forwarded-request.ts";
 import { GetCoordinator } from "../requests/get-coordinator.ts";
 import { Hedging } from "../requests/hedging.ts";
-import type { Actor, Durability, Key, Millis, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
+import type {
+  Actor,
+  AskedDurability,
+  Durability,
+  Key,
+  Millis,
+  NodeId,
+  OperationId,
+  RequestId,
+} from "../protocol/identifiers.ts";
 import type {
   ClientResult,
   ClientWrite,
@@ -110,10 +120,13 @@ export class CoordinatorFixture {
   /** Requests for which the forwarding found no coordinator. */
   readonly exhausted: RequestId[] = [];
   /** What this node's own replica was asked to mint, and which hints it was given. */
-  readonly minted: { readonly place: "record" | NodeId; readonly durability: Durability | undefined }[] = [];
-  readonly hints: { readonly target: NodeId; readonly durability: Durability | undefined }[] = [];
+  readonly minted: { readonly place: "record" | NodeId; readonly durability: AskedDurability | undefined }[] = [];
+  readonly hints: { readonly target: NodeId; readonly durability: AskedDurability | undefined }[] = [];
   /** Records that read repair has merged here. */
   readonly merged: DvvSet[] = [];
+  /** What its own replica has of the key without asking the disk. */
+  inMemory: KnownVersion | undefined;
+  flushes = 0;
   readonly #sent: Sent[] = [];
   readonly #answered = new Set<RequestId>();
   #ownReads = 0;
@@ -126,6 +139,8 @@ export class CoordinatorFixture {
       mint: (_key, _write, _checksum, place, _origin, durability) => this.minted.push({ place, durability }),
       keepHint: (_key, target, _set, _origin, durability) => this.hints.push({ target, durability }),
       merge: (_key, set) => this.merged.push(set),
+      flushSoon: () => this.flushes++,
+      peek: () => this.inMemory,
     };
     const clients = { onAnswer: (_request: RequestId, result: ClientResult) => this.answers.push(result) };
     const server = { readOwn: () => this.#ownReads++ };
