@@ -436,14 +436,15 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
       "delaying the coordinator",
     source: [
       "src/core/replica/write-buffer.ts",
+      "src/core/replica/shared-flush.ts",
       "src/core/requests/put-coordinator.ts",
       "src/core/replica/replica.ts",
       "src/paper/figures/durability.ts",
     ],
-    scenarios: ["one-strict-of-n", "write-buffer"],
-    points: ["put acknowledged from memory", "put with strict commits", "buffer lost in a crash"],
+    scenarios: ["one-strict-of-n", "flushed-soon", "write-buffer"],
+    points: ["put acknowledged from memory", "put with strict commits", "buffer lost in a crash", "flush shared"],
     faults: ["power-cuts"],
-    invariants: ["no-lost-write", "durable-before-ack"],
+    invariants: ["flushed-soon", "no-lost-write", "durable-before-ack"],
     commands: ["paper:durability"],
     limits:
       "Figure 5 uses simulated disks. The buffer is off by default, has a maximum size, and is written to disk " +

@@ -22,6 +22,7 @@ import { PlacementChecker } from "./checkers/placement-checker.ts";
 import { RecordChecker } from "./checkers/record-checker.ts";
 import { RemovalChecker } from "./checkers/removal-checker.ts";
 import { RoutingChecker } from "./checkers/routing-checker.ts";
+import { ShortcutChecker } from "./checkers/shortcut-checker.ts";
 import type { Sometimes } from "./checkers/sometimes.ts";
 import { StatisticsChecker } from "./checkers/statistics-checker.ts";
 import { ThrottlingChecker } from "./checkers/throttling-checker.ts";
@@ -47,6 +48,7 @@ export class SeedCheckers {
   readonly idle = new IdleChecker();
   readonly #answers: AnswerChecker;
   readonly #hedging = new HedgingChecker();
+  readonly #shortcuts: ShortcutChecker;
   readonly #removals: RemovalChecker;
   readonly #catchUp: CatchUpChecker;
   readonly #simulator: Simulator;
@@ -71,6 +73,7 @@ export class SeedCheckers {
     const followers = Prng.fromNumber(seed ^ FOLLOWERS);
     this.followers = new FollowChecker(simulator, history, this.records, followers, sometimes);
     this.#answers = new AnswerChecker(simulator);
+    this.#shortcuts = new ShortcutChecker(simulator);
     this.#removals = new RemovalChecker(simulator);
     this.#catchUp = new CatchUpChecker(simulator);
   }
@@ -81,6 +84,7 @@ export class SeedCheckers {
     this.#answers.onStep(node, event, effects);
     this.records.onStep(node, effects);
     this.durability.onStep(node, event, effects);
+    this.#shortcuts.onStep(node, event, effects);
     this.copies.onStep(node, effects, event);
     this.#hedging.onStep(node, event, effects, this.#slowReplyMs, this.#simulator.nameOf(node));
     this.#removals.onStep(node, event, effects);

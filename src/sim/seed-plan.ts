@@ -16,6 +16,7 @@ import { ONE_VERSION, type VersionPlan, drawVersions } from "./faults/mixed-vers
 
 /** A minimum share of deletes if tombstones are reaped, so that there are some. */
 const DELETES_WITH_REAPING = 0.4;
+const BATCHES = 0xba_7c4e;
 const CLOCKS = 0xc1_0c75;
 const GRACE = 0x6a_ace1;
 const KEEPERS = 0x4e_e9e5;
@@ -24,7 +25,7 @@ const VERSIONS = 0x0b_51_0ae3;
 
 export interface PlanOptions {
   /**
-   * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "chained-puts", "core",
+   * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
    * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions" and "reaping".
    */
   readonly without?: readonly string[];
@@ -42,6 +43,8 @@ export interface SeedPlan {
   readonly workload: Workload;
   readonly ambush: Ambush | undefined;
   readonly founderAway: Distance | undefined;
+  /** In one seed of four, nodes take several events in one step. */
+  readonly batchMs: Millis | undefined;
   readonly simulatorSeed: number;
 }
 
@@ -67,6 +70,7 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
   const mixed = drawVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil, lights.opens.length > 0);
   const versions = without.includes("older-versions") ? ONE_VERSION : mixed;
   const cluster = { ...plan, config, usesCodec: plan.usesCodec || versions.isMixed };
+  const batches = Prng.fromNumber(seed ^ BATCHES);
   return {
     cluster,
     faults: { ...faults, actions: faults.actions.filter((_, i) => !dropActions.includes(i)) },
@@ -74,6 +78,7 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
     versions,
     ambush: without.includes("ambush") ? undefined : focus?.ambush,
     founderAway: without.includes("ambush") ? undefined : focus?.founderAway,
+    batchMs: batches.chance(1 / 4) && !without.includes("batches") ? batches.pick([1, 4, 16]) : undefined,
     simulatorSeed: prng.uint32(),
     workload: drawRequests(prng.fork(), cluster, focus, options),
   };

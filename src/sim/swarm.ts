@@ -225,7 +225,9 @@ export class SeedRun {
       timerLatenessMs,
       skewedClocks,
       driftingClocks,
+      batchMs: this.#plan.batchMs,
       observer: {
+        batched: () => this.#sometimes.reached("events shared a step"),
         stepped: (node, event, effects) => {
           this.#onStep(node, event, effects);
           observer?.stepped?.(node, event, effects);
@@ -490,6 +492,7 @@ export class SeedRun {
       ...(cluster.usesCodec ? [" bytes"] : []),
       ...(this.#faultInjector.wiped ? [" wiped"] : []),
       ...(lights.opens.length > 0 ? [` ${lights.opens.length} light clients`] : []),
+      ...(this.#plan.batchMs === undefined ? [] : [" batches"]),
       ...(versions.isMixed ? [" mixed versions"] : []),
       `; faults: ${[...faults.classes].join(" ")}`,
     ].join("");

@@ -163,7 +163,8 @@ const messages: Formats<Message, "kind", string | undefined> = {
   },
   "replica-put-reply": ({ outcome }) => outcome,
   "replica-get": ({ key }) => key,
-  "replica-get-reply": ({ outcome, set }, names) => outcome + optional("", set && formatSet(set, names)),
+  "replica-get-reply": ({ outcome, set }, names) =>
+    outcome === "same" ? "same as the coordinator's" : outcome + optional("", set && formatSet(set, names)),
   "coordinate-get": (message) => `${message.key}${formatHops(message.hops)}${formatReadQuorum(message)}`,
   "coordinate-put": ({ key, hops, write }, names) => `${key}${formatHops(hops)} ${formatWrite(write, names)}`,
   "coordinate-reply": ({ result }, names) => formatResult(result, names),
@@ -371,7 +372,7 @@ const effects: Formats<Effect, "kind"> = {
       const record = write.record === null ? "removed" : formatSet(write.record.set, names);
       return `${formatAddress(write.store, write.address, names)} ${record}`;
     });
-    return `store #${ticket} ${texts.join(", ")}${durability === "strict" ? " strictly" : ""}`;
+    return `store #${ticket} ${texts.join(", ") || "nothing"}${durability === "strict" ? " strictly" : ""}`;
   },
   "load-leaves": (effect) => `load-leaves #${effect.ticket}`,
   scan: (effect) => `scan #${effect.ticket} ${effect.store} after ${effect.after === "" ? "start" : effect.after}`,

@@ -4,10 +4,10 @@
  * writes). Four modes run on equal simulated disks:
  *
  *   write-through    every replica commits strictly before it acknowledges
- *   one strict of N  the default of this store: relaxed commits, one of N strict, but the client does not
- *                    wait for that one
+ *   one strict of N  the default of this store: relaxed commits, one of N flushed within 100 ms, but the client
+ *                    does not wait for that
  *   dw = 1           all replicas commit strictly, and the client waits until one of the W has done so
- *   buffered         replicas acknowledge from memory; one of N commits strictly
+ *   buffered         replicas acknowledge from memory; one of N is flushed as by default
  *
  * Losses are acknowledged puts that are on no disk after all tabs crash, or all machines lose power, at the
  * same time under load. A single crashed tab loses nothing that the others have.

@@ -16,6 +16,10 @@ export type Invariant =
   // When a put is acknowledged, it is on as many disks as promised. A copy that a node reports as strict is
   // flushed, and so is every copy that allows the sender to drop its own (durability-checker.ts).
   | "durable-before-ack"
+  // The copy that nobody waits for is flushed within 100 ms (shortcut-checker.ts).
+  | "flushed-soon"
+  // A replica answers "same" only if it has the version that the coordinator has named (shortcut-checker.ts).
+  | "same"
   // No node drops a record or hint while too few copies of an acknowledged put would remain (durability-checker.ts).
   | "copies-kept"
   // A record on disk never loses knowledge, except of versions that no disk holds any longer

@@ -50,6 +50,7 @@ const POINTS = {
 export const sometimesPoints = [
   ...Object.values(POINTS),
   "actor renewed",
+  "answered without the value",
   "archive finished",
   "background work slowed down",
   "background work sped up",
@@ -61,6 +62,8 @@ export const sometimesPoints = [
   "core served alone",
   "dot minted under a kept actor",
   "early answer",
+  "events shared a step",
+  "flush shared",
   "followed to the end",
   "follower ended",
   "get failed",
@@ -143,6 +146,8 @@ export class Sometimes {
         this.reached("write kept by one who does not count");
       if (message.kind === "replica-get-reply" && message.outcome === "moved")
         this.reached("read of one who does not count");
+      if (message.kind === "replica-get-reply" && message.outcome === "same")
+        this.reached("answered without the value");
       if (message.kind === "known-reply" && !message.known) this.reached("newcomer not known yet");
       if (
         (message.kind === "leaf-reply" && message.outcome === "refused") ||
@@ -153,6 +158,7 @@ export class Sometimes {
     for (const effect of effects) {
       if (effect.kind === "departed")
         this.reached(effect.standing === "left" ? "departed by itself" : "departed after a removal");
+      else if (effect.kind === "store" && effect.writes.length === 0) this.reached("flush shared");
       else if (effect.kind === "note") {
         const point = pointOf(effect.note);
         if (point !== undefined) this.reached(point);

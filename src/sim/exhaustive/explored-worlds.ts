@@ -89,6 +89,21 @@ const worlds: Readonly<Record<string, World>> = {
       [put(b), erase(b, { replacing: true })],
     ],
   },
+  "same-beside-a-put": {
+    ...three,
+    about: 'replicas answer "same" while a put replaces that version, at them and at the coordinator',
+    prepared: [put(a)],
+    clients: [[get(a)], [get(b), change(b), get(a)]],
+  },
+  "shared-flush": {
+    ...two,
+    about: "the shared flush begins at any point of two puts, and a commit fails, which may be the flush",
+    clients: [[put(a), change(a)]],
+    faults: [
+      { kind: "time-passes", ms: 100 },
+      { kind: "fail-commit", node: b },
+    ],
+  },
   "two-keys": {
     ...three,
     about: "two keys that share disks and links",

@@ -186,8 +186,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A power failure loses a put that was acknowledged with dw.",
       bug: "A record from a relaxed commit counts as strict if it is requested again.",
       caughtBy: ["scenario"],
-      scenario: "quorum-of-newcomers",
-      find: "const flushed = store === undefined && (ticket ?? state.loadedAfter) <= this.#flushedTo;",
+      scenario: "repeated-with-dw",
+      find: "const flushed = store === undefined && this.sharedFlush.covers(ticket ?? state.loadedAfter);",
       replace: "const flushed = store === undefined;",
     },
     "hints-delivered-relaxed": {
@@ -219,6 +219,32 @@ export const mutants = mutantsIn<Mutant>({
       find: "      this.#buffer.add(ticket, writes, bytesOf(record));",
       replace: "      this.#buffer.add(ticket, writes, bytesOf(record));\n      this.#keys.forget(state);",
     },
+    "digest-leaves-hints-out": {
+      trap: "A read misses an acknowledged write.",
+      bug: 'The digest for "same" covers only the record.',
+      caughtBy: ["same"],
+      find: ": recordDigest(state.key, set);",
+      replace: ": recordDigest(state.key, state.record?.set ?? EMPTY);",
+    },
+    "same-without-comparing": {
+      trap: "A read misses an acknowledged write.",
+      bug: 'A replica answers "same" whenever both sides have some version.',
+      caughtBy: ["same"],
+      find: " && has === digestOf(state, set)",
+    },
+    "soon-never-flushed": {
+      trap: "A power failure loses a put that is older than promised.",
+      bug: '"Soon" is stored as relaxed, and no flush follows.',
+      caughtBy: ["flushed-soon"],
+      find: '    if (asked === "soon") this.sharedFlush.owe(ticket, this.#env.now);\n',
+    },
+    "soon-by-a-late-timer": {
+      trap: "A power failure loses a put that is older than promised.",
+      bug: "A hidden tab leaves the flush to its timer.",
+      caughtBy: ["scenario"],
+      scenario: "flushed-soon",
+      find: '    if (asked === "soon" && this.#node.isHidden?.() === true) return "strict";\n',
+    },
   },
   "core/requests/client-requests.ts": {
     "repeated-put-minted-twice": {
@@ -232,7 +258,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A table grows without limit.",
       bug: "The table of requests keeps those that were answered.",
       caughtBy: ["convergence", "bounded", "answered"],
-      find: "    this.#callers.delete(request);\n    this.#env.emit(",
+      find: "    this.#end(request, caller, tookMs);\n    this.#env.emit(",
       replace: "    this.#env.emit(",
     },
     "context-names-nobody": {
@@ -318,17 +344,17 @@ export const mutants = mutantsIn<Mutant>({
       trap: "An acknowledged put has fewer copies than promised.",
       bug: "A hint that the coordinator keeps beside its own copy counts as another replica.",
       caughtBy: ["durable-before-ack", "answered"],
-      find: "      return;\n    }\n    this.#keepHint(put, owner, put.set);",
+      find: "this.#keepHint(put, owner, put.set);",
       replace:
-        "      return;\n    }\n    put.answeredBy.add(owner);\n    " +
-        "put.tally.ask(owner);\n    put.tally.answer(owner);\n" +
-        "    this.#keepHint(put, owner, put.set);",
+        "{ put.answeredBy.add(owner); put.tally.ask(owner); put.tally.answer(owner); " +
+        "this.#keepHint(put, owner, put.set); }",
     },
     "put-without-time-bound": {
       trap: "A client waits forever.",
       bug: "A put sets no timeout.",
       caughtBy: ["answered", "convergence", "bounded"],
-      find: "    this.#env.timers.set(`put-timeout:${request}`, put.deadline);\n",
+      find: "    put.timer = this.#env.timers.replace(",
+      replace: "    if (at < put.deadline) put.timer = this.#env.timers.replace(",
     },
     "stand-in-counts-at-once": {
       trap: "A read misses an acknowledged write.",
@@ -354,6 +380,43 @@ export const mutants = mutantsIn<Mutant>({
       replace:
         "      put.owners.ask(sent.owner);\n      put.owners.answer(sent.owner);\n      if " +
         "(owner && put.storedBy.has(from)) put.owners.answer(from);",
+    },
+    "soon-counts-for-dw": {
+      trap: "A power failure loses a put that was acknowledged with dw.",
+      bug: "The copy that is flushed soon counts as a strict one.",
+      caughtBy: ["durable-before-ack"],
+      find: 'if (durability === "strict") put.strict',
+      replace: 'if (durability === "strict" || owner === put.strictFor) put.strict',
+      also: [
+        {
+          file: "core/requests/put-coordinator.ts",
+          find: "if (put.strict.needed > 0)",
+          replace: "if (put.strict.needed > 0 && owner !== put.strictFor)",
+        },
+      ],
+    },
+    "flush-left-to-the-silent": {
+      trap: "A power failure loses a put that is older than promised.",
+      bug: "No copy is flushed if the owner that was chosen for it is silent.",
+      caughtBy: ["scenario"],
+      scenario: "flushed-soon",
+      find: "this.#replica.flushSoon();",
+      replace: ";",
+    },
+    "hints-under-overload": {
+      trap: "An overloaded cluster multiplies its own work.",
+      bug: "Stand-ins are asked for owners that are only busy.",
+      caughtBy: ["scenario"],
+      scenario: "overload-of-five",
+      find: "isBurst || this.#waitsFor(owner, isUrgent)",
+      replace: "false",
+    },
+    "hints-after-overload": {
+      trap: "An overloaded cluster multiplies its own work.",
+      bug: "A put that times out in the queues of busy owners leaves hints for them.",
+      caughtBy: ["scenario"],
+      scenario: "overload-of-three",
+      find: "        if (this.#waitsFor(node, true)) continue;\n",
     },
   },
   "sim/world/host.ts": {
@@ -499,14 +562,22 @@ export const mutants = mutantsIn<Mutant>({
       find: "if (prefer !== undefined && counted.includes(prefer) && this.#ask(forwarded, prefer)) {",
       replace: "if (prefer !== undefined && countsHere && counted.includes(prefer) && this.#ask(forwarded, prefer)) {",
     },
+    "forwarded-again-under-overload": {
+      trap: "An overloaded cluster multiplies its own work.",
+      bug: "A request in the queue of a busy coordinator is sent to the next one too.",
+      caughtBy: ["scenario"],
+      scenario: "overload-of-five",
+      find: "if (this.#isQueued(forwarded))",
+      replace: "if (false)",
+    },
   },
   "core/protocol/timers.ts": {
     "timer-lost-in-compaction": {
       trap: "A timeout never fires.",
       bug: "The first timer is left out when the heap of timers is rebuilt.",
       caughtBy: ["answered", "convergence"],
-      find: "for (const entry of live) this.#push(entry);",
-      replace: "for (const entry of live.slice(1)) this.#push(entry);",
+      find: "of this.#heap.splice(0))",
+      replace: "of this.#heap.splice(0).filter(({ isSet }) => isSet).slice(1))",
     },
   },
   "core/requests/get-coordinator.ts": {
@@ -521,7 +592,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A read misses an acknowledged write.",
       bug: "A get returns its first reply instead of merging R replies.",
       caughtBy: ["strict-quorum", "read-your-writes", "convergence"],
-      find: "get.merged = sync(get.merged, set);",
+      find: "get.merged = get.merged === EMPTY ? set : sync(get.merged, set);",
       replace: "get.merged = get.merged === EMPTY ? set : get.merged;",
     },
     "get-waits-for-one-less": {
@@ -551,6 +622,14 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["strict-quorum", "read-your-writes"],
       find: "      get.reserve.set(node, false);\n",
       replace: "      get.tally.ask(node);\n",
+    },
+    "same-as-by-then": {
+      trap: "Read repair overlooks a replica that is behind.",
+      bug: '"Same" stands for what the coordinator has when the reply arrives.',
+      caughtBy: ["scenario"],
+      scenario: "same-as-at-the-start",
+      find: "get.had?.set ?? EMPTY",
+      replace: "this.#replica.peek(get.key)?.set ?? EMPTY",
     },
   },
   "core/handoff/hinted-handoff.ts": {
@@ -636,6 +715,13 @@ export const mutants = mutantsIn<Mutant>({
       scenario: "stand-in-leaves",
       find: 'if (purpose === "hint" && (this.#env.mayStore(key) || this.#hints.targetsOf(key).size > 0))',
       replace: 'if (purpose === "hint" && this.#env.mayStore(key))',
+    },
+    "same-before-serving-reads": {
+      trap: "A read misses an acknowledged write.",
+      bug: 'A node that does not serve reads yet answers "same" if it has that version.',
+      caughtBy: ["same"],
+      find: "const mayNot = counts && ",
+      replace: "const mayNot = counts && (this.#replica as Replica).peek(key)?.digest !== (message.has ?? 0) && ",
     },
   },
   "core/requests/eligibility.ts": {
@@ -1251,6 +1337,40 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const all = new Map(answers);",
     },
   },
+  "core/replica/shared-flush.ts": {
+    "flush-put-off": {
+      trap: "A power failure loses a put that is older than promised.",
+      bug: "Each write sets the timer of the flush anew.",
+      caughtBy: ["scenario"],
+      scenario: "flushed-soon",
+      find: "if (this.#owedTo === 0 || this.#isRetrying) ",
+    },
+    "failed-flush-forgotten": {
+      trap: "A power failure loses a put that is older than promised.",
+      bug: "A flush that fails is not repeated.",
+      caughtBy: ["scenario"],
+      scenario: "flushed-soon",
+      find: "    this.#owedTo = ticket;\n",
+    },
+  },
+  "core/load/backlog.ts": {
+    "surplus-accepted": {
+      trap: "Under overload every request times out.",
+      bug: "A queue may grow up to `requestsMax`.",
+      caughtBy: ["scenario"],
+      scenario: "overload-by-thirty",
+      find: "isInTime || size < window.growsFrom",
+      replace: "true",
+    },
+    "queue-stays-long": {
+      trap: "Under overload every request takes seconds.",
+      bug: "Only what would time out is rejected.",
+      caughtBy: ["scenario"],
+      scenario: "overload-of-three",
+      find: "isShedding ? isShort :",
+      replace: "isShedding ? isInTime :",
+    },
+  },
   "core/load/admission.ts": {
     "admission-starves": {
       trap: "Background work never finishes under load.",
@@ -1585,7 +1705,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "The gossiped version has priority over the one from the handshake of the present link.",
       caughtBy: ["protocol"],
       find: "greeted ?? gossiped ?? PROTOCOL_VERSION",
-      replace: "gossiped ?? greeted ?? PROTOCOL_VERSION",
+      replace: "(view && memberOf(view, peer)?.protocolMax) ?? greeted ?? PROTOCOL_VERSION",
     },
   },
   "core/membership/cluster-merge.ts": {

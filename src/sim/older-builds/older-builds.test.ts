@@ -56,6 +56,8 @@ function withCurrentAnswers(node: SimulatedNode): SimulatedNode {
 class World {
   readonly simulator: Simulator;
   readonly notes: { readonly node: NodeId; readonly note: Note }[] = [];
+  /** What replicas have answered. */
+  readonly replies: Message[] = [];
   readonly #prng = Prng.fromNumber(11);
   #hosts = 0;
 
@@ -144,7 +146,10 @@ class World {
   }
 
   #watch(node: NodeId, effects: readonly Effect[]): void {
-    for (const effect of effects) if (effect.kind === "note") this.notes.push({ node, note: effect.note });
+    for (const effect of effects)
+      if (effect.kind === "note") this.notes.push({ node, note: effect.note });
+      else if (effect.kind === "send" && /^replica-.*-reply$/.test(effect.message.kind))
+        this.replies.push(effect.message);
   }
 }
 
@@ -292,6 +297,18 @@ describe("the recorded build of version 2 in a ring of current nodes", () => {
     expect(world.simulator.stateOf(old)).toBe("wiped");
     for (const [i, key] of keys.entries()) expect(world.get(today[0]!, key)).toEqual([`again ${i}`]);
     for (const node of today) expect(world.simulator.inspect(node)?.protocol).toBe(PROTOCOL_VERSION);
+  });
+
+  test('flushes the copy that a current node would flush "soon", and answers reads with the value', () => {
+    const world = new World();
+    const [today, old] = [world.add(quick), world.add(released)];
+    world.put(today, "carts/ada", "milk");
+    expect(world.get(today, "carts/ada")).toEqual(["milk"]);
+    expect(world.replies).toMatchObject([{ outcome: "stored", durability: "strict" }, { outcome: "found" }]);
+    world.upgrade(old, quick);
+    world.put(today, "carts/ada", "eggs");
+    expect(world.get(today, "carts/ada")).toEqual(["eggs"]);
+    expect(world.replies.slice(2)).toMatchObject([{ outcome: "stored", durability: "relaxed" }, { outcome: "same" }]);
   });
 
   test("gets its hints, serves a light client, and is sent nothing of channels or followers", () => {

@@ -15,6 +15,8 @@ import type { ScenarioTranscript } from "./scenario-transcript.ts";
 import { ScenarioError, duration } from "./scenario-words.ts";
 
 export class ScenarioChecks {
+  /** The figures of the last `load`. */
+  load: Readonly<Record<string, number>> = {};
   readonly #cluster: ScenarioCluster;
   readonly #clients: ScenarioClients;
   readonly #world: Simulator;
@@ -49,7 +51,7 @@ export class ScenarioChecks {
 
   check(words: readonly string[]): void {
     if (words.join(" ") === "lost nothing") return this.#cluster.convergence.checkNothingLost();
-    const at = words.findIndex((word) => word === "=" || word === ">=");
+    const at = words.findIndex((word) => word === "=" || word === ">=" || word === "<=");
     if (at < 0) throw new ScenarioError("check what?");
     const subject = words.slice(0, at);
     const expected = words.slice(at + 1).join(" ");
@@ -57,9 +59,11 @@ export class ScenarioChecks {
     const so =
       words[at] === ">="
         ? Number(actual) >= Number(expected)
-        : typeof actual === "object"
-          ? sameValues(actual, expected.split(","))
-          : String(actual) === expected;
+        : words[at] === "<="
+          ? Number(actual) <= Number(expected)
+          : typeof actual === "object"
+            ? sameValues(actual, expected.split(","))
+            : String(actual) === expected;
     if (!so) throw new Error(`not so: ${typeof actual === "object" ? actual.join(", ") : actual}`);
   }
 
@@ -67,6 +71,7 @@ export class ScenarioChecks {
   #look([subject = "", ...rest]: readonly string[]): string | number | readonly string[] {
     if (subject === "owners" || subject === "counted" || subject === "joining" || subject === "fallbacks")
       return this.#list(rest[0] as Key)[subject];
+    if (subject === "load") return this.load[rest[0] ?? ""] ?? "nothing";
     if (subject === "copies") return this.#copies(rest[0] as Key, rest[1] ?? "");
     const node = this.#cluster.node(subject);
     const [what, word, ...more] = rest;

@@ -12,7 +12,7 @@ import {
   parametersFault,
   parametersFrom,
 } from "../../core/protocol/config.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { Effect, Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { LightClient } from "../../core/light-client.ts";
@@ -24,6 +24,7 @@ import { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { HedgingChecker } from "../checkers/hedging-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { RecordChecker } from "../checkers/record-checker.ts";
+import { ShortcutChecker } from "../checkers/shortcut-checker.ts";
 import { History } from "../clients/client-history.ts";
 import { isSessionKey } from "../clients/workload.ts";
 import { Budget } from "../faults/durability-budget.ts";
@@ -48,6 +49,9 @@ export class ScenarioCluster {
   readonly nodes = new Map<string, NodeId>();
   /** The messages of channels that have arrived, in their order. */
   readonly heard: { readonly node: NodeId; readonly text: string }[] = [];
+  /** How often each note was made. */
+  readonly notes = new Map<Note["what"], number>();
+  readonly #shortcuts: ShortcutChecker;
   readonly #answers: AnswerChecker;
   readonly #hedging = new HedgingChecker();
   readonly #config: Config;
@@ -102,6 +106,7 @@ export class ScenarioCluster {
     this.records = new RecordChecker(simulator, this.history);
     this.durability = new DurabilityChecker(simulator, this.history);
     this.convergence = new ConvergenceChecker(simulator, this.history);
+    this.#shortcuts = new ShortcutChecker(simulator);
     this.#answers = new AnswerChecker(simulator, { startsAreKept: true });
     this.transcript.quiet = true;
     // Nodes join one after another. The ring then depends only on their names, and no random choice can change
@@ -229,8 +234,11 @@ export class ScenarioCluster {
     this.#answers.onStep(node, event, effects);
     this.records.onStep(node, effects);
     this.durability.onStep(node, event, effects);
+    this.#shortcuts.onStep(node, event, effects);
     this.#hedging.onStep(node, event, effects, this.#config.slowReplyMs, this.simulator.nameOf(node));
     this.transcript.onStep(node, event, effects);
-    for (const effect of effects) if (effect.kind === "channel-heard") this.heard.push({ node, text: effect.text });
+    for (const effect of effects)
+      if (effect.kind === "channel-heard") this.heard.push({ node, text: effect.text });
+      else if (effect.kind === "note") this.notes.set(effect.note.what, (this.notes.get(effect.note.what) ?? 0) + 1);
   }
 }

@@ -12,6 +12,7 @@ import { runSeed } from "../swarm.ts";
 import { ScenarioChecks } from "./scenario-checks.ts";
 import { ScenarioClients } from "./scenario-clients.ts";
 import { ScenarioCluster } from "./scenario-cluster.ts";
+import { runLoad } from "./scenario-load.ts";
 import { OUTPUT } from "./scenario-transcript.ts";
 import { ScenarioError, duration, factor, kindOf } from "./scenario-words.ts";
 
@@ -124,6 +125,8 @@ class Scenario {
         rest[1] === undefined
           ? checks.showDisks(rest[0] as Key)
           : world.diskOf(cluster.node(rest[0])).slow(factor(rest[1])),
+      disks: () => limitDisks(cluster, rest[0] ?? ""),
+      load: () => (checks.load = runLoad(cluster, rest)),
       show: () => cluster.transcript.show(rest[0]),
       check: () => checks.check(rest),
     };
@@ -136,6 +139,11 @@ class Scenario {
     const clients = new ScenarioClients(cluster);
     this.#parts = { cluster, clients, checks: new ScenarioChecks(cluster, clients) };
   }
+}
+
+function limitDisks({ simulator }: ScenarioCluster, rate: string): void {
+  if (!/^[1-9]\d*\/s$/.test(rate)) throw new ScenarioError(`${rate} is no rate`);
+  simulator.setStorageProfile((profile) => ({ ...profile, commitsPerSecond: Number.parseInt(rate) }));
 }
 
 function drop(cluster: ScenarioCluster, words: readonly string[]): void {

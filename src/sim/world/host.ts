@@ -2,7 +2,7 @@
  * A simulated computer with a disk and, while it runs, a node. Its states: running; frozen (events wait until it
  * thaws); down (crashed, disk intact); wiped (gone for good).
  *
- * A host gives its node one event at a time, with the time of the node's own clock, and performs the effects. The time
+ * A host gives its node events, singly or in batches, with the time of its own clock, and performs the effects. Time
  * never goes back, and each storage effect is answered once. A node that throws or loops without end stops the run
  * with a `SimulationError`.
  */
@@ -85,6 +85,8 @@ export class Host {
   #throttleMs: Millis = 1;
   /** Set while frozen: the events that are waiting. */
   #held: Happening[] | undefined;
+  /** Events that will share the next step. */
+  #batch: Happening[] = [];
   #frozenUntil: Millis = 0;
   #thawedAt: Millis = Number.NEGATIVE_INFINITY;
   #steppedAt: Millis = -1;
@@ -249,6 +251,7 @@ export class Host {
     this.#armedAt = undefined;
     this.#throttleMs = 1;
     this.#held = undefined;
+    this.#batch = [];
     this.storage.crash();
     this.#world.options.observer?.ended?.(this.id, buffered);
     const clients = [...this.#clients.values()];
@@ -266,7 +269,7 @@ export class Host {
     const { queue } = this.#world;
     if (this.#node === undefined) return;
     this.#tell(`freeze ${this.#options.name} for ${durationMs} ms`);
-    const held = this.#held ?? [];
+    const held = this.#held ?? this.#batch.splice(0);
     this.#frozenUntil = Math.max(this.#held === undefined ? 0 : this.#frozenUntil, queue.now + durationMs);
     this.#held = held;
     queue.after(durationMs, () => {
@@ -280,7 +283,7 @@ export class Host {
     this.#tell(`thaw ${this.#options.name}`);
     this.#held = undefined;
     this.#thawedAt = this.#world.queue.now;
-    for (const happening of held) this.#step(happening);
+    for (const happening of held) this.#take(happening);
   }
 
   /**
@@ -354,7 +357,20 @@ export class Host {
     if (this.#held !== undefined) this.#held.push(happening);
     // Never within a step: what a node causes comes back to it as a separate event.
     else if (this.#world.isStepping) this.#world.queue.after(0, () => this.receive(happening));
-    else this.#step(happening);
+    else this.#take(happening);
+  }
+
+  /** As in the driver, any other event ends a batch, and is its last. */
+  #take(happening: Happening): void {
+    const { options, queue } = this.#world;
+    const { kind } = happening;
+    const batch = this.#batch;
+    const mayWait = kind === "message-received" || kind === "stored" || kind === "loaded";
+    if (!mayWait || options.batchMs === undefined || this.#node?.stepAll === undefined) this.#step(happening);
+    else if (batch.push(happening) === 1)
+      queue.after(options.batchMs, () => {
+        if (this.#batch === batch && batch.length > 0) this.#step(batch.pop()!);
+      });
   }
 
   #step(happening: Happening): void {
@@ -374,13 +390,20 @@ export class Host {
     // A spread is slow here, where objects of many shapes pass.
     const event = Object.assign({}, happening, { at: this.#clockOrigin + now * this.#clockRate }) as NodeEvent;
     let effects: readonly Effect[];
+    const earlier = this.#batch.splice(0);
+    const ends = [0];
     try {
-      effects = node.step(event);
+      effects = earlier.length === 0 ? node.step(event) : node.stepAll!([...earlier, event], event.at, false, ends);
     } catch (error) {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
       throw new SimulationError(`${name} threw out of step on ${event.kind}: ${text}`);
     }
-    world.options.observer?.stepped?.(this.id, event, effects);
+    const { observer } = world.options;
+    if (earlier.length > 0) observer?.batched?.();
+    earlier.forEach((each, i) =>
+      observer?.stepped?.(this.id, { ...each, at: event.at }, effects.slice(ends[i], ends[i + 1])),
+    );
+    observer?.stepped?.(this.id, event, earlier.length === 0 ? effects : effects.slice(ends[earlier.length]));
     world.isStepping = true;
     for (const effect of effects) this.#perform(effect);
     world.isStepping = false;

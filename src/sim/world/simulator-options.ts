@@ -3,7 +3,7 @@
 import type { ClusterParameters, Config } from "../../core/protocol/config.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { Effect, RecordStore, StoredRecord } from "../../core/protocol/effect.ts";
-import type { NodeEvent } from "../../core/protocol/event.ts";
+import type { Happening, NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import type { View } from "../../core/membership/membership.ts";
@@ -15,6 +15,7 @@ import type { DiskPicture, StorageCodec, StorageProfile } from "./virtual-storag
 /** What the simulator needs from a node; `DynamoNode` is one. */
 export interface SimulatedNode {
   step(event: NodeEvent): Effect[];
+  stepAll?(events: readonly Happening[], at: Millis, isQuiet: boolean, ends: number[]): Effect[];
   wakeAt(): Millis | undefined;
   inspect(): NodeView;
   /** The node's view of the cluster. Cheap, unlike `inspect`. */
@@ -40,6 +41,8 @@ export interface SimulatorOptions {
   readonly skewedClocks?: boolean;
   /** Clocks run up to a tenth faster or slower than virtual time. */
   readonly driftingClocks?: boolean;
+  /** Messages and answers of the disk wait up to this long, and then share a step, as they do in a busy tab. */
+  readonly batchMs?: Millis | undefined;
   readonly observer?: Observer;
 }
 
@@ -62,6 +65,8 @@ export interface HostOptions {
 export interface Observer {
   /** A node took an event and returned these effects; none of them has been performed yet. */
   stepped?(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void;
+  /** A node took several events in one step. `stepped` follows for each. */
+  batched?(): void;
   /** A record on a disk changes now; null means that there is none. */
   applied?(
     node: NodeId,

@@ -39,6 +39,8 @@ export interface StorageProfile {
    * them. Replaces the other times, with which operations run in parallel.
    */
   readonly armMs?: (prng: Prng) => Millis;
+  /** Commits beyond this rate queue up. No limit if undefined. */
+  readonly commitsPerSecond?: number;
   readonly commitFailureProbability: number;
   /** Share of the failed commits that reach the disk nevertheless. */
   readonly failedButAppliedProbability: number;
@@ -367,12 +369,13 @@ export class VirtualStorage {
   commit(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict" = "relaxed"): void {
     assert(this.#waiting.length < COMMITS_WAITING_MAX, `more than ${COMMITS_WAITING_MAX} commits wait for one disk`);
     const { now } = this.#host;
-    const { commitMs, commitDelay, armMs } = this.profile;
+    const { commitMs, commitDelay, armMs, commitsPerSecond = Infinity } = this.profile;
     const strict = durability === "strict";
     const takesMs = armMs?.(this.#prng) ?? commitDelay?.(this.#prng, strict) ?? draw(this.#prng, commitMs);
+    const busyMs = writes.length === 0 ? 0 : 1_000 / commitsPerSecond;
     if (armMs === undefined || now >= this.#commitTurnAt) {
       this.#commitTurnAt = Math.max(now, this.#armFreeAt);
-      this.#lastCommitAt = Math.max(this.#lastCommitAt, now + this.#doneAfter(takesMs));
+      this.#lastCommitAt = Math.max(this.#lastCommitAt + busyMs, now + this.#doneAfter(takesMs));
     }
     const commit: Commit = { ticket, writes, strict, takesMs, dueAt: this.#lastCommitAt, afterwards: [] };
     this.#waiting.push(commit);
