@@ -23,9 +23,13 @@ export function exactJson<Value>(): Codec<Value> {
   return { ...json<Value>(), encode: (value) => encode(value, refuseChanged) };
 }
 
+/** Making them costs a browser more than using them. */
+let encoder: TextEncoder | undefined;
+let decoder: TextDecoder | undefined;
+
 function encode(value: unknown, replacer?: (this: unknown, name: string, value: unknown) => unknown): Uint8Array {
   const text = value instanceof Promise ? undefined : (JSON.stringify(value, replacer) as string | undefined);
-  if (text !== undefined) return new TextEncoder().encode(text);
+  if (text !== undefined) return (encoder ??= new TextEncoder()).encode(text);
   throw new InvalidArgumentError(
     `The value is ${wordsFor(value)}, which JSON cannot express. Nothing was sent. ` +
       "Await a promise first. To store nothing, delete the key.",
@@ -35,7 +39,7 @@ function encode(value: unknown, replacer?: (this: unknown, name: string, value: 
 function decode(bytes: Uint8Array): unknown {
   let text: string;
   try {
-    text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    text = (decoder ??= new TextDecoder("utf-8", { fatal: true })).decode(bytes);
   } catch {
     throw new SyntaxError("The value is not JSON: its bytes are not UTF-8.");
   }

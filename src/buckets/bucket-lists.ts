@@ -3,6 +3,7 @@
 import type { BucketOptions, Entry, ListOptions, Live } from "../api.ts";
 import { IncompleteListError } from "../base/errors.ts";
 import { listOptions } from "../call-options.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
 import { LiveSource, reportAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { FollowedKeys, Shown } from "./followed-keys.ts";
@@ -79,14 +80,22 @@ export class BucketLists<Value> {
     let before: readonly Entry<Value>[] = [];
     const source: LiveSource<readonly Entry<Value>[]> = new LiveSource<readonly Entry<Value>[]>([], "loading", () => {
       const keys = this.#host.followed.of(prefix);
+      let changed: Set<Key> | undefined;
       const show = (): void => {
-        const entries = this.#page(keys, options, (shown) => this.#liveEntry(shown));
+        const addresses = changed;
+        changed = new Set();
+        const entries =
+          (addresses && this.#patched(before, addresses, keys, options)) ??
+          this.#page(keys, options, (shown) => this.#liveEntry(shown));
         const isSame = entries.length === before.length && entries.every((entry, i) => entry === before[i]);
         before = entries;
         source.set(isSame ? source.current : [...entries], keys.state);
         if (this.#host.closed.aborted) source.end();
       };
-      const stop = keys.watch(() => source.refresh(show));
+      const stop = keys.watch((addresses) => {
+        for (const address of addresses) changed?.add(address);
+        source.refresh(show);
+      });
       show();
       return stop;
     });
@@ -97,20 +106,48 @@ export class BucketLists<Value> {
     return commonPrefix(formsOf(this.#name, prefix, this.#options.keys));
   }
 
-  #page(
-    keys: FollowedKeys,
-    { prefix = "", after, limit }: ListOptions,
-    entryOf: (shown: Shown) => Entry<Value> | undefined,
-  ): Entry<Value>[] {
+  /** Those of the addresses that the list is about, in order. */
+  #wanted(addresses: Iterable<Key>, { prefix = "", after }: ListOptions): Key[] {
     const { all } = formsOf(this.#name, prefix, this.#options.keys);
     const last = after === undefined ? "" : `${this.#name}/${after}`;
-    const addresses = [...keys.shown.keys()].filter((key) => key > last && all.some((form) => key.startsWith(form)));
+    return [...addresses].filter((key) => key > last && all.some((form) => key.startsWith(form))).sort();
+  }
+
+  #page(keys: FollowedKeys, options: ListOptions, entryOf: (shown: Shown) => Entry<Value> | undefined): Entry<Value>[] {
     const entries: Entry<Value>[] = [];
-    for (const address of addresses.sort()) {
+    for (const address of this.#wanted(keys.shown.keys(), options)) {
       const entry = entryOf(keys.shown.get(address)!);
-      if (entry !== undefined && entries.push(entry) === limit) break;
+      if (entry !== undefined && entries.push(entry) === options.limit) break;
     }
     return entries;
+  }
+
+  /**
+   * The page after some keys have changed, without sorting all the others again. Undefined if a full page has lost an
+   * entry, because the next one is not in it.
+   */
+  #patched(
+    before: readonly Entry<Value>[],
+    changed: Set<Key>,
+    keys: FollowedKeys,
+    options: ListOptions,
+  ): Entry<Value>[] | undefined {
+    const { limit = Infinity } = options;
+    const entries: Entry<Value>[] = [];
+    let at = 0;
+    for (const address of this.#wanted(changed, options)) {
+      const key = address.slice(this.#name.length + 1);
+      while (at < before.length && before[at]!.key < key) entries.push(before[at++]!);
+      // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
+      if (entries.length >= limit) break;
+      const shown = keys.shown.get(address);
+      const entry = shown && this.#liveEntry(shown);
+      if (entry !== undefined) entries.push(entry);
+      if (before[at]?.key !== key) continue;
+      if (entry === undefined && before.length === limit) return undefined;
+      at++;
+    }
+    return entries.concat(before.slice(at)).slice(0, limit);
   }
 
   /** One value that cannot be read must not end a live list: it is left out, and its error is reported once. */

@@ -62,7 +62,7 @@ export class FollowedKeys {
   readonly #records = new Map<Key, DvvSet>();
   readonly #own = new Map<Key, { readonly write: Version; stored?: Stored; cancel?: () => void }>();
   readonly #deadlines = new Map<Key, Millis>();
-  readonly #watchers = new Set<() => void>();
+  readonly #watchers = new Set<(keys: readonly Key[]) => void>();
   readonly #timers = new Map<string, () => void>();
   readonly #stop = new AbortController();
   #older = false;
@@ -81,9 +81,9 @@ export class FollowedKeys {
     return this.isOneKey ? key === this.prefix : key.startsWith(this.prefix);
   }
 
-  /** Calls `changed` after each change, until the returned function is called. */
-  watch(changed: () => void): () => void {
-    const watcher = (): void => changed();
+  /** Calls `changed` with the keys of each change, until the returned function is called. */
+  watch(changed: (keys: readonly Key[]) => void): () => void {
+    const watcher = (keys: readonly Key[]): void => changed(keys);
     this.#watchers.add(watcher);
     this.#timers.get("linger")?.();
     return () => {
@@ -180,7 +180,7 @@ export class FollowedKeys {
     let next = Infinity;
     for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
     if (next < Infinity) this.#arm("expiry", Math.max(0, Math.min(next - wall, DEADLINES_MS)), () => this.expire());
-    for (const watcher of [...this.#watchers]) watcher();
+    for (const watcher of [...this.#watchers]) watcher(keys);
   }
 
   #showKey(address: Key, wall: Millis): void {

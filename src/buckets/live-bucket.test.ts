@@ -1,5 +1,6 @@
 /** Lists and live values of a bucket, on real nodes in memory. */
 
+import fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { InvalidArgumentError } from "../driver/arguments.ts";
 import { json } from "../json.ts";
@@ -63,6 +64,29 @@ test("a change arrives in other stores by itself, and is there at once in its ow
   expect([texts.at(-1), lists.at(-1)]).toEqual([undefined, []]);
   expect(bob.bucket("notes").live("today")).toBe(his.live("today"));
   expect(bob.bucket("notes").live({ prefix: "t" })).toBe(his.live({ prefix: "t" }));
+});
+
+test("after any puts and deletes, a live page equals the page that is listed anew", async () => {
+  const [ada] = await open(1);
+  const todos = ada.bucket<number>("todos");
+  const pages = [{}, { limit: 1 }, { limit: 3 }, { prefix: "b" }, { after: "a2", limit: 2 }];
+  const shown = pages.map((page) => told(todos.live(page)));
+  const change = fc.tuple(fc.constantFrom("a", "a1", "a2", "b", "b1", "b2", "c"), fc.nat(2));
+  for (const changes of fc.sample(fc.array(change, { maxLength: 4 }), { numRuns: 80, seed: 1 })) {
+    await during(Promise.all(changes.map(([key, value]) => (value === 0 ? todos.delete(key) : todos.put(key, value)))));
+    const listed = await during(Promise.all(pages.map((page) => todos.list(page))));
+    expect(shown.map((lists) => lists.at(-1))).toEqual(listed);
+  }
+});
+
+test("a change beyond the end of a live page is not read", async () => {
+  const [ada, bob] = await open(2);
+  const decode = vi.fn((bytes: Uint8Array) => json<string>().decode(bytes));
+  told(bob.bucket("notes", { codec: { ...json<string>(), decode } }).live({ limit: 1 }));
+  await cluster.clock.pass(3_000);
+  for (const key of ["b", "c", "a"]) await during(ada.bucket<string>("notes").put(key, key));
+  await cluster.clock.pass(50);
+  expect(decode.mock.results).toMatchObject([{ value: "b" }, { value: "a" }]);
 });
 
 test("a light client follows changes like a member", async () => {

@@ -313,7 +313,8 @@ export class Follower {
     const { told, news } = following;
     const isTold = (["complete", "waits", "answered", "older"] as const).every((name) => told?.[name] === state[name]);
     if (news.size === 0 && isTold) return;
-    const some = [...news].slice(0, RECORDS_TOGETHER);
+    const some: Key[] = [];
+    for (const key of news) if (some.push(key) === RECORDS_TOGETHER) break;
     for (const key of some) news.delete(key);
     following.waits = false;
     const hasMore = news.size > 0;

@@ -28,6 +28,7 @@ export class Leases {
   }
 
   on(key: Key, now: Millis): Lease[] {
+    if (this.#leases.size === 0) return [];
     this.#expire(now);
     return [...this.#leases.values()].filter(({ prefix }) => key.startsWith(prefix));
   }
