@@ -208,3 +208,19 @@ test("a message that was delayed alone is lost with its link", async () => {
   await clock.pass(500);
   expect(passed).toEqual([]);
 });
+
+test.each([
+  { borrowsBytes: false, latencyMs: 0 },
+  { borrowsBytes: true, latencyMs: 30 },
+])("a message that outlives `send` gets a buffer of its own: %o", async ({ borrowsBytes, latencyMs }) => {
+  const clock = new LeapingClock();
+  const kept: Uint8Array[] = [];
+  const behind: Partial<Transport> = { borrowsBytes, send: (_, bytes) => void kept.push(bytes) };
+  const faulty = new FaultyTransport(behind as Transport, random, clock, () => undefined);
+  faulty.latencyMs = latencyMs;
+  const lent = Uint8Array.of(1, 2, 3);
+  faulty.send(bob, lent.subarray(1), "foreground");
+  lent.fill(0);
+  await clock.pass(50);
+  expect(kept.map(({ buffer }) => [...new Uint8Array(buffer)])).toEqual([[2, 3]]);
+});

@@ -87,6 +87,18 @@ export function describeTransportContract(name: string, make: () => Promise<Tran
     sameMessages(world.b.received, sent);
   });
 
+  check("a transport that borrows bytes is done with them when `send` returns", async (world) => {
+    await world.connect();
+    const sent = [9, 900, 4_096, 4_096, 4_096, 4_096, 20_000, 70_000, 9].map((size, i) => pattern(size, i));
+    for (const bytes of sent) {
+      const lent = bytes.slice();
+      world.a.send(world.b, lent, "foreground");
+      if (world.a.transport.borrowsBytes === true) lent.fill(0);
+    }
+    await world.until("all messages", () => world.b.received.length >= sent.length);
+    sameMessages(world.b.received, sent);
+  });
+
   check("a foreground message overtakes a bulk transfer", async (world) => {
     await world.connect();
     const bulk = 64;

@@ -369,11 +369,33 @@ describe("refused", () => {
 describe("forms", () => {
   const kinds = Object.entries<fc.Arbitrary<Message>>(messageOfKind);
 
+  /** "same" answers a digest, which no older peer sends. */
+  const isSent = (sent: Message, version: number) => version >= 3 || !("outcome" in sent && sent.outcome === "same");
+
+  test('an older peer is asked for "strict" instead of "soon", gets no digest, and cannot say "same"', () => {
+    const read = (sent: Message, version: number) => decodeMessage(encodeMessage(sent, 7, version)).message;
+    expect(read(put({ durability: "soon" }), 2)).toMatchObject({ durability: "strict" });
+    const { request, ring, ttlMs, key } = put();
+    const get = { kind: "replica-get", request, ring, ttlMs, key, counts: true, has: 5 } as const;
+    expect([read(get, 2), read(get, 3)]).toEqual([{ ...get, has: undefined }, get]);
+    const same: Message = {
+      kind: "replica-get-reply",
+      request,
+      ring,
+      outcome: "same",
+      owner: true,
+      counted: [],
+      set: undefined,
+    };
+    expect(refusal(encodeMessage(same, 7).fill(1, 0, 1))).toBeInstanceOf(MalformedMessageError);
+  });
+
   test("a message is written in the newest form that its receiver reads", () => {
     for (const [, arbitrary] of kinds)
       fc.assert(
         fc.property(arbitrary, (original) => {
           for (let version = 1; version <= PROTOCOL_VERSION; version++) {
+            if (!isSent(original, version)) continue;
             if (reads(version, original.kind))
               expect(encodeMessage(original, 7, version)[0]).toBe(formOf(original.kind, version));
             else expect(() => encodeMessage(original, 7, version)).toThrow(/reads up to version/);
@@ -388,6 +410,7 @@ describe("forms", () => {
       fc.assert(
         fc.property(arbitrary, (original) => {
           for (const form of FORMS[original.kind]) {
+            if (!isSent(original, form)) continue;
             const bytes = encodeMessage(original, 7, form);
             const { message: decoded } = decodeMessage(bytes);
             expect(encodeMessage(decoded, 7, form)).toEqual(bytes);

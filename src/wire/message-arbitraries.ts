@@ -364,7 +364,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     purpose: fc.constantFrom("write", "repair", "hint", "transfer"),
     set: dvvSet,
     hintFor: maybe(nodeId),
-    durability,
+    durability: fc.oneof(durability, fc.constant("soon")),
   }).map((message) => (message.purpose === "write" ? message : { ...message, durability: "strict" as const })),
   "replica-put-reply": record({
     ...header,
@@ -373,12 +373,12 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     durability,
     counted: nodeIds,
   }),
-  "replica-get": record({ ...timed, counts: fc.boolean() }),
+  "replica-get": record({ ...timed, counts: fc.boolean(), has: maybe(fc.integer({ min: 1, max: 2 ** 52 - 1 })) }),
   "replica-get-reply": fc.oneof(
     record({ ...header, outcome: fc.constant("found"), owner: fc.boolean(), counted: nodeIds, set: dvvSet }),
     record({
       ...header,
-      outcome: fc.constantFrom("missing", "failed", "moved"),
+      outcome: fc.constantFrom("missing", "failed", "moved", "same"),
       owner: fc.boolean(),
       counted: nodeIds,
       set: fc.constant(undefined),

@@ -32,7 +32,7 @@ test("numbers up to 2^53 - 1 have exactly one form", () => {
   );
 });
 
-test("text and bytes of any length are read as written, also across several buffers", () => {
+test("text and bytes of any length are read as written, also if the buffer has to grow", () => {
   const lengths = fc.oneof(
     fc.nat(300),
     fc.integer({ min: 4_000, max: 4_200 }),

@@ -79,7 +79,7 @@ test("fields show names of nodes, kinds, choices, texts, durations, and yes or n
   } as unknown as Message;
   const said = mapOfMessage(encodeMessage(message, 9)).fields.map(({ name, value }) => `${name} = ${value}`);
   expect(said).toEqual([
-    "the protocol version = 2",
+    "the protocol version = 3",
     "the kind of the message = 8: replica-put",
     "the epoch = 9",
     "a request id = 300",

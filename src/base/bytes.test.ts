@@ -1,0 +1,32 @@
+/** Text, checksums and hashes agree with other implementations at every length. */
+
+import { md5 } from "@noble/hashes/legacy.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
+import { expect, test } from "vitest";
+import { hexBetween, textBetween, utf8Encode } from "./bytes.ts";
+import { crc32 } from "./crc32.ts";
+import { md5Of } from "./md5.ts";
+
+const bytes = Uint8Array.from({ length: 70_000 }, (_, i) => 151 * i + (i >> 8));
+const LENGTHS = [...Array.from({ length: 260 }, (_, i) => i), 66_000];
+
+test("MD5 is right on both sides of each block's end", () => {
+  for (const length of LENGTHS) expect(md5Of(bytes.subarray(3, 3 + length))).toEqual(md5(bytes.slice(3, 3 + length)));
+});
+
+test("the CRC-32 of a range is that of its bytes, one after the other", () => {
+  expect(crc32(utf8Encode("123456789"))).toBe(0xcbf43926);
+  for (const length of LENGTHS) {
+    const bytewise = bytes.slice(3, 3 + length).reduce((crc, byte) => crc32(Uint8Array.of(byte), crc), 0);
+    expect(crc32(bytes, 0, 3, 3 + length)).toBe(bytewise);
+  }
+});
+
+test("short and long ranges become hexadecimal and text, and no character reaches beyond its range", () => {
+  for (const length of LENGTHS) {
+    expect(hexBetween(bytes, 3, 3 + length)).toBe(bytesToHex(bytes.slice(3, 3 + length)));
+    const text = "x".repeat(length);
+    const encoded = utf8Encode(`€${text}é!`);
+    expect([3, 4, 5].map((end) => textBetween(encoded, 3, length + end))).toEqual([text, undefined, `${text}é`]);
+  }
+});
