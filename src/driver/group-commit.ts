@@ -58,13 +58,10 @@ class Groups<Waiting extends Call<unknown, never>> {
     this.waitingBytes += call.bytes;
     if (this.#startDue) return;
     this.#startDue = true;
-    // Two microtasks: the frames of this turn leave in the first, so that peers work while the transaction starts.
-    void Promise.resolve()
-      .then()
-      .then(() => {
-        this.#startDue = false;
-        this.#start();
-      });
+    void Promise.resolve().then(() => {
+      this.#startDue = false;
+      this.#start();
+    });
   }
 
   /** Resolves when the calls that were added so far have ended. */
