@@ -117,9 +117,13 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
       for (const { name } of await indexedDB.databases()) {
         if (name?.startsWith(`tabring/${store.status.cluster}/`) !== true) continue;
         const database = await done(indexedDB.open(name));
-        const stores = database.transaction(["identity", "records"]);
+        const stores = database.transaction(["identity", "records", "journal"]);
         const { publicKey } = (await done(stores.objectStore("identity").get("node"))) as { publicKey: CryptoKey };
-        const addresses = (await done(database.transaction("records").objectStore("records").getAllKeys())) as string[];
+        const addresses = new Set((await done(stores.objectStore("records").getAllKeys())) as string[]);
+        const numbers = (await done(stores.objectStore("journal").getAllKeys())) as number[];
+        const pieces = (await done(stores.objectStore("journal").getAll())) as Uint8Array[];
+        for (const { store, key, length } of window.journal!.entriesOf(numbers, pieces))
+          if (store === "records") addresses[length < 0 ? "delete" : "add"](key);
         database.close();
         const hash = await crypto.subtle.digest("SHA-256", await crypto.subtle.exportKey("raw", publicKey));
         const node = [...new Uint8Array(hash, 0, 16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");

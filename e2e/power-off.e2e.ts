@@ -1,5 +1,5 @@
 /**
- * Tabs die in the middle of their writes: first some of them, finally all at once. Afterwards every
+ * Tabs die in the middle of their writes and folds: first some of them, finally all at once. Afterwards every
  * acknowledged write must be there, nothing may be torn or made up, and no hint may be left (Amazon DynamoDB,
  * ATC 2022, section 6: power-off tests).
  *
@@ -42,6 +42,8 @@ async function writeOn(tab: Tab): Promise<void> {
     ({ run, lanes }) => {
       const { store } = window.tabring!;
       window.writing = true;
+      // A few rows stay in the journal, and the others are folded all the time.
+      Object.assign(window.journal!.limits, { foldAboveBytes: 20_000, bytesMax: 60_000, foldWrites: 16 });
       const lane = async (first: number): Promise<void> => {
         for (let n = first; window.writing; n += lanes) {
           const key = `power/${run}-${n}`;
@@ -66,6 +68,23 @@ async function manyMoreAcknowledged(): Promise<void> {
 
 async function killAll(tabs: readonly Tab[]): Promise<void> {
   await Promise.all(tabs.map((tab) => cluster.killTab(tab)));
+}
+
+/** How many records were folded, and how many rows wait for that, in all databases. */
+function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>> {
+  return tab.page.evaluate(async () => {
+    const done = <T>(request: IDBRequest<T>) =>
+      new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const counts = { records: 0, journal: 0 };
+    for (const { name = "" } of await indexedDB.databases()) {
+      if (!/\/\d+$/.test(name)) continue;
+      const database = await done(indexedDB.open(name));
+      for (const store of ["records", "journal"] as const)
+        counts[store] += await done(database.transaction(store).objectStore(store).count());
+      database.close();
+    }
+    return counts;
+  });
 }
 
 /** The highest acknowledged number of each run. */
@@ -101,6 +120,9 @@ test("after tabs were killed while writing, every acknowledged write is there an
   test.setTimeout(240_000);
   const ids = await idsOf(cluster.tabs);
   for (const tab of cluster.tabs) await writeOn(tab);
+  await waitUntil(async () => Object.values(await journalCounts(cluster.tabs[0]!)).every((count) => count > 0), {
+    what: "the journals are being folded",
+  });
 
   for (let round = 0; round < 2; round++) {
     await manyMoreAcknowledged();

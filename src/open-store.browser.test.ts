@@ -3,7 +3,7 @@
  */
 
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { forgetCluster } from "./browser/identity.ts";
+import { claimFounding, forgetCluster } from "./browser/identity.ts";
 import type { OpenStoreOptions } from "./api.ts";
 import { inviteLink, parseInvite } from "./invite.ts";
 import { newCluster, openStore } from "./open-store.ts";
@@ -156,4 +156,40 @@ test.each([
   const persist = vi.spyOn(navigator.storage, "persist").mockReturnValue(new Promise(() => {}));
   await (await openStore({ ...options, seeds: ["same-browser"], ...more })).close();
   expect(persist).toHaveBeenCalledTimes(times);
+});
+
+describe("the database of a build without a journal", () => {
+  const open = async (more: Partial<OpenStoreOptions> = {}) => {
+    const store = await openStore({ ...options, seeds: ["same-browser"], quorum: { n: 1, r: 1, w: 1 }, ...more });
+    await store.ready();
+    return store;
+  };
+  const versions = async () =>
+    (await indexedDB.databases()).flatMap(({ name, version }) => (name?.includes(options.cluster) ? [version] : []));
+
+  test("keeps its schema under writesProtocol, and loses nothing by the upgrade or by the option's return", async () => {
+    const steps = [
+      [{ writesProtocol: 2 }, 3],
+      [{}, 4],
+      [{ writesProtocol: 2 }, 4],
+    ] as const;
+    for (const [step, [more, version]] of steps.entries()) {
+      const store = await open(more);
+      await store.put(`key-${step}`, Uint8Array.of(step));
+      for (let i = 0; i <= step; i++) expect((await store.get(`key-${i}`)).values).toEqual([Uint8Array.of(i)]);
+      await store.close();
+      expect(await versions()).toEqual([version]);
+    }
+    await expectNothingLeft();
+  });
+
+  test("is not upgraded by another tab that asks whether it may found the cluster", async () => {
+    const older = await open({ writesProtocol: 2 });
+    expect(await claimFounding(options.cluster, { databaseName: "another" })).toBeUndefined();
+    await older.put("key", Uint8Array.of(1));
+    await older.close();
+    expect(await claimFounding(options.cluster, { databaseName: "another" })).toBeUndefined();
+    expect(await versions()).toEqual([3]);
+    await expectNothingLeft();
+  });
 });

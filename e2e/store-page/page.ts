@@ -5,7 +5,20 @@
 
 import { parseInvite } from "../../app/invite.ts";
 import { seedAddress } from "../../app/server.ts";
+import { rowsOf } from "../../src/browser/indexeddb-storage.ts";
+import { type Entry, decodeRow } from "../../src/driver/journal-row.ts";
+import { JOURNAL_LIMITS } from "../../src/driver/journal.ts";
 import { openStore } from "../../src/index.ts";
+
+declare global {
+  interface Window {
+    /** For tests that read databases themselves, or that need folds sooner. */
+    journal?: { readonly entriesOf: typeof entriesOf; readonly limits: typeof JOURNAL_LIMITS };
+  }
+}
+const entriesOf = (keys: readonly number[], pieces: readonly Uint8Array[]): Entry[] =>
+  rowsOf(keys, pieces).flatMap(([, row]) => decodeRow(row));
+window.journal = { entriesOf, limits: JOURNAL_LIMITS };
 
 const invite = parseInvite(location.href);
 if (invite === undefined) throw new Error(`This is no invite link: ${location.href}`);

@@ -1,20 +1,25 @@
-/** The storage contract on the browser's real IndexedDB, alone and behind group commit, and a full disk. */
+/** The storage contract on the browser's real IndexedDB, alone and as a node uses it, and a full disk. */
 
 import { deleteDB } from "idb";
 import { describe, expect, test } from "vitest";
 import { cdp } from "vitest/browser";
 import { StorageError } from "../base/errors.ts";
 import { GroupCommit } from "../driver/group-commit.ts";
+import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
 import type { StorageWrite } from "../driver/ports.ts";
 import { describeStorageContract } from "../driver/storage-contract.ts";
 import { IndexedDbStorage } from "./indexeddb-storage.ts";
+import { pageClock } from "./page-clock.ts";
+
+const EAGER = { ...JOURNAL_LIMITS, foldAboveBytes: 10_000, foldWrites: 4 };
 
 const freshName = () => `tabring/test-${crypto.randomUUID()}/0`;
 const put = (key: string, value: Uint8Array): StorageWrite[] => [{ store: "records", key, value }];
 
 for (const [name, wrap] of [
   ["IndexedDB", (storage: IndexedDbStorage) => storage],
-  ["group commit over IndexedDB", (storage: IndexedDbStorage) => new GroupCommit(storage)],
+  ["group commit over IndexedDB", (storage: IndexedDbStorage) => new GroupCommit(storage, pageClock)],
+  ["a journal over IndexedDB", (storage: IndexedDbStorage) => new Journal(storage, pageClock, EAGER)],
 ] as const)
   describeStorageContract(name, {
     persistent: true,
@@ -58,7 +63,7 @@ describe("in a real browser", () => {
     // The browser remembers for a while how much space there was, and forgets it with the data.
     await clearSiteData();
     await session().send("Storage.overrideQuotaForOrigin", { origin: location.origin, quotaSize: 3 * 1_048_576 });
-    const storage = new IndexedDbStorage({ databaseName });
+    const storage = new Journal(new IndexedDbStorage({ databaseName }), pageClock);
     try {
       await storage.open();
       await storage.commit(put("kept", Uint8Array.of(7)), "strict");

@@ -6,6 +6,7 @@
 import "fake-indexeddb/auto";
 import { describe, expect, test, vi } from "vitest";
 import { StorageError } from "../base/errors.ts";
+import { GroupCommit } from "../driver/group-commit.ts";
 import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
 import type { StorageWrite } from "../driver/ports.ts";
 import { describeStorageContract } from "../driver/storage-contract.ts";
@@ -310,5 +311,22 @@ test("a scan reads at most one small page beyond its limit", async () => {
   const asked = getAll.mock.calls.map((call) => Number((call as unknown[])[1] ?? Infinity));
   expect(asked.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(51);
   getAll.mockRestore();
+  await storage.close();
+});
+
+test("a record and its leaf are one put into one store, and a flush without writes changes a row", async () => {
+  const storage = new GroupCommit(new Journal(new IndexedDbStorage({ databaseName: freshName() }), pageClock));
+  await storage.open();
+  const transactions = vi.spyOn(IDBDatabase.prototype, "transaction");
+  const puts = vi.spyOn(IDBObjectStore.prototype, "put");
+  await storage.commit(put("a", 1), "relaxed", [{ leaf: 1, change: "add", digest: 1 }]);
+  expect(puts).toHaveBeenCalledTimes(1);
+  await storage.commit([], "strict");
+  expect(puts).toHaveBeenCalledTimes(2);
+  expect(transactions.mock.calls).toEqual([
+    [["journal"], "readwrite", { durability: "relaxed" }],
+    [["journal", "identity"], "readwrite", { durability: "strict" }],
+  ]);
+  vi.restoreAllMocks();
   await storage.close();
 });

@@ -205,6 +205,15 @@ function rowRange(first: number, last: number): IDBKeyRange {
   return IDBKeyRange.bound(first * PIECES_MAX, (last + 1) * PIECES_MAX - 1);
 }
 
+export function rowsOf(keys: readonly number[], pieces: readonly Uint8Array[]): NumberedRow[] {
+  const numbers = keys.map((key) => Math.floor(key / PIECES_MAX));
+  const rows: NumberedRow[] = [];
+  let start = 0;
+  for (const [i, number] of numbers.entries())
+    if (number !== numbers[i + 1]) rows.push([number, joined(pieces.slice(start, (start = i + 1)))]);
+  return rows;
+}
+
 function joined(pieces: readonly Uint8Array[]): Uint8Array {
   if (pieces.length === 1) return pieces[0]!;
   const row = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
@@ -319,12 +328,7 @@ export class IndexedDbStorage implements RowStorage {
         source.getAllKeys(range),
         source.getAll(range),
       ]);
-      const numbers = keys.map((key) => Math.floor(key / PIECES_MAX));
-      const rows: NumberedRow[] = [];
-      let start = 0;
-      for (const [i, number] of numbers.entries())
-        if (number !== numbers[i + 1]) rows.push([number, joined(pieces.slice(start, (start = i + 1)))]);
-      return rows;
+      return rowsOf(keys, pieces);
     });
   }
 

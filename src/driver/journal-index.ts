@@ -8,9 +8,13 @@
 import { type Entry, REMOVED, valueOf } from "./journal-row.ts";
 import type { ScanPage, ScanRange, Storage, StorageRead, StoreName } from "./ports.ts";
 
+/** What an entry weighs beside its value. */
+export const ENTRY_WEIGHT = 64;
+
 const groupOf = (key: string): string => key.slice(0, 2);
 
 export class JournalIndex {
+  weight = 0;
   readonly #behind: Storage;
   readonly #stores: Partial<Record<StoreName, Map<string, Map<string, Entry>>>> = {};
 
@@ -27,7 +31,9 @@ export class JournalIndex {
     const name = groupOf(entry.key);
     let group = groups.get(name);
     if (group === undefined) groups.set(name, (group = new Map<string, Entry>()));
-    entry.isNew = (group.get(entry.key) ?? entry).isNew;
+    const replaced = group.get(entry.key);
+    entry.isNew = (replaced ?? entry).isNew;
+    this.weight += entry.length + (replaced === undefined ? ENTRY_WEIGHT : -replaced.length);
     group.set(entry.key, entry);
     // A key that came and went within the journal leaves nothing to fold.
     if (entry.isNew && entry.length === REMOVED) this.drop(entry);
@@ -35,7 +41,9 @@ export class JournalIndex {
 
   /** Does nothing if a later write has replaced the entry. */
   drop(entry: Entry): void {
-    if (this.get(entry) === entry) this.#stores[entry.store]!.get(groupOf(entry.key))!.delete(entry.key);
+    if (this.get(entry) !== entry) return;
+    this.weight -= entry.length + ENTRY_WEIGHT;
+    this.#stores[entry.store]!.get(groupOf(entry.key))!.delete(entry.key);
   }
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {

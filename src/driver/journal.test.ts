@@ -80,6 +80,13 @@ describe("folding", () => {
     expect([disk.behind.stores.meta.get("node"), disk.unflushed]).toEqual([utf8Encode("m"), 1]);
   });
 
+  test("replaced values are folded away long before the limit", async () => {
+    const { disk, write } = await opened({ foldBytes: 20_000 });
+    for (let i = 0; i < 300; i++) await write(put("often", "x".repeat(1_000)));
+    expect(disk.rows.size).toBeLessThan(50);
+    expect(disk.behind.bytes).toBe(0);
+  });
+
   test("folds keep to the rate that the node admits", async () => {
     const { disk, clock, admission, write, fold } = await opened({ foldWrites: 1 });
     admission.perSecond = 20;
@@ -118,7 +125,7 @@ describe("folding", () => {
     for (; isInterrupted; step++)
       for (const fate of ["lost", "kept"] as const)
         for (let lost = 0; lost < 6; lost++) {
-          const { disk, journal, write, fold } = await opened({ foldBytes: 1 });
+          const { disk, journal, write, fold } = await opened({ foldBytes: 2_000 });
           await write(...folded);
           await fold();
           for (const [i, writes] of commits.entries()) await journal.commit(writes, i === 1 ? "strict" : "relaxed");
@@ -208,7 +215,7 @@ describe("a full disk", () => {
 
   test("gets back the room of replaced values, although the oldest row needs room to be folded", async () => {
     const { disk, write, state } = await opened({ foldBytes: 8_000 });
-    disk.bytesMax = 50_000;
+    disk.bytesMax = 30_000;
     for (let i = 0; i < 200; i++) await write(i % 50 === 0 ? put(`k${i}`, LARGE + LARGE) : put("often", LARGE + i));
     expect(Object.keys(await state())).toEqual(["k0", "k100", "k150", "k50", "often"]);
   });

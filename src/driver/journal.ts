@@ -11,7 +11,7 @@
  */
 
 import { StorageError } from "../base/errors.ts";
-import { JournalIndex } from "./journal-index.ts";
+import { ENTRY_WEIGHT, JournalIndex } from "./journal-index.ts";
 import { type Entry, decodeRow, encodeRow, valueOf } from "./journal-row.ts";
 import type { Clock, Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
 
@@ -25,9 +25,10 @@ export const JOURNAL_LIMITS = {
   foldWrites: 128,
   foldBytes: 1_048_576,
 };
-/** What a row and an entry weigh beside their bytes: they take memory, and time at the next start. */
+/** What a row weighs beside its bytes: it takes memory, and time at the next start. */
 const ROW_WEIGHT = 2_048;
-const ENTRY_WEIGHT = 64;
+/** Folding also begins when the rows weigh this many times their current writes, so that a small store stays small. */
+const WEIGHT_FACTOR = 5;
 const FOLD_AGAIN_MS = 1_000;
 /** The number of the row that keeps room for a fold: on a full disk, a fold needs room before it frees any. */
 const RESERVE = 0;
@@ -218,7 +219,9 @@ export class Journal implements Storage {
   #schedule(): void {
     const [oldest] = this.#rows;
     if (!this.#isActive || oldest === undefined || this.#folding !== undefined) return;
-    const isUrgent = this.#isFull || this.#weight > this.#limits.foldAboveBytes;
+    const { foldAboveBytes, foldBytes } = this.#limits;
+    const isUrgent =
+      this.#isFull || this.#weight > Math.min(foldAboveBytes, WEIGHT_FACTOR * (this.#index.weight + foldBytes));
     const at = Math.max(this.#pausedUntil, isUrgent ? 0 : oldest.dueAt);
     const delayMs = at - this.#clock.now();
     if (delayMs <= 0) this.#fold().catch(() => undefined);
