@@ -227,7 +227,10 @@ export class SeedRun {
       driftingClocks,
       batchMs: this.#plan.batchMs,
       observer: {
-        batched: () => this.#sometimes.reached("events shared a step"),
+        batched: (events) => {
+          this.#sometimes.reached("events shared a step");
+          this.#checkers.durability.onBatch(events);
+        },
         stepped: (node, event, effects) => {
           this.#onStep(node, event, effects);
           observer?.stepped?.(node, event, effects);

@@ -41,6 +41,7 @@ export class DurabilityChecker {
    * The records that each node was asked to store and has not answered yet, by sender and request id; the newest last.
    */
   readonly #asked = new Map<NodeId, Map<string, ReplicaPut>>();
+  #leftInBatch = 0;
 
   constructor(world: Watched, history: History) {
     this.#world = world;
@@ -63,7 +64,13 @@ export class DurabilityChecker {
       else if (effect.kind === "scan" && effect.store === "records") this.#checkScan(node, effect);
       else if (effect.kind === "departed") this.#checkLeftBehind(node);
     }
-    this.#inMemory.set(node, this.#world.buffered?.(node) ?? []);
+    if (this.#leftInBatch > 0) this.#leftInBatch--;
+    else this.#inMemory.set(node, this.#world.buffered?.(node) ?? []);
+  }
+
+  /** The next events share a step. What is in the node's memory by now was not yet there for the earlier ones. */
+  onBatch(events: number): void {
+    this.#leftInBatch = events - 1;
   }
 
   #onStore(node: NodeId, writes: readonly Write[]): void {

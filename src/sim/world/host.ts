@@ -399,7 +399,7 @@ export class Host {
       throw new SimulationError(`${name} threw out of step on ${event.kind}: ${text}`);
     }
     const { observer } = world.options;
-    if (earlier.length > 0) observer?.batched?.();
+    if (earlier.length > 0) observer?.batched?.(earlier.length + 1);
     earlier.forEach((each, i) =>
       observer?.stepped?.(this.id, { ...each, at: event.at }, effects.slice(ends[i], ends[i + 1])),
     );

@@ -66,7 +66,7 @@ export interface Observer {
   /** A node took an event and returned these effects; none of them has been performed yet. */
   stepped?(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void;
   /** A node took several events in one step. `stepped` follows for each. */
-  batched?(): void;
+  batched?(events: number): void;
   /** A record on a disk changes now; null means that there is none. */
   applied?(
     node: NodeId,
