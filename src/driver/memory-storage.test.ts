@@ -42,3 +42,23 @@ test("SortedBytes keeps its order through any sets, deletes and scans", () => {
     }),
   );
 });
+
+test("thousands of keys stay in order while whole ranges are removed and filled again", () => {
+  const map = new SortedBytes();
+  const keys = new Set<string>();
+  for (const [from, to] of [
+    ["2", "7"],
+    ["", "3"],
+    ["5", "~"],
+    ["", "~"],
+    ["", ""],
+  ] as const) {
+    for (let i = 0; i < 3_000; i++) keys.add(String((i * 7_919) % 10_000));
+    for (const key of keys) map.set(key, Uint8Array.of(1));
+    for (const key of keys) if (key > from && key < to && keys.delete(key)) map.delete(key);
+    const sorted = [...keys].sort();
+    expect(map.keys()).toEqual(sorted);
+    const { entries } = map.scan({ after: "15", before: "85", countMax: Infinity, bytesMax: Infinity });
+    expect(entries.map(([key]) => key)).toEqual(sorted.filter((key) => key > "15" && key < "85"));
+  }
+});

@@ -19,17 +19,15 @@ export const STORE_NAMES: readonly StoreName[] = ["records", "hints", "meta", "l
 const DISK_BYTES_MAX = 256 * 1_048_576;
 const PENDING_COMMITS_MAX = 65_536;
 
-/**
- * A map from string to bytes that can be scanned in the order of UTF-16 code units. New keys are sorted in only at
- * the next scan, so a single write never moves the whole order.
- */
+/** A run of keys is halved above this length, so that a write moves few keys. */
+const RUN_KEYS_MAX = 512;
+
+/** A map from string to bytes that can be scanned in the order of UTF-16 code units. */
 export class SortedBytes {
   readonly #values = new Map<string, Uint8Array>();
-  /** Sorted. May contain keys that were deleted. */
-  #sorted: string[] = [];
-  /** Keys that were set since the last merge. A key that was deleted in between may also be in `#sorted`. */
-  #fresh: string[] = [];
-  #stale = false;
+  /** All keys, in order. Those of run i are below `#bounds[i]`, and those of later runs are not. */
+  readonly #runs: string[][] = [[]];
+  readonly #bounds: string[] = [];
 
   get size(): number {
     return this.#values.size;
@@ -40,27 +38,29 @@ export class SortedBytes {
   }
 
   set(key: string, value: Uint8Array): void {
-    if (!this.#values.has(key)) {
-      this.#fresh.push(key);
-      this.#stale = true;
-      // A key that is set and deleted again and again is listed each time: merge before the list grows too long.
-      if (this.#fresh.length > 1_024 + 2 * this.#values.size) this.keys();
-    }
-    this.#values.set(key, value);
+    const { size } = this.#values;
+    if (this.#values.set(key, value).size === size) return;
+    const i = firstBehind(this.#bounds, key);
+    const run = this.#runs[i]!;
+    run.splice(firstBehind(run, key), 0, key);
+    if (run.length <= RUN_KEYS_MAX) return;
+    const upper = run.splice(RUN_KEYS_MAX / 2);
+    this.#runs.splice(i + 1, 0, upper);
+    this.#bounds.splice(i, 0, upper[0]!);
   }
 
   delete(key: string): void {
-    if (this.#values.delete(key)) this.#stale = true;
+    if (!this.#values.delete(key)) return;
+    const i = firstBehind(this.#bounds, key);
+    const run = this.#runs[i]!;
+    run.splice(firstBehind(run, key) - 1, 1);
+    if (run.length > 0 || i === 0) return;
+    this.#runs.splice(i, 1);
+    this.#bounds.splice(i - 1, 1);
   }
 
   keys(): readonly string[] {
-    if (!this.#stale) return this.#sorted;
-    // Without a comparison function, `sort` orders by UTF-16 code units. It merges the two parts in one pass.
-    const keys = [...this.#sorted, ...this.#fresh.sort()].sort();
-    this.#sorted = keys.filter((key, i) => key !== keys[i - 1] && this.#values.has(key));
-    this.#fresh = [];
-    this.#stale = false;
-    return this.#sorted;
+    return this.#runs.flat();
   }
 
   /**
@@ -68,16 +68,18 @@ export class SortedBytes {
    * first entry may exceed it.
    */
   scan(range: ScanRange): ScanPage {
-    const keys = this.keys();
     const entries: (readonly [string, Uint8Array])[] = [];
     let bytes = 0;
-    let at = firstBehind(keys, range.after);
-    for (; at < keys.length && keys[at]! < range.before; at++) {
-      const value = this.#values.get(keys[at]!)!;
-      const full = entries.length >= Math.max(1, range.countMax) || bytes + value.length > range.bytesMax;
-      if (entries.length > 0 && full) return { entries, done: false };
-      entries.push([keys[at]!, value]);
-      bytes += value.length;
+    for (let i = firstBehind(this.#bounds, range.after); i < this.#runs.length; i++) {
+      const run = this.#runs[i]!;
+      for (const key of run.slice(firstBehind(run, range.after))) {
+        if (key >= range.before) return { entries, done: true };
+        const value = this.#values.get(key)!;
+        bytes += value.length;
+        const isFull = entries.length >= range.countMax || bytes > range.bytesMax;
+        if (entries.length > 0 && isFull) return { entries, done: false };
+        entries.push([key, value]);
+      }
     }
     return { entries, done: true };
   }
