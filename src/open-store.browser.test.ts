@@ -167,7 +167,7 @@ describe("the database of a build without a journal", () => {
   const versions = async () =>
     (await indexedDB.databases()).flatMap(({ name, version }) => (name?.includes(options.cluster) ? [version] : []));
 
-  test("keeps its schema under writesProtocol, and loses nothing by the upgrade or by the option's return", async () => {
+  test("keeps its schema under writesProtocol, and loses nothing by the upgrade or the option's return", async () => {
     const steps = [
       [{ writesProtocol: 2 }, 3],
       [{}, 4],

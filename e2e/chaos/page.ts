@@ -5,6 +5,7 @@
 
 import { type GetOptions, type GetResult, openStore } from "../../src/index.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { JOURNAL_LIMITS } from "../../src/driver/journal.ts";
 import type { Bytes, Refusal } from "../cluster.ts";
 import type { Write } from "./history.ts";
 import type { Read } from "./judge.ts";
@@ -13,6 +14,9 @@ import type { Read } from "./judge.ts";
 const PARTITIONS = 16;
 const READS_AT_ONCE = 16;
 const READ_MS = 60_000;
+
+// Folds come often enough for faults to meet them.
+JOURNAL_LIMITS.foldAfterMs = 1_000;
 
 const fields = new URLSearchParams(location.hash.slice(1));
 const founds = fields.has("found");

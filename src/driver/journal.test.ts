@@ -145,7 +145,7 @@ describe("folding", () => {
   });
 });
 
-test("after any commits, failures, full disks, folds and power cuts the journal agrees with a plain table", async () => {
+test("after any failures, full disks, folds and power cuts the journal agrees with a plain table", async () => {
   const keys = ["a", "aa", "aa1", "aa2", "aa3", "ab", "ab1", "b", "ba1", "ba2", "c", "cc"];
   for (let seed = 1; seed <= 60; seed++) {
     const prng = Prng.fromNumber(seed);
@@ -218,6 +218,14 @@ describe("a full disk", () => {
     disk.bytesMax = 30_000;
     for (let i = 0; i < 200; i++) await write(i % 50 === 0 ? put(`k${i}`, LARGE + LARGE) : put("often", LARGE + i));
     expect(Object.keys(await state())).toEqual(["k0", "k100", "k150", "k50", "often"]);
+  });
+
+  test("does not try a refused commit again behind a later one", async () => {
+    const { disk, write, state } = await opened();
+    for (let i = 0; i < 3; i++) await write(put("a", LARGE));
+    disk.bytesMax = disk.bytes + 100;
+    await Promise.allSettled([write(put("a", LARGE)), write(put("a", "later"))]);
+    expect(await state()).toEqual({ a: "later" });
   });
 
   test("holds as much as without a journal, refuses the rest, and still takes removals", async () => {
