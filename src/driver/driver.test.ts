@@ -3,11 +3,12 @@
  * and group commit.
  */
 
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { Prng } from "../base/prng.ts";
 import { defaultConfig, defaultParameters, parametersFrom } from "../core/protocol/config.ts";
 import { InvalidBucketError, NotReadyError, QuorumError, StorageError, type TabringError } from "../base/errors.ts";
 import type { Key, NodeId, OperationId } from "../core/protocol/identifiers.ts";
+import { MemberNode } from "../core/node.ts";
 import { Driver } from "./driver.ts";
 import { FailingStorage } from "./failing-storage.ts";
 import { LeapingClock } from "./leaping-clock.ts";
@@ -97,6 +98,26 @@ afterEach(async () => {
 });
 
 describe("driver", () => {
+  test("the messages of a frame share a step, and so do the results of a transaction", async () => {
+    const [first] = await world.cluster(2);
+    const steps = vi.spyOn(MemberNode.prototype, "stepAll");
+    const putAll = () =>
+      Promise.all([1, 2, 3, 4, 5].map((n) => first!.put(key(`k${n}`), write(n), undefined, undefined)));
+    await world.during(putAll());
+    const kinds = steps.mock.calls.map(([events]) => events.map(({ kind }) => kind));
+    steps.mockRestore();
+    for (const kind of ["message-received", "loaded", "stored"])
+      expect(Math.max(...kinds.map((step) => step.filter((each) => each === kind).length))).toBeGreaterThanOrEqual(5);
+
+    const observed: string[] = [];
+    first!.observe({
+      stepped: (event) => event.kind === "message-received" && observed.push(event.message.kind),
+      stored: () => undefined,
+    });
+    await world.during(putAll());
+    expect(observed.filter((kind) => kind === "replica-put-reply")).toHaveLength(5);
+  });
+
   test("clusters with different parameters refuse each other once, and the error names both values", async () => {
     const first = await world.open(1);
     first.found({ ...defaultParameters, partitions: 16 });
@@ -223,7 +244,7 @@ describe("driver", () => {
   });
 
   // Paper: D39.
-  test("one replica of a put commits strictly, all do with dw, and closing stores buffered writes", async () => {
+  test("one replica flushes a put within 100 ms, all do with dw, and closing stores buffered writes", async () => {
     const storages = [new MemoryStorage(), new MemoryStorage()];
     const first = await world.open(1, undefined, storages[0]);
     first.found({ ...defaultParameters, n: 2, r: 1, w: 1, partitions: 16 });
@@ -234,7 +255,7 @@ describe("driver", () => {
     const strictBy = async (act: () => Promise<unknown>) => {
       const before = storages.map((storage) => storage.counts.strict);
       await world.during(act());
-      await world.clock.pass(20);
+      await world.clock.pass(50);
       return storages.map((storage, i) => storage.counts.strict - before[i]!);
     };
     expect(await strictBy(() => first.put(key("a"), write(1), undefined, undefined))).toEqual([0, 1]);
