@@ -15,6 +15,7 @@ import { DiskFullError, type NumberedRow, type RowStorage } from "../driver/jour
 import { STORE_NAMES } from "../driver/memory-storage.ts";
 import type { Durability, ScanPage, ScanRange, StorageRead, StorageWrite, StoreName } from "../driver/ports.ts";
 import { asError } from "../driver/request-errors.ts";
+import { KeyFilter } from "./key-filter.ts";
 import { deadline, pageClock } from "./page-clock.ts";
 
 const SCHEMA_VERSION = 4;
@@ -285,6 +286,13 @@ export class IndexedDbStorage implements RowStorage {
   /** Calls with a running transaction, and its connection. */
   readonly #started = new Set<{ readonly database: NodeDatabase; readonly reject: (error: unknown) => void }>();
   readonly #underWay = new Set<Promise<unknown>>();
+  /** No other tab writes records here, because this one holds the lock of the database. */
+  readonly #records = new KeyFilter((after, count) =>
+    this.#perform("reading", { stores: ["records"], mode: "readonly" }, async (transaction) => {
+      const request = transaction.objectStore("records").getAllKeys(IDBKeyRange.lowerBound(after, true), count);
+      return (await resultsOf<[string[]]>(transaction, [request]))[0];
+    }),
+  );
 
   constructor(options: IndexedDbStorageOptions) {
     this.#options = options;
@@ -300,14 +308,19 @@ export class IndexedDbStorage implements RowStorage {
     this.#state = "open";
   }
 
-  read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
-    const stores = reads.length > 0 ? storesOf(reads) : STORE_NAMES;
-    return this.#perform("reading", { stores, mode: "readonly" }, (transaction) =>
-      resultsOf(
+  async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
+    if (this.#state !== "open") throw this.#refusal;
+    const asked = reads.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
+    if (asked.length === 0) return reads.map(() => undefined);
+    const values = await this.#perform("reading", { stores: storesOf(asked), mode: "readonly" }, (transaction) =>
+      resultsOf<(Uint8Array | undefined)[]>(
         transaction,
-        reads.map(({ store, key }) => transaction.objectStore(store).get(key)),
+        asked.map(({ store, key }) => transaction.objectStore(store).get(key)),
       ),
     );
+    for (const value of values) if (value === undefined) this.#records.onMiss();
+    let next = 0;
+    return reads.map((read) => (read === asked[next] ? values[next++] : undefined));
   }
 
   /** Every commit spans all stores of the port, so that the browser runs commits in the order of the calls. */
@@ -347,6 +360,7 @@ export class IndexedDbStorage implements RowStorage {
     durability: Durability,
     row?: NumberedRow,
   ): Promise<void> {
+    for (const { store, key } of writes) if (store === "records") this.#records.add(key);
     // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
     const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);
     const stores = isBareFlush ? [...spanned, "identity" as const] : spanned;
