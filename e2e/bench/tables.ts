@@ -193,10 +193,8 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
     }),
     "Simulated rings, messages / bytes / CPU µs": table(rowsOf(all, "simulated"), {
       nodes: (row) => row.nodes,
-      "most links": (row) => row.linksMost,
       "idle, a node and second": (row) => costOf(row.idle),
       "a request": (row) => costOf(row.request),
-      "gets that missed, %": (row) => row.missed * 100,
       "a join, for each node": (row) => costOf(row.join),
       "join, s": (row) => row.joinMs / 1_000,
     }),

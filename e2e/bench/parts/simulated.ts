@@ -26,13 +26,10 @@ type Cost = Record<"micros" | "messages" | "bytes", number>;
 export interface SimulatedRow {
   readonly kind: "simulated";
   readonly nodes: number;
-  readonly linksMost: number;
   /** For one node and one second. */
   readonly idle: Cost;
   /** For one request, in all nodes; half of the requests are gets. */
   readonly request: Cost;
-  /** The share of gets that did not find what another node had just put. */
-  readonly missed: number;
   /** For one node, until all know that a newcomer holds its partitions. */
   readonly join: Cost;
   readonly joinMs: number;
@@ -80,7 +77,8 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
       .map(() => random.uint32().toString(16).padStart(8, "0"))
       .join("");
   const ids = range(0, nodes).map(() => hex() as NodeId);
-  const hostOf = (id: NodeId) => ({ id, name: id, config: { ...defaultConfig, zone: id }, seeds: ids.slice(0, 1) });
+// Every node has a link to every other, as in the paper. A tab has 64 at most.
+  const hostOf = (id: NodeId) => ({ id, name: id, config: { ...defaultConfig, zone: id, linksMax: nodes }, seeds: ids.slice(0, 1) });
 
   progress(`${nodes} nodes start`);
   const view = standingView(
@@ -96,7 +94,7 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
   progress(`${nodes} nodes are idle`);
   await pass(IDLE_MS);
   const idle = spent((nodes * IDLE_MS) / 1_000);
-  const linksMost = Math.max(...ids.map((id) => simulator.inspect(id)!.peers.filter(({ linked }) => linked).length));
+
 
   progress(`${nodes} nodes answer requests`);
   let [ended, found] = [0, 0];
@@ -119,6 +117,7 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
     if (number % 10 === 0) await pass(1);
   }
   while (ended < KEYS) await pass(20);
+if (found < KEYS) throw new Error(`${KEYS - found} gets did not find what was put just before.`);
   const request = spent(2 * KEYS);
 
   progress(`${nodes} nodes take in a newcomer`);
@@ -136,7 +135,7 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
     if (joinMs > JOIN_MS_MAX) throw new Error(`A newcomer did not join ${nodes} nodes within a minute.`);
     await pass(100);
   }
-  return { kind: "simulated", nodes, linksMost, idle, request, missed: 1 - found / KEYS, join: spent(nodes), joinMs };
+  return { kind: "simulated", nodes, idle, request, join: spent(nodes), joinMs };
 }
 
 export async function* simulated({ plan, progress }: Job): AsyncGenerator<SimulatedRow> {

@@ -40,6 +40,8 @@ export class Ring {
   readonly #members: ReadonlyMap<NodeId, Member>;
   readonly #keepers: readonly NodeId[];
   readonly #lists: (PreferenceList | undefined)[];
+  /** A node needs the owners of all partitions at each change, but whole lists, which name all members, of few. */
+  readonly #owners: (readonly NodeId[] | undefined)[];
 
   /** `before`: the previous ring. Preference lists that cannot have changed are reused. */
   constructor(view: View, before?: Ring) {
@@ -49,7 +51,9 @@ export class Ring {
     this.#keepers = keepersOf(view);
     const same = before !== undefined && sameTokens(before.view, view);
     this.placement = same ? before.placement : placementOf(view);
-    this.#lists = same ? this.#taken(before) : new Array<undefined>(view.claims.length);
+    const taken = same ? this.#taken(before) : undefined;
+    this.#lists = taken ?? new Array<undefined>(view.claims.length);
+    this.#owners = taken === undefined ? new Array<undefined>(view.claims.length) : before!.#owners;
   }
 
   partitionOf(key: Key): Partition {
@@ -66,19 +70,19 @@ export class Ring {
 
   /** True if the node is one of the first N for the partition. */
   owns(node: NodeId, partition: Partition): boolean {
-    return this.preferenceList(partition).owners.includes(node);
+    return this.#ownersOf(partition).includes(node);
   }
 
-  #taken(before: Ring): (PreferenceList | undefined)[] {
+  /** Undefined if the owners may have changed. */
+  #taken(before: Ring): (PreferenceList | undefined)[] | undefined {
     const { claims, members } = this.view;
-    if (before.#members.size !== members.length || before.#keepers.join() !== this.#keepers.join())
-      return new Array<undefined>(claims.length);
+    if (before.#members.size !== members.length || before.#keepers.join() !== this.#keepers.join()) return undefined;
     const lists = before.#lists.slice();
     for (const member of members) {
       const old = before.#members.get(member.node);
       if (old === member) continue;
       if (old?.zone !== member.zone || old.capacity > 0 !== member.capacity > 0 || stays(old) !== stays(member))
-        return new Array<undefined>(claims.length);
+        return undefined;
       for (let p = 0; p < claims.length; p++) if (holds(old, p) !== holds(member, p)) lists[p] = undefined;
     }
     return lists;
@@ -89,9 +93,18 @@ export class Ring {
     return member !== undefined && holds(member, partition);
   }
 
-  #list(partition: Partition): PreferenceList {
-    const walked = this.placement.walk(partition);
-    const met = this.#keepers.length === 0 ? walked : [...new Set([...this.#keepers, ...walked])];
+  #walk(partition: Partition, nodesMax?: number): NodeId[] {
+    const walked = this.placement.walk(partition, nodesMax);
+    return this.#keepers.length === 0 ? walked : [...new Set([...this.#keepers, ...walked])];
+  }
+
+  #ownersOf(partition: Partition): readonly NodeId[] {
+    return (this.#owners[partition] ??= this.#findOwners(partition, this.view.parameters.n));
+  }
+
+  /** Walks no further than it must to find N zones. */
+  #findOwners(partition: Partition, nodesMax: number): NodeId[] {
+    const met = this.#walk(partition, nodesMax);
     const n = Math.min(this.view.parameters.n, met.length);
     const owners: NodeId[] = [];
     const zones = new Set<string>();
@@ -102,10 +115,17 @@ export class Ring {
       zones.add(zone);
       owners.push(node);
     }
+    if (owners.length < n && nodesMax < this.placement.tokens.size) return this.#findOwners(partition, 4 * nodesMax);
     for (const node of met) if (owners.length < n && !owners.includes(node)) owners.push(node);
+    return owners;
+  }
 
-    const others = met.filter((node) => !owners.includes(node));
-    const tokenless = this.view.members.filter((member) => !met.includes(member.node));
+  #list(partition: Partition): PreferenceList {
+    const owners = this.#ownersOf(partition);
+    const others = this.#walk(partition).filter((node) => !owners.includes(node));
+    const tokenless = this.view.members.filter(
+      ({ node }) => !this.placement.tokens.has(node) && !this.#keepers.includes(node),
+    );
     const present = owners.filter((node) => this.#holds(node, partition));
     for (const node of [...others, ...tokenless.map((member) => member.node)])
       if (this.#holds(node, partition)) present.push(node);
