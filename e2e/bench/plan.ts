@@ -113,7 +113,7 @@ export function planOf(args: string[]): Plan {
     rates: numbers("rates", 10, 50_000, [250, 500, 1_000, 2_000, 4_000, 8_000]),
     records: numbers("records", 100, 10_000_000, quick ? [1_000, 10_000] : [100_000, 1_000_000]),
     tabs: numbers("tabs", 3, 32, quick ? [3, 6] : [3, 6, 12]),
-    nodes: numbers("nodes", 3, 1_000, quick ? [3, 30] : [3, 10, 30, 100, 300]),
+    nodes: numbers("nodes", 3, 500, quick ? [3, 30] : [3, 10, 30, 100, 300]),
     keys: number("keys", 100, 1_000_000, quick ? 1_000 : 10_000),
     rounds: number("rounds", 1, 100, 3),
     roundMs: number("round-ms", 100, 60_000, quick ? 500 : 1_000),

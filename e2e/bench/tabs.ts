@@ -9,8 +9,8 @@ import type { BenchPage } from "./page.ts";
 import type { Scope } from "./scope.ts";
 import { serve } from "./site.ts";
 
-/** The browser is quiet if it uses less than this share of one core for QUIET_MS. */
-const QUIET_SHARE = 0.2;
+/** The browser is quiet if it uses less than this share of one core for each tab, and two more, for QUIET_MS. */
+const QUIET_SHARE = 0.05;
 const QUIET_MS = 300;
 const REST_MS_MAX = 90_000;
 const ERRORS_SHOWN = 5;
@@ -91,7 +91,10 @@ export class Tabs {
 
   async quiet(): Promise<void> {
     const until = performance.now() + REST_MS_MAX;
-    while (totalOf((await this.timed(() => pause(QUIET_MS))).cpu) * 1_000 > QUIET_SHARE * QUIET_MS)
+    while (
+      totalOf((await this.timed(() => pause(QUIET_MS))).cpu) * 1_000 >
+      (this.pages.length + 2) * QUIET_SHARE * QUIET_MS
+    )
       if (performance.now() > until)
         throw new Error(`The browser is still busy ${REST_MS_MAX / 1_000} s after its load.`);
   }

@@ -353,7 +353,7 @@ export class NodeParts {
 
   #peerUp(peer: NodeId): void {
     if (this.detector.isLight(peer)) return;
-    this.gossip.greet(peer);
+    this.gossip.onPeerUp(peer);
     this.merge.onPeerUp();
     this.autoRemoval.onPeerUp(peer);
     this.handoff.onPeerUp(peer);

@@ -6,6 +6,7 @@ import { DynamoNode } from "../../../src/core/node.ts";
 import { defaultConfig, parametersFrom } from "../../../src/core/protocol/config.ts";
 import type { Key, NodeId, OperationId } from "../../../src/core/protocol/identifiers.ts";
 import type { ClientResult } from "../../../src/core/protocol/message.ts";
+import { digestOf } from "../../../src/core/ring/ring.ts";
 import { standingView } from "../../../src/lab/worlds/preformed-view.ts";
 import { Simulator } from "../../../src/sim/world/simulator.ts";
 import { calmNetwork } from "../../../src/sim/world/virtual-network.ts";
@@ -15,8 +16,9 @@ import { Items, keyOf, range } from "../items.ts";
 import type { Job } from "../rounds.ts";
 
 /** The same for all sizes, and enough for each node to have some. */
-const PARTITIONS = 1_024;
-const START_MS = 10_000;
+const PARTITIONS = 512;
+/** After its start, a node checks that it has no records of the partitions of others. */
+const START_MS = 24_000;
 const IDLE_MS = 10_000;
 const KEYS = 1_000;
 const JOIN_MS_MAX = 60_000;
@@ -77,8 +79,13 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
       .map(() => random.uint32().toString(16).padStart(8, "0"))
       .join("");
   const ids = range(0, nodes).map(() => hex() as NodeId);
-// Every node has a link to every other, as in the paper. A tab has 64 at most.
-  const hostOf = (id: NodeId) => ({ id, name: id, config: { ...defaultConfig, zone: id, linksMax: nodes }, seeds: ids.slice(0, 1) });
+  // Every node has a link to every other, as in the paper. A tab has 64 at most.
+  const hostOf = (id: NodeId) => ({
+    id,
+    name: id,
+    config: { ...defaultConfig, zone: id, linksMax: nodes },
+    seeds: ids.slice(0, 1),
+  });
 
   progress(`${nodes} nodes start`);
   const view = standingView(
@@ -94,7 +101,6 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
   progress(`${nodes} nodes are idle`);
   await pass(IDLE_MS);
   const idle = spent((nodes * IDLE_MS) / 1_000);
-
 
   progress(`${nodes} nodes answer requests`);
   let [ended, found] = [0, 0];
@@ -117,7 +123,7 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
     if (number % 10 === 0) await pass(1);
   }
   while (ended < KEYS) await pass(20);
-if (found < KEYS) throw new Error(`${KEYS - found} gets did not find what was put just before.`);
+  if (found < KEYS) throw new Error(`${KEYS - found} gets did not find what was put just before.`);
   const request = spent(2 * KEYS);
 
   progress(`${nodes} nodes take in a newcomer`);
@@ -127,7 +133,7 @@ if (found < KEYS) throw new Error(`${KEYS - found} gets did not find what was pu
     return (
       own?.phase === "member" &&
       own.owed + own.unopened === 0 &&
-      ids.every((id) => simulator.inspect(id)!.ringDigest === own.ringDigest)
+      ids.every((id) => digestOf(simulator.viewOf(id)!) === own.ringDigest)
     );
   };
   let joinMs = 0;

@@ -344,6 +344,24 @@ test("with more than eight links only some peers are pinged each round", () => {
   expect(f.sent("ping").length).toBeLessThanOrEqual(8);
 });
 
+test("many peers that answer are pinged in turn, and eight at a time once one is silent", () => {
+  const many = Array.from({ length: 30 }, (_, i) => id(i + 10));
+  for (const node of many) f.up(node);
+  f.pass(1_500, many);
+  const tick = (): NodeId[] => {
+    f.env.now += 500;
+    f.detector.onTimer();
+    return f.sent("ping").map(([to]) => to);
+  };
+  const pinged = many.flatMap(() => {
+    const now = tick();
+    for (const node of now) f.detector.heard(node);
+    return now;
+  });
+  expect(pinged.sort()).toEqual(many);
+  expect([tick().length, tick().length, tick().length]).toEqual([1, 9, 17]);
+});
+
 describe("light clients", () => {
   /** Linked, greeted, and known to be a light client. */
   function light(fixture: Fixture, node: NodeId): void {

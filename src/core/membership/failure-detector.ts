@@ -20,8 +20,8 @@ import type { Environment } from "../protocol/environment.ts";
 import { PROTOCOL, type ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /**
- * Up to this many linked peers are all pinged. Of more, this many are drawn at random, and those that are overdue
- * are added, so that an idle node stays cheap.
+ * Up to this many linked peers are all pinged. Of more, each tick pings only the one that has been silent longest, so
+ * that an idle node stays cheap: a broken link closes by itself. While a peer is overdue, a tick pings this many more.
  */
 const PINGED_ALL = 8;
 const HEALTH_MAX = 4;
@@ -416,7 +416,9 @@ export class FailureDetector {
   #pingSome(): void {
     const linked = [...this.#peers.values()].filter((peer) => peer.linked);
     const others = linked.filter((peer) => !peer.light);
-    const chosen = others.length <= PINGED_ALL ? others : this.#env.random.shuffled(others).slice(0, PINGED_ALL);
+    const trusted = others.filter((peer) => peer.overdueSince === undefined);
+    const isCalm = others.length > PINGED_ALL && trusted.length === others.length;
+    const chosen = trusted.sort((a, b) => a.heardAt - b.heardAt).slice(0, isCalm ? 1 : PINGED_ALL);
     for (const peer of linked) {
       const due = this.#env.now - peer.heardAt >= (peer.light ? LIGHT_SILENCE_MS : this.#env.config.pingMs);
       if ((due && (peer.light || chosen.includes(peer))) || peer.overdueSince !== undefined || peer.theirEpoch === 0)

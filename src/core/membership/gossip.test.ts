@@ -258,3 +258,16 @@ describe("gossip", () => {
     expect(content.notes).toEqual([]);
   });
 });
+
+test("with many links, a new one starts a round only if the peer is unknown or departs", () => {
+  const removed: Member = { ...member(3, 1), departure: { standing: "removed", by: id(1), at: 1 } };
+  const greeted = (links: number) => {
+    const env = new StubEnvironment(id(1), view([member(1, 1), member(2, 1), removed], 1));
+    const up = () => Array.from({ length: links }, (_, n) => id(n + 2));
+    const gossip = new Gossip(env, { learn: () => undefined }, { up }, { seeds: () => [] });
+    for (const n of [2, 3, 4]) gossip.onPeerUp(id(n));
+    return env.takeSent().map(({ to }) => to);
+  };
+  expect(greeted(16)).toEqual([2, 3, 4].map(id));
+  expect(greeted(17)).toEqual([3, 4].map(id));
+});

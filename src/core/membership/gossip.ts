@@ -17,7 +17,7 @@ import type { FailureDetector } from "./failure-detector.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
 import type { GossipDigest, GossipNews, GossipVersions } from "../protocol/message.ts";
-import { memberOf, newer, newest } from "./membership.ts";
+import { memberOf, newer, newest, stays } from "./membership.ts";
 import { newsFor, versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
@@ -27,6 +27,8 @@ const EAGER_PEERS = 3;
 const EAGER_MS = 50;
 /** The share of rounds that go to a seed. Two halves of a cluster that no longer know each other meet there again. */
 const SEED_CHANCE = 0.1;
+/** Beyond this many links, a new one to a known member starts no round; see `onPeerUp`. */
+const GREETED_MAX = 16;
 
 export interface GossipActions {
   /** Seeds that can be reached now. */
@@ -71,6 +73,16 @@ export class Gossip {
 
   onSoonTimer(): void {
     for (const peer of this.#env.random.shuffled(this.#detector.up()).slice(0, EAGER_PEERS)) this.greet(peer);
+  }
+
+  /**
+   * A round lists all members, so one on each link would make a start cost the square of their number. The first links
+   * bring the same news. A peer that is unknown or departs is always greeted: it may hear from nobody else.
+   */
+  onPeerUp(peer: NodeId): void {
+    const { ring } = this.#env;
+    const member = ring && memberOf(ring.view, peer);
+    if (member === undefined || !stays(member) || this.#detector.up().length <= GREETED_MAX) this.greet(peer);
   }
 
   /** Starts a round with the peer. */

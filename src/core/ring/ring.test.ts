@@ -1,7 +1,7 @@
 /** Preference lists of views that change, and of incomplete views. */
 
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { parametersFrom } from "../protocol/config.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import {
@@ -13,6 +13,7 @@ import {
   unclaimed,
   withHolder,
 } from "../membership/membership.ts";
+import { memberEntry } from "../testing/stub-environment.ts";
 import { Ring, claimsDigest, placementDigest } from "./ring.ts";
 
 const Q = 8;
@@ -133,4 +134,18 @@ test("a keeper owns every partition, also without tokens, once all members know 
   const upgraded = new Ring(mergeView(mixed.view, [member(1, "a", 3)], undefined), mixed);
   expect(owned(upgraded)).toBe(Q);
   expect(placementDigest(upgraded.view)).not.toBe(placementDigest(mixed.view));
+});
+
+test("the walk for the owners ends at the third zone, however far that is", () => {
+  const all = Array.from({ length: 64 }, (_, n) => memberEntry(n, { zone: n < 50 ? "school" : `home ${n}` }));
+  const ring = new Ring({
+    parameters: parametersFrom({ partitions: 64 }),
+    members: all,
+    claims: all.map((member) => ({ owner: member.node, version: 1 })),
+    buckets: [],
+  });
+  const walk = vi.spyOn(ring.placement, "walk");
+  expect(ring.owns(node(57), 55)).toBe(true);
+  expect(walk.mock.calls).toEqual([[55, 3]]);
+  expect(ring.ownersOf(0)).toEqual([0, 50, 51].map(node));
 });

@@ -68,9 +68,13 @@ export class Ring {
     return (this.#lists[partition] ??= this.#list(partition));
   }
 
+  ownersOf(partition: Partition): readonly NodeId[] {
+    return (this.#owners[partition] ??= this.#findOwners(partition, this.view.parameters.n));
+  }
+
   /** True if the node is one of the first N for the partition. */
   owns(node: NodeId, partition: Partition): boolean {
-    return this.#ownersOf(partition).includes(node);
+    return this.ownersOf(partition).includes(node);
   }
 
   /** Undefined if the owners may have changed. */
@@ -98,10 +102,6 @@ export class Ring {
     return this.#keepers.length === 0 ? walked : [...new Set([...this.#keepers, ...walked])];
   }
 
-  #ownersOf(partition: Partition): readonly NodeId[] {
-    return (this.#owners[partition] ??= this.#findOwners(partition, this.view.parameters.n));
-  }
-
   /** Walks no further than it must to find N zones. */
   #findOwners(partition: Partition, nodesMax: number): NodeId[] {
     const met = this.#walk(partition, nodesMax);
@@ -121,7 +121,7 @@ export class Ring {
   }
 
   #list(partition: Partition): PreferenceList {
-    const owners = this.#ownersOf(partition);
+    const owners = this.ownersOf(partition);
     const others = this.#walk(partition).filter((node) => !owners.includes(node));
     const tokenless = this.view.members.filter(
       ({ node }) => !this.placement.tokens.has(node) && !this.#keepers.includes(node),

@@ -334,7 +334,7 @@ export class PartitionRelease {
     for (const partition of open) {
       if (owners.size >= ROUND_MAX) break;
       if (!this.#isReady(partition)) continue;
-      const list = ring.preferenceList(partition).owners;
+      const list = ring.ownersOf(partition);
       owners.set(partition, list);
       for (const owner of list) (byOwner.get(owner) ?? byOwner.set(owner, []).get(owner)!).push(partition);
     }
@@ -356,7 +356,7 @@ export class PartitionRelease {
   /** True when all owners can be reached and hold the partition. */
   #isReady(partition: Partition): boolean {
     const { ring } = this.#env;
-    const owners = ring?.preferenceList(partition).owners ?? [];
+    const owners = ring?.ownersOf(partition) ?? [];
     return ring !== undefined && owners.every((node) => this.#env.reachable(node) && heldBy(ring, node, partition));
   }
 
