@@ -10,6 +10,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, loadavg, type } from "node:os";
 import { PEERS } from "../../compare/peers.ts";
 import { defaultParameters } from "../../src/core/protocol/config.ts";
+import { sectionsOf, writeDocs } from "./docs-page.ts";
 import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, type Row, fromFile, rowsOf, toFile, toJson } from "./measurements.ts";
 import { closed, keys } from "./parts/closed.ts";
@@ -23,14 +24,12 @@ import { HELP, type PartName, type Plan, UsageError, planOf } from "./plan.ts";
 import type { Job } from "./rounds.ts";
 import { Scope } from "./scope.ts";
 import { buildPage } from "./site.ts";
-import { conditionsOf, summaryOf } from "./summary.ts";
 import { type Subject, TABS } from "./systems.ts";
-import { tablesOf } from "./tables.ts";
 import { Tabs } from "./tabs.ts";
 
 const SAVED = "test-results/bench.json";
 /** A measurement that makes no progress for this long, beyond the time of its rounds, is given up. */
-const STALLED_MS = 120_000;
+const STALLED_MS = 240_000;
 const HEARTBEAT_MS = 15_000;
 
 const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
@@ -160,7 +159,8 @@ async function measure(plan: Plan): Promise<Measurement[]> {
     await scope.close();
   }
   tell(`The figures are in ${SAVED}.`);
-  return all;
+  // Rounded as in the file, so that the tables are the same whenever they are written.
+  return fromFile(toFile(all));
 }
 
 function saved(path: string): Measurement[] {
@@ -197,13 +197,8 @@ async function main(plan: Plan): Promise<void> {
   if (plan.help) return console.log(HELP);
   const all = plan.from === undefined ? await measure(plan) : saved(plan.from);
   if (plan.json) console.log(jsonOf(all));
-  else
-    for (const [title, text] of Object.entries({
-      ...tablesOf(all),
-      Summary: summaryOf(all),
-      Conditions: conditionsOf(all),
-    }))
-      if (text !== "") console.log(`\n${title}\n\n${text}`);
+  else for (const [title, text] of sectionsOf(all)) if (text !== "") console.log(`\n${title}\n\n${text}`);
+  if (plan.write) writeDocs(all);
 }
 
 try {

@@ -66,7 +66,7 @@ function linesOf(all: readonly Measurement[], drivers: number): Line[] {
     ],
     ["converged writes × best other library", "≥ 4", converged(1, "perSecond")],
     ["the same until it has stored them too", "", converged(1, "storedPerSecond")],
-    [`the same, stored, if it gets ${BATCH} writes a call`, "", converged(BATCH, "storedPerSecond")],
+    [`the same if it gets ${BATCH} writes a call, stored or not`, "", converged(BATCH, "perSecond")],
     [`CPU a request, ${shown(many)} keys × ${shown(few)}, A / B`, "≤ 1.5 / 1.3", growth("tabring")],
     ["the same for the floor", "", growth("floor")],
     [`throughput × floor, ${shown(many)} keys, A / B`, "≥ 2 / 3", ofBoth(large, (row) => row.ratio.throughput)],
@@ -104,7 +104,8 @@ export function conditionsOf(all: readonly Measurement[]): string {
     ...new Set(all.flatMap((one) => text(one) ?? [])),
   ];
   const runOf = ({ date, processors, machine, load, rounds, roundMs }: Measurement): string =>
-    `${date}, ${processors} cores of ${machine};\n  load average ${shown(load)} before the run; ${rounds} rounds of ${roundMs / 1_000} s`;
+    `${date}, ${processors} cores of ${machine};\n  ` +
+    `load average ${shown(load)} before the run; ${rounds} rounds of ${roundMs / 1_000} s`;
   const runs = each(runOf).map((run, _, { length }) =>
     length === 1 ? run : `${run}: ${each((one) => (runOf(one) === run ? one.part : undefined)).join(", ")}`,
   );

@@ -21,7 +21,8 @@ import { openSystems } from "../systems.ts";
 
 const SYSTEMS = ["tabring", "floor"] as const;
 const COUNTING_MS = 200;
-const SETTLING_ROUNDS_MAX = 40;
+const SETTLING_ROUND_MS = 2_000;
+const SETTLING_ROUNDS_MAX = 90;
 
 export interface Compared extends Setting {
   readonly tabring: Figures & CpuSplit & Partial<Grouping>;
@@ -74,10 +75,11 @@ export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
 async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
   const loadedRows = await job.tabs.all("journalRow", "newest");
   for (let round = 1; round <= SETTLING_ROUNDS_MAX; round++) {
-    if (round % 5 === 1) job.progress("tabring: playing until its journal is in a steady state");
-    await play(job, "tabring", setting, 20_000 + round, job.plan.roundMs);
+    const requests = requestsIn(await play(job, "tabring", setting, 20_000 + round, SETTLING_ROUND_MS));
+    job.progress(`tabring, until its journal is in a steady state: ${(requests * 1_000) / SETTLING_ROUND_MS}/s`);
     if ((await job.tabs.all("journalRow", "oldest")).every((row, tab) => row > loadedRows[tab]!)) return;
   }
+  throw new Error("The journal has not folded the loaded keys within three minutes.");
 }
 
 /**

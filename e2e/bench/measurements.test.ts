@@ -1,0 +1,77 @@
+/** From the command line to the page, without a browser. */
+
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { chartOf } from "./chart.ts";
+import { docsFile, filled } from "./docs-page.ts";
+import { type Measurement, type Row, fromFile, merged, toFile } from "./measurements.ts";
+import { latenciesOf } from "./parts/live.ts";
+import { simulate } from "./parts/simulated.ts";
+import { PARTS, UsageError, planOf } from "./plan.ts";
+import { billed } from "./rounds.ts";
+import { summaryOf } from "./summary.ts";
+
+const CONDITIONS = { machine: "", processors: 2, load: 0, date: "", rounds: 1, roundMs: 1, seconds: 1 };
+const measurement = (changes: Partial<Measurement>): Measurement => ({
+  part: "open",
+  subject: "tabring",
+  ...CONDITIONS,
+  rows: [],
+  ...changes,
+});
+
+test("all parts run by default, and only the closed loop with one of its flags", () => {
+  expect(planOf(["--json"]).parts).toEqual(PARTS);
+  expect(planOf(["--workload", "b"])).toMatchObject({ parts: ["closed"], workloads: ["b"] });
+  expect(planOf(["--quick"])).toMatchObject({ parts: ["closed"], keys: 1_000 });
+});
+
+test.each(["--workload c", "--keys 100,000", "--drivers 4", "--rounds x", "--fast"])("%s is refused", (line) => {
+  expect(() => planOf(line.split(" "))).toThrow(UsageError);
+});
+
+test("deferred work is billed to the rounds by their puts", () => {
+  const cpu = { renderers: 4, browser: 0, network: 0 };
+  const round = (gets: number[], puts: number[]) => ({ result: [{ elapsedMs: 1, gets, puts }], cpu });
+  expect(
+    billed([round([1], [1, 1, 1]), round([1, 1, 1], [1])], { renderers: 0, browser: 16, network: 0 }),
+  ).toMatchObject([
+    { cpuMicrosPerRequest: 4e6, deferredMicros: 3e6, browserMicros: 3e6 },
+    { cpuMicrosPerRequest: 2e6, deferredMicros: 1e6, renderersMicros: 1e6 },
+  ]);
+});
+
+test("a write that was skipped is shown with the next one of its key", () => {
+  const at = (key: number, version: number, at: number) => ({ key, version, at });
+  expect(latenciesOf([at(0, 1, 0), at(0, 2, 10)], [at(1, 5, 1), at(0, 2, 13)])).toEqual([13, 3]);
+});
+
+test("a new measurement replaces only its own, and not if it has failed", () => {
+  const [open, live] = [measurement({}), measurement({ part: "live" })];
+  const [again, failed] = [
+    { ...open, date: "later" },
+    { ...live, failure: "broken" },
+  ];
+  expect(merged([open, live], [failed, again])).toEqual([again, live]);
+  expect(merged([open], [failed])).toEqual([open, failed]);
+});
+
+test("the highest rate is below the first one that missed, also after saving", () => {
+  const load = { kind: "open", system: "tabring", workload: "a", drivers: 3 };
+  const rows = [10, 299, Infinity, 20].map((p999Ms, i) => ({ ...load, perSecond: 250 << i, p999Ms }) as Row);
+  expect(summaryOf(fromFile(toFile([measurement({ rows })])))).toMatch(/highest rate[^|]*\| 500 /);
+});
+
+test("the page and its chart show the saved figures", () => {
+  const all = fromFile(readFileSync(docsFile("json"), "utf8"));
+  const page = readFileSync(docsFile("md"), "utf8");
+  expect(page).toBe(filled(page, all));
+  expect(readFileSync(docsFile("svg"), "utf8")).toBe(chartOf(all));
+  expect(() => filled(page.replace("<!-- end -->", ""), all)).toThrow(/lacks <!-- Summary/);
+});
+
+test("in a ring of 20 nodes, an idle node and a request need few messages", async () => {
+  const { idle, request } = await simulate(20, () => undefined);
+  expect(idle.messages).toBeLessThan(6);
+  expect(request.messages).toBeLessThan(6.5);
+}, 120_000);
