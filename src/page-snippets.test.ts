@@ -48,7 +48,8 @@ function parse(path: string, deep: number, part: string | undefined): Parsed {
   /** `parseArgs({ options: { port: … } })`, `readFlags({ seed: [1, 100] })`, `const FLAGS = { port: … }`. */
   const takeNames = (node: ts.Node): void => {
     if (ts.isObjectLiteralExpression(node))
-      for (const { name } of node.properties) if (name !== undefined) flags.add(`--${name.getText(source)}`);
+      for (const { name } of node.properties)
+        if (name !== undefined) flags.add(`--${name.getText(source).replaceAll('"', "")}`);
     ts.forEachChild(node, takeNames);
   };
   const isPart = (clause: ts.Node): boolean =>
