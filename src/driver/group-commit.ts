@@ -14,9 +14,6 @@ import type { Clock, Durability, ScanPage, ScanRange, Storage, StorageRead, Stor
 import { storedBytes } from "./memory-storage.ts";
 import { asError } from "./request-errors.ts";
 
-/** Later commits wait and form the next group. A second transaction would halve the groups, and wait all the same. */
-const TRANSACTIONS_MAX = 1;
-const READ_GROUPS_MAX = 4;
 /** A call is never split, so that a commit stays atomic: a single larger one has a transaction of its own. */
 const GROUP_ITEMS_MAX = 1_024;
 const GROUP_BYTES_MAX = 8 * 1_048_576;
@@ -39,71 +36,69 @@ interface Commit extends Call<StorageWrite, undefined> {
 }
 type Read = Call<StorageRead, Values>;
 
-/** Runs waiting calls in groups, in order. There is no timer: a single call starts in the same task. */
+/**
+ * Runs waiting calls in groups, in order, and one group at a time: more at a time would be smaller and cost more. There
+ * is no timer: a single call starts in the next microtask.
+ */
 class Groups<Waiting extends Call<unknown, never>> {
-  readonly #runningMax: number;
+  readonly #clock: Clock | undefined;
   readonly #run: (group: readonly Waiting[]) => Promise<void>;
-  readonly #running = new Set<Promise<void>>();
+  #running: Promise<void> | undefined;
   readonly waiting: Waiting[] = [];
   waitingBytes = 0;
-  #startDue = false;
 
-  constructor(runningMax: number, run: (group: readonly Waiting[]) => Promise<void>) {
-    this.#runningMax = runningMax;
+  constructor(clock: Clock | undefined, run: (group: readonly Waiting[]) => Promise<void>) {
+    this.#clock = clock;
     this.#run = run;
   }
 
   add(call: Waiting): void {
     this.waiting.push(call);
     this.waitingBytes += call.bytes;
-    if (this.#startDue) return;
-    this.#startDue = true;
-    void Promise.resolve().then(() => {
-      this.#startDue = false;
-      this.#start();
-    });
+    this.#running ??= this.#runNext();
   }
 
   /** Resolves when the calls that were added so far have ended. */
   async ended(): Promise<void> {
     const last = this.waiting.at(-1);
-    while (last !== undefined && this.waiting.includes(last)) await Promise.all(this.#running);
-    await Promise.all(this.#running);
+    while (last !== undefined && this.waiting.includes(last)) await this.#running;
+    await this.#running;
   }
 
-  #start(): void {
-    while (this.#running.size < this.#runningMax && this.waiting.length > 0) {
-      let count = 0;
-      let items = 0;
-      let bytes = 0;
-      for (const call of this.waiting) {
-        const isFull = items + call.items.length > GROUP_ITEMS_MAX || bytes + call.bytes > GROUP_BYTES_MAX;
-        if (count > 0 && isFull) break;
-        count++;
-        items += call.items.length;
-        bytes += call.bytes;
-      }
-      this.waitingBytes -= bytes;
-      const running = this.#run(this.waiting.splice(0, count)).finally(() => {
-        this.#running.delete(running);
-        this.#start();
-      });
-      this.#running.add(running);
+  async #runNext(): Promise<void> {
+    await Promise.resolve();
+    let count = 0;
+    let items = 0;
+    let bytes = 0;
+    for (const call of this.waiting) {
+      const isFull = items + call.items.length > GROUP_ITEMS_MAX || bytes + call.bytes > GROUP_BYTES_MAX;
+      if (count > 0 && isFull) break;
+      count++;
+      items += call.items.length;
+      bytes += call.bytes;
+    }
+    this.waitingBytes -= bytes;
+    try {
+      await this.#run(this.waiting.splice(0, count));
+      // Under load, the messages that have arrived meanwhile add their calls to the next group.
+      if (count > 1) await this.#clock?.nextTask?.();
+    } finally {
+      this.#running = this.waiting.length > 0 ? this.#runNext() : undefined;
     }
   }
 }
 
 export class GroupCommit implements Storage {
   readonly #storage: Storage;
-  readonly #clock: Clock | undefined;
   /** Adds the changed sums of Merkle leaves to each transaction, as one row. */
   readonly #journal: LeafJournal;
-  readonly #commits = new Groups<Commit>(TRANSACTIONS_MAX, (group) => this.#commit(group));
-  readonly #reads = new Groups<Read>(READ_GROUPS_MAX, (group) => this.#read(group));
+  readonly #commits: Groups<Commit>;
+  readonly #reads: Groups<Read>;
   #closing: Promise<void> | undefined;
 
   constructor(storage: Storage, clock?: Clock) {
-    this.#clock = clock;
+    this.#commits = new Groups(clock, (group) => this.#commit(group));
+    this.#reads = new Groups(clock, (group) => this.#read(group));
     this.#storage = storage;
     this.#journal = new LeafJournal(storage);
   }
@@ -211,8 +206,6 @@ export class GroupCommit implements Storage {
       failure = asError(error);
     }
     for (const { ended } of group) ended(failure);
-    // Under load, the messages that have arrived meanwhile add their commits to the next group.
-    if (group.length + this.#commits.waiting.length > 1) await this.#clock?.nextTask?.();
   }
 
   async #read(group: readonly Read[]): Promise<void> {
