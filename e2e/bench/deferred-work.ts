@@ -1,5 +1,6 @@
 /** In a tab: looks at Tabring's journal, and has it folded between rounds. */
 
+import { rowRange } from "../../src/browser/indexeddb-storage.ts";
 import { JOURNAL_LIMITS } from "../../src/driver/journal.ts";
 import type { Store } from "../../src/index.ts";
 
@@ -12,7 +13,7 @@ function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
   });
 }
 
-/** The number of the oldest or the newest row; 0 if there is none. */
+/** The key of the oldest or the newest row; 0 if there is none. */
 export async function journalRow(which: "oldest" | "newest"): Promise<number> {
   for (const { name = "" } of await indexedDB.databases()) {
     if (!name.startsWith("tabring/")) continue;
@@ -21,9 +22,7 @@ export async function journalRow(which: "oldest" | "newest"): Promise<number> {
       if (!database.objectStoreNames.contains("journal")) continue;
       const rows = database.transaction("journal").objectStore("journal");
       // Row 0 only reserves room.
-      const cursor = await resultOf(
-        rows.openKeyCursor(IDBKeyRange.lowerBound(1), which === "oldest" ? "next" : "prev"),
-      );
+      const cursor = await resultOf(rows.openKeyCursor(rowRange(1, Infinity), which === "oldest" ? "next" : "prev"));
       return Number(cursor?.key ?? 0);
     } finally {
       database.close();

@@ -202,7 +202,7 @@ function storesOf(items: readonly StorageRead[]): StoreName[] {
   return STORE_NAMES.filter((name) => items.some(({ store }) => store === name));
 }
 
-function rowRange(first: number, last: number): IDBKeyRange {
+export function rowRange(first: number, last: number): IDBKeyRange {
   return IDBKeyRange.bound(first * PIECES_MAX, (last + 1) * PIECES_MAX - 1);
 }
 

@@ -76,7 +76,7 @@ async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
   const loadedRows = await job.tabs.all("journalRow", "newest");
   for (let round = 1; round <= SETTLING_ROUNDS_MAX; round++) {
     const requests = requestsIn(await play(job, "tabring", setting, 20_000 + round, SETTLING_ROUND_MS));
-    job.progress(`tabring, until its journal is in a steady state: ${(requests * 1_000) / SETTLING_ROUND_MS}/s`);
+    job.progress(`tabring, until its journal is steady: ${Math.round((requests * 1_000) / SETTLING_ROUND_MS)}/s`);
     if ((await job.tabs.all("journalRow", "oldest")).every((row, tab) => row > loadedRows[tab]!)) return;
   }
   throw new Error("The journal has not folded the loaded keys within three minutes.");
