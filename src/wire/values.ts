@@ -190,12 +190,21 @@ function readSibling(decoder: Decoder, covering: Clock): Sibling {
   return { dots: kept, operation, at, value: content, checksum };
 }
 
+/** A put writes the same set for the disk and for each peer, one after the other. Larger ones are mostly values. */
+const lastSetRoom = new Uint8Array(16_384);
+let lastSet: { readonly set: DvvSet; readonly bytes: Uint8Array } | undefined;
+
 /** clock sibling*, operations ascending; the clock covers every dot, and no two siblings share one */
 export const dvvSet: PlainField<DvvSet> = {
   write(encoder, set) {
+    if (set === lastSet?.set) return writeRaw(encoder, lastSet.bytes);
+    const start = encoder.at;
     clock.write(encoder, set.clock);
     writeCount(encoder, set.siblings.length);
     for (const sibling of set.siblings) writeSibling(encoder, sibling);
+    if (encoder.at - start > lastSetRoom.length) return;
+    lastSetRoom.set(encoder.bytes.subarray(start, encoder.at));
+    lastSet = { set, bytes: lastSetRoom.subarray(0, encoder.at - start) };
   },
   read(decoder) {
     enter("set");
