@@ -35,8 +35,8 @@
     if (leg.lostBy !== undefined) return `lost: ${leg.lostBy}`;
     if (leg.replyLostBy !== undefined) return `its answer was lost: ${leg.replyLostBy}`;
     const late = leg.isLate ? ", too late to count" : "";
+    const said = leg.outcome === "same" ? "same version, no value sent," : leg.outcome;
     if (leg.repliedAt !== undefined)
-      const said = leg.outcome === "same" ? "same version, no value sent," : leg.outcome;
       return `${said ?? "answered"} after ${spanWords(leg.repliedAt - leg.sentAt)}${late}`;
     if (leg.replySentAt !== undefined) return "its answer is on the way";
     return leg.arrivedAt === undefined ? "on its way" : "no answer yet";
