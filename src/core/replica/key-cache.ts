@@ -1,9 +1,11 @@
 /**
  * What the replica has in memory of each key: its record, its hints, and the reads and writes under way.
  * `replica.ts` changes the states; this file says which of them are forgotten, least recently used first. A key
- * that is being read or written is never forgotten.
+ * that is being read or written is never forgotten. The digest of a forgotten record stays longer: it takes a
+ * thirtieth of the memory, and is enough to answer "same".
  *
- * Limits: `cachedRecordsMax` keys and `cachedBytesMax` bytes of values, plus what is being read or written.
+ * Limits: `cachedRecordsMax` keys and `cachedBytesMax` bytes of values, plus what is being read or written;
+ * four times as many digests.
  */
 
 import { positionOf } from "../ring/address.ts";
@@ -57,6 +59,9 @@ export class KeyCache<Work> {
   #oldest: KeyState<Work> | undefined;
   #newest: KeyState<Work> | undefined;
   #bytes = 0;
+  /** When the first is full, it replaces the second. */
+  #digests = new Map<Key, Digest>();
+  #olderDigests = new Map<Key, Digest>();
 
   constructor(limits: Pick<Config, "cachedRecordsMax" | "cachedBytesMax">) {
     this.#limits = limits;
@@ -71,12 +76,23 @@ export class KeyCache<Work> {
   }
 
   get memory(): unknown {
-    return this.all().map(({ older: _, newer: __, ...state }) => state);
+    return [this.all().map(({ older: _, newer: __, ...state }) => state), this.#digests, this.#olderDigests];
   }
 
   /** Does not count as a use. */
   get(key: Key): KeyState<Work> | undefined {
     return this.#states.get(key);
+  }
+
+  /** The digest of a record that was forgotten for lack of room. Its key has no state and no hints. */
+  digestOf(key: Key): Digest | undefined {
+    return this.#digests.get(key) ?? this.#olderDigests.get(key);
+  }
+
+  /** The disk may not have what they say. */
+  forgetDigests(): void {
+    this.#digests.clear();
+    this.#olderDigests.clear();
   }
 
   /** Least recently used first. */
@@ -97,6 +113,7 @@ export class KeyCache<Work> {
 
   /** A new state, whose work waits for the disk. */
   add(key: Key): KeyState<Work> {
+    if (!this.#digests.delete(key)) this.#olderDigests.delete(key);
     const state: KeyState<Work> = {
       key,
       position: positionOf(key),
@@ -140,9 +157,18 @@ export class KeyCache<Work> {
     let state = this.#oldest;
     while (state !== undefined && (this.#states.size > cachedRecordsMax || this.#bytes > cachedBytesMax)) {
       const { newer } = state;
-      if (state.waiting === undefined && state.storesUnderWay === 0) this.forget(state);
+      if (state.waiting === undefined && state.storesUnderWay === 0) this.#evict(state);
       state = newer;
     }
+  }
+
+  #evict(state: KeyState<Work>): void {
+    this.forget(state);
+    const digestsMax = 2 * this.#limits.cachedRecordsMax;
+    if (state.digest <= 0 || state.hints !== undefined || digestsMax === 0) return;
+    if (this.#digests.set(state.key, state.digest).size < digestsMax) return;
+    this.#olderDigests = this.#digests;
+    this.#digests = new Map();
   }
 
   #link(state: KeyState<Work>): void {

@@ -483,6 +483,26 @@ test('a peer that has the record is told "same", but not once a hint adds to it'
 });
 
 test.each([
+  ["it is written", (replica: Replica) => replica.mint(key, write(2), 0, "record", origin(2))],
+  ["the scrub finds damage", (replica: Replica) => replica.mendDamaged(key)],
+  ["a leaf's sum was wrong", (replica: Replica) => replica.reread(0)],
+])('a forgotten record is "same" without the disk until %s', (_, change) => {
+  const fixture = new Fixture({ cachedRecordsMax: 1 });
+  const has = recordDigest(key, foreign(1));
+  const peer: Origin = { kind: "peer", from: other, epoch: 1, request: 1, until: 1, ring: 0, hints: undefined, has };
+  for (const each of [key, "next" as Key]) {
+    fixture.replica.merge(each, foreign(1), "write", origin(1));
+    fixture.settle();
+  }
+  expect(fixture.replica.peek(key)).toEqual({ set: undefined, digest: has });
+  fixture.replica.read(key, peer);
+  expect(fixture.take()).toEqual(["stored", "stored", "read:same"]);
+  change(fixture.replica);
+  fixture.replica.read(key, peer);
+  expect(fixture.take()).toEqual([]);
+});
+
+test.each([
   ["soon", [{ kind: "store", writes: [], durability: "strict" }]],
   ["strict", []],
 ] as const)('a write with "soon" and a later one with "%s" cost one flush together', (later, flushes) => {

@@ -60,7 +60,8 @@ type Work =
 type State = KeyState<Work>;
 
 export interface KnownVersion {
-  readonly set: DvvSet;
+  /** Undefined if only the disk has it. */
+  readonly set: DvvSet | undefined;
   readonly digest: Digest;
 }
 
@@ -139,12 +140,16 @@ export class Replica {
 
   /** Completes with "read": the record joined with all hints of the key. */
   read(key: Key, origin: Origin): void {
-    this.#enter(key, { kind: "read", origin });
+    if (origin.kind === "peer" && origin.has !== undefined && origin.has === this.#keys.digestOf(key))
+      this.#env.complete({ kind: "read", origin, key, outcome: "same", set: EMPTY });
+    else this.#enter(key, { kind: "read", origin });
   }
 
-  /** What `read` would find, if that is in memory. */
+  /** What `read` would find, as far as that is in memory. */
   peek(key: Key): KnownVersion | undefined {
     const state = this.#keys.get(key);
+    const digest = state === undefined ? this.#keys.digestOf(key) : undefined;
+    if (digest !== undefined) return { set: undefined, digest };
     if (state === undefined || state.waiting !== undefined || state.damaged) return undefined;
     const set = known(state);
     return set === EMPTY ? undefined : { set, digest: digestOf(state, set) };
@@ -225,6 +230,7 @@ export class Replica {
 
   /** The record was found damaged on the disk. Stores it again if a sound one is in memory. Completes with nothing. */
   mendDamaged(key: Key): void {
+    this.#keys.forgetDigests();
     const state = this.#keys.get(key);
     if (state?.waiting === undefined && state?.record !== undefined)
       this.#write(state, "record", state.record, undefined, "relaxed");
@@ -259,6 +265,7 @@ export class Replica {
    * needed. The forest already counts what is on the disk, and no store of a record in this leaf is under way.
    */
   reread(leaf: Leaf): void {
+    this.#keys.forgetDigests();
     for (const state of this.#keys.all()) {
       if (this.#sums.leafOf(state) !== leaf) continue;
       if (state.waiting === undefined && state.storesUnderWay === 0) {

@@ -1,7 +1,16 @@
 /** Which answers make a get, while quorum members change, refuse or are slow. Node 1 coordinates. */
 
 import { describe, expect, test } from "vitest";
-import { CoordinatorFixture, getReply, heldBy, keyIn, nodesNamed, recordOf } from "../testing/coordinator-fixture.ts";
+import { recordDigest } from "../repair/merkle-forest.ts";
+import {
+  CoordinatorFixture,
+  KEY,
+  getReply,
+  heldBy,
+  keyIn,
+  nodesNamed,
+  recordOf,
+} from "../testing/coordinator-fixture.ts";
 import { sync } from "../replica/dvvset.ts";
 import { type ViewOptions, nodeNamed } from "../testing/stub-environment.ts";
 
@@ -362,6 +371,31 @@ describe('the reply "same"', () => {
     fixture.replyGet(2, { outcome: "same" }).replyGet(3, { set: two }).ownRead(both);
     expect(fixture.result).toMatchObject({ outcome: "got", set: both });
     expect(fixture.repaired.map(({ node }) => node)).toEqual([2, 3]);
+  });
+
+  function beforeOwnRead(): CoordinatorFixture {
+    const fixture = new CoordinatorFixture();
+    fixture.inMemory = { set: undefined, digest: recordDigest(KEY, one) };
+    fixture.get().replyGet(2, { outcome: "same" }).replyGet(3, { outcome: "same" });
+    expect(fixture.answers).toEqual([]);
+    return fixture;
+  }
+
+  test("waits for the coordinator's disk if only the digest was in memory", () => {
+    const fixture = beforeOwnRead().ownRead(one);
+    expect(fixture.result).toMatchObject({ outcome: "got", set: one });
+    expect(fixture.repaired).toEqual([]);
+  });
+
+  test.each([
+    ["has lost the record", (fixture: CoordinatorFixture) => fixture.ownRead()],
+    ["is slow", (fixture: CoordinatorFixture) => fixture.pass(400)],
+  ])("is asked again for the value if the coordinator's disk %s", (_, fault) => {
+    const fixture = fault(beforeOwnRead());
+    expect(fixture.answers).toEqual([]);
+    expect(fixture.asked(2)?.message).toMatchObject({ has: undefined });
+    fixture.replyGet(2, { set: one }).replyGet(3, { set: one });
+    expect(fixture.result).toMatchObject({ outcome: "got", set: one });
   });
 
   test("does not count if no digest was sent", () => {

@@ -16,6 +16,7 @@ import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts"
 import type { ReplicaGetReply, RequestFailure, RequestReport } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import type { Quorum } from "./request-quorum.ts";
+import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type { KnownVersion, Replica } from "../replica/replica.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
@@ -33,7 +34,9 @@ interface Get {
   readonly deadline: Millis;
   timer: Timer | undefined;
   /** What this node had at the start. The reply "same" stands for this, whatever has been written here since. */
-  readonly had: KnownVersion | undefined;
+  had: KnownVersion | undefined;
+  /** Replies "same" that wait until this node has read from its disk what they stand for. */
+  readonly held: [from: NodeId, reply: ReplicaGetReply][];
   readonly r: number;
   readonly n: number;
   readonly tally: Tally;
@@ -54,7 +57,7 @@ interface Get {
    * acknowledged. So a hedge saves a round trip when a member is given up; it never makes the quorum smaller.
    */
   readonly reserve: Map<NodeId, boolean>;
-  readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis }>;
+  readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis; readonly has: Digest | undefined }>;
   /** The record of each node that has replied; empty for one whose disk failed or whose record is damaged. */
   readonly replies: Map<NodeId, DvvSet>;
   merged: DvvSet;
@@ -125,6 +128,7 @@ export class GetCoordinator {
       deadline: now + timeoutMs,
       timer: undefined,
       had: this.#replica.peek(key),
+      held: [],
       r,
       n,
       tally: new Tally(quorumOf(r, n, list.counted.length)),
@@ -170,19 +174,40 @@ export class GetCoordinator {
     const { self } = this.#env;
     const isOwner = this.#env.listOf(get.key)?.owners.includes(self) === true;
     this.#take(get, self, completion.outcome, isOwner, completion.set);
+    this.#release(get, completion.set);
   }
 
-  onReply(from: NodeId, { request, outcome, owner, set, counted }: ReplicaGetReply): void {
+  /** Takes the replies that waited for this node's disk. Unless it has read what they stand for, they are asked again. */
+  #release(get: Get, set: DvvSet): void {
+    if (get.had === undefined || get.had.set !== undefined) return;
+    const { digest } = get.had;
+    get.had = recordDigest(get.key, set) === digest ? { set, digest } : undefined;
+    for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
+  }
+
+  onReply(from: NodeId, reply: ReplicaGetReply): void {
+    const { request, outcome, owner, set, counted } = reply;
     const get = this.#bySent.get(request);
     const sent = get?.sent.get(request);
     if (get === undefined || sent?.node !== from) return;
+    if (outcome === "same" && get.had !== undefined && get.had.set === undefined && get.ownReads > 0) {
+      if (!get.held.some(([, each]) => each.request === request)) get.held.push([from, reply]);
+      return;
+    }
     this.#hedging.record("replica-get", this.#env.now - sent.at);
     get.sent.delete(request);
     this.#bySent.delete(request);
     // The replica may name quorum members that this node does not know.
     if (!get.answered) this.#extend(get, counted);
     if (outcome !== "same") this.#take(get, from, outcome, owner, set ?? EMPTY);
-    else this.#take(get, from, get.had === undefined ? "failed" : "found", owner, get.had?.set ?? EMPTY);
+    else if (get.had?.set !== undefined) this.#take(get, from, "found", owner, get.had.set);
+    else if (sent.has === undefined || !this.#askForValue(get, from)) this.#take(get, from, "failed", owner, EMPTY);
+  }
+
+  #askForValue(get: Get, node: NodeId): boolean {
+    get.had = undefined;
+    get.asked.delete(node);
+    return this.#askQuietly(get, node);
   }
 
   onPeerDown(peer: NodeId): void {
@@ -237,6 +262,7 @@ export class GetCoordinator {
 
   onSlow(request: RequestId): void {
     const get = this.#gets.get(request);
+    if (get !== undefined) this.#release(get, EMPTY);
     if (get === undefined || get.answered) return;
     const slowAt = get.startedAt + this.#env.config.slowReplyMs;
     if (this.#env.now < slowAt) {
@@ -290,7 +316,7 @@ export class GetCoordinator {
     const message = { kind: "replica-get", request, ring: ring.digest, ttlMs, key: get.key, counts, has } as const;
     if (!this.#env.send(node, message, "foreground")) return false;
     get.asked.add(node);
-    get.sent.set(request, { node, at: now });
+    get.sent.set(request, { node, at: now, has });
     this.#bySent.set(request, get);
     return true;
   }

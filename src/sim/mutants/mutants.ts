@@ -628,8 +628,16 @@ export const mutants = mutantsIn<Mutant>({
       bug: '"Same" stands for what the coordinator has when the reply arrives.',
       caughtBy: ["scenario"],
       scenario: "same-as-at-the-start",
-      find: "get.had?.set ?? EMPTY",
-      replace: "this.#replica.peek(get.key)?.set ?? EMPTY",
+      find: "owner, get.had.set)",
+      replace: "owner, this.#replica.peek(get.key)?.set ?? EMPTY)",
+    },
+  },
+  "core/replica/key-cache.ts": {
+    "digest-outlives-a-write": {
+      trap: "A read misses an acknowledged write.",
+      bug: "The digest of a forgotten record stays when its key is written again.",
+      caughtBy: ["same"],
+      find: "if (!this.#digests.delete(key)) this.#olderDigests.delete(key);",
     },
   },
   "core/handoff/hinted-handoff.ts": {
