@@ -71,15 +71,18 @@ export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
       await printProfile(job, titleOf(row), () => play(job, "tabring", row, 50 + i, 2 * plan.roundMs));
 }
 
-/** Goes on until the journal has only rows of this load, and folds them as fast as they come. */
+/** Plays from an empty journal until the first rows of this load are folded. From then on, folds go with the load. */
 async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
-  const loadedRows = await job.tabs.all("journalRow", "newest");
+  // Otherwise the rounds would pay for folding the loaded keys.
+  await job.tabs.rest();
+  await play(job, "tabring", setting, 20_000, job.plan.roundMs);
+  const firstRows = await job.tabs.all("journalRow", "newest");
   for (let round = 1; round <= SETTLING_ROUNDS_MAX; round++) {
     const requests = requestsIn(await play(job, "tabring", setting, 20_000 + round, SETTLING_ROUND_MS));
     job.progress(`tabring, until its journal is steady: ${Math.round((requests * 1_000) / SETTLING_ROUND_MS)}/s`);
-    if ((await job.tabs.all("journalRow", "oldest")).every((row, tab) => row > loadedRows[tab]!)) return;
+    if ((await job.tabs.all("journalRow", "oldest")).every((row, tab) => row > firstRows[tab]!)) return;
   }
-  throw new Error("The journal has not folded the loaded keys within three minutes.");
+  throw new Error("The journal has not begun to fold within three minutes.");
 }
 
 /**
