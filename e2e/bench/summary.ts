@@ -100,6 +100,7 @@ export function summaryOf(all: readonly Measurement[]): string {
 }
 
 export function conditionsOf(all: readonly Measurement[]): string {
+  if (all.length === 0) return "";
   const each = (text: (measurement: Measurement) => string | undefined): string[] => [
     ...new Set(all.flatMap((one) => text(one) ?? [])),
   ];
