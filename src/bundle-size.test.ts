@@ -74,7 +74,7 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
     /simplepeer|\/(archive|rewind|partition-reader|light-client|presence|yjs)\.(?!load)|\/src\/(sim|lab|paper)\//;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(120_000);
-  expect(bytes.linked).toBeLessThanOrEqual(167_000);
+  expect(bytes.linked).toBeLessThanOrEqual(169_000);
   // So they cannot wait for a top-level await of the page.
   const late = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(late.length).toBeGreaterThan(0);

@@ -177,7 +177,7 @@ export class GetCoordinator {
     this.#release(get, completion.set);
   }
 
-  /** Takes the replies that waited for this node's disk. Unless it has read what they stand for, they are asked again. */
+  /** Takes the replies that waited for the disk. If it has read something else, their senders are asked again. */
   #release(get: Get, set: DvvSet): void {
     if (get.had === undefined || get.had.set !== undefined) return;
     const { digest } = get.had;
