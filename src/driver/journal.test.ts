@@ -87,15 +87,23 @@ describe("folding", () => {
     expect(disk.behind.bytes).toBe(0);
   });
 
-  test("folds keep to the rate that the node admits", async () => {
+  test("folds of a large journal keep to the rate that the node admits", async () => {
+    const { disk, clock, admission, write } = await opened({ foldWrites: 1, foldAboveBytes: 0 });
+    admission.perSecond = 20;
+    for (let i = 0; i < 50; i++) await write(put(`k${i}`, "x"));
+    await clock.pass(500);
+    expect(disk.rows.size).toBe(39);
+  });
+
+  test("rows that are only old are folded once a second while the node is busy, and all when it is idle", async () => {
     const { disk, clock, admission, write, fold } = await opened({ foldWrites: 1 });
     admission.perSecond = 20;
     for (let i = 0; i < 50; i++) await write(put(`k${i}`, "x"));
     await fold();
-    await clock.pass(500);
-    expect(disk.rows.size).toBe(39);
+    await clock.pass(3_000);
+    expect(disk.rows.size).toBe(46);
     admission.perSecond = Infinity;
-    await clock.pass(50);
+    await clock.pass(1_000);
     expect(disk.rows.size).toBe(0);
   });
 

@@ -80,6 +80,8 @@ export class Journal implements Storage {
   #folding: Promise<void> | undefined;
   #slicesPerSecond = (): number => Infinity;
   #pausedUntil = 0;
+  /** While the node is busy, age alone starts one fold a second: each costs as much as a hundred requests. */
+  #restsUntil = 0;
   #armedFor = Infinity;
   #cancelTimer: (() => void) | undefined;
 
@@ -222,7 +224,7 @@ export class Journal implements Storage {
     const { foldAboveBytes, foldBytes } = this.#limits;
     const isUrgent =
       this.#isFull || this.#weight > Math.min(foldAboveBytes, WEIGHT_FACTOR * (this.#index.weight + foldBytes));
-    const at = Math.max(this.#pausedUntil, isUrgent ? 0 : oldest.dueAt);
+    const at = Math.max(this.#pausedUntil, isUrgent ? 0 : Math.max(oldest.dueAt, this.#restsUntil));
     const delayMs = at - this.#clock.now();
     if (delayMs <= 0) this.#fold().catch(() => undefined);
     else if (at < this.#armedFor) {
@@ -240,6 +242,7 @@ export class Journal implements Storage {
     const ended = (pauseMs: number): void => {
       this.#folding = undefined;
       this.#pausedUntil = this.#clock.now() + pauseMs;
+      this.#restsUntil = pauseMs > 0 ? this.#clock.now() + FOLD_AGAIN_MS : 0;
       this.#schedule();
     };
     return (this.#folding ??= this.#foldOldest().then(
