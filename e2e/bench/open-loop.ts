@@ -8,7 +8,7 @@ import { type Mix, type Sample, type System, requestsOf } from "./closed-loop.ts
 import { percentile, sum } from "./figures.ts";
 import { WrongItemError } from "./items.ts";
 
-/** How long after the end of a round answers still count. */
+/** How long after the last request of a round answers still count. */
 const DRAIN_MS = 6_000;
 /** A tab that is behind lets the system work after this many requests. */
 const BURST_MAX = 1_024;
@@ -20,6 +20,8 @@ export interface OpenRound extends Mix {
 
 export interface OpenSample extends Sample {
   readonly asked: { readonly gets: number; readonly puts: number };
+  /** Milliseconds from call to answer, of the requests that were accepted in the last third of the round. */
+  readonly lastCalls: readonly number[];
   /** By the code of the error, or "unanswered". */
   readonly misses: Readonly<Record<string, number>>;
 }
@@ -33,12 +35,13 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
   const request = requestsOf(system, round);
   const random = Prng.fromNumber(round.seed).fork();
   const gapMs = (): number => (-Math.log(1 - random.uint32() / 2 ** 32) * 1_000) / round.perSecond;
-  const latencies = { gets: [] as number[], puts: [] as number[] };
+  const latencies = { gets: [] as number[], puts: [] as number[], lastCalls: [] as number[] };
   const asked = { gets: 0, puts: 0 };
   const misses: Record<string, number> = {};
   let wrong: Error | undefined;
   let unanswered = 0;
   const send = async (dueAt: number): Promise<void> => {
+    const calledAt = clock.now();
     const { reads, answer } = request();
     const kind = reads ? "gets" : "puts";
     asked[kind]++;
@@ -46,6 +49,7 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
     try {
       await answer;
       latencies[kind].push(clock.now() - dueAt);
+      if (dueAt > endAt - round.durationMs / 3) latencies.lastCalls.push(clock.now() - calledAt);
     } catch (error) {
       if (error instanceof WrongItemError) wrong = error;
       const { code, name } = error as Error & { readonly code?: unknown };
@@ -61,7 +65,7 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
     const until = Math.min(clock.now(), endAt);
     for (let sent = 0; dueAt <= until && sent < BURST_MAX; sent++, dueAt += gapMs()) void send(dueAt);
   }
-  while (unanswered > 0 && clock.now() < endAt + DRAIN_MS) await clock.sleep(5);
+  for (const until = clock.now() + DRAIN_MS; unanswered > 0 && clock.now() < until;) await clock.sleep(5);
   if (wrong !== undefined) throw wrong;
   if (unanswered > 0) misses["unanswered"] = unanswered;
   return { elapsedMs: Math.max(round.durationMs, clock.now() - startedAt), ...latencies, asked, misses };
@@ -73,6 +77,7 @@ export interface OpenFigures {
   readonly p999Ms: number;
   readonly acceptedP50Ms: number;
   readonly acceptedP999Ms: number;
+  readonly lastCallsP99Ms: number;
 }
 
 export function openFiguresOf(samples: readonly OpenSample[]): OpenFigures {
@@ -90,5 +95,9 @@ export function openFiguresOf(samples: readonly OpenSample[]): OpenFigures {
     p999Ms: Math.max(...tails),
     acceptedP50Ms: percentile(accepted, 0.5),
     acceptedP999Ms: percentile(accepted, 0.999),
+    lastCallsP99Ms: percentile(
+      samples.flatMap(({ lastCalls }) => lastCalls),
+      0.99,
+    ),
   };
 }

@@ -114,6 +114,7 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       "answered/s": (row) => row.answeredPerSecond,
       "p99.9 ms": (row) => (Number.isFinite(row.p999Ms) ? row.p999Ms : "missed"),
       "accepted p50 / p99.9": (row) => several(row.acceptedP50Ms, row.acceptedP999Ms),
+      "last third, p99": (row) => row.lastCallsP99Ms,
       hints: (row) => (row.system === "tabring" ? row.hints : undefined),
       misses: ({ misses, requests }) =>
         Object.entries(misses)

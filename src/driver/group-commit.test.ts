@@ -106,7 +106,7 @@ describe("GroupCommit", () => {
   test("a transaction is limited in writes and bytes, but never splits a commit", async () => {
     const { memory, storage } = await opened();
     const many = (count: number): StorageWrite[] => Array.from({ length: count }, (_, i) => put(`k${i}`)[0]!);
-    await Promise.all([storage.commit(many(600)), storage.commit(many(600)), storage.commit(many(3_000))]);
+    await Promise.all([storage.commit(many(2_400)), storage.commit(many(2_400)), storage.commit(many(8_000))]);
     expect(memory.counts.commits).toBe(3);
     const large = (): StorageWrite[] => [{ store: "records", key: "l", value: new Uint8Array(3 * 1_048_576) }];
     await Promise.all([storage.commit(large()), storage.commit(large()), storage.commit(large())]);

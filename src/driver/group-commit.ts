@@ -15,7 +15,7 @@ import { storedBytes } from "./memory-storage.ts";
 import { asError } from "./request-errors.ts";
 
 /** A call is never split, so that a commit stays atomic: a single larger one has a transaction of its own. */
-const GROUP_ITEMS_MAX = 1_024;
+const GROUP_ITEMS_MAX = 4_096;
 const GROUP_BYTES_MAX = 8 * 1_048_576;
 const WAITING_BYTES_MAX = 64 * 1_048_576;
 const WAITING_CALLS_MAX = 65_536;

@@ -101,7 +101,7 @@ export async function* open(job: Job): AsyncGenerator<OpenRow> {
   // Overload, for longer than a request may take.
   yield await roundsAt(
     job,
-    { system: "tabring", drivers: all[0]!, keys, durationMs: 6 * roundMs },
+    { system: "tabring", drivers: all[0]!, keys, durationMs: 12 * roundMs },
     2 * rates.at(-1)!,
   )();
 }

@@ -444,6 +444,15 @@ describe("an owner that is late", () => {
     expect(busy().put().lose(3).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });
 
+  test.each([
+    [0, 1],
+    [16, 0],
+  ])("is still busy at the end of a put, with %i more under way: %i hints", (others, hints) => {
+    const fixture = new CoordinatorFixture(only(3)).put().ownStored().replyPut(2).pass(4_900).replyPut(3);
+    fixture.answers.length = 0;
+    expect(fixture.waitingPuts(others).put().ownStored().replyPut(2).pass(5_000).hints).toHaveLength(hints);
+  });
+
   test("gets a hint at the coordinator only when the put ends, and the failure says so", () => {
     const fixture = new CoordinatorFixture(only(3)).put().ownStored().pass(4_999);
     expect([fixture.hints, fixture.flushes]).toEqual([[], 1]);

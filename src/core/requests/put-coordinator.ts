@@ -13,6 +13,7 @@ import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
+import { BACKLOG_MIN } from "../load/backlog.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
 import type { Hedging } from "./hedging.ts";
 import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -526,6 +527,7 @@ export class PutCoordinator {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
         // The write is still in its queue. If it never gets through, anti-entropy brings it.
         if (this.#waitsFor(node, true)) continue;
+        if (this.#puts.size >= BACKLOG_MIN && this.#busy.has(node, this.#env.now)) continue;
         this.#keepHint(put, node, put.set);
       }
     for (const request of [...put.sent.keys()]) this.#forgetSent(put, request);

@@ -170,6 +170,13 @@ export class CoordinatorFixture {
     return this;
   }
 
+  /** Starts further puts, which wait for this node's disk for an hour. */
+  waitingPuts(count: number): this {
+    for (let i = 1; i <= count; i++)
+      this.puts.start(REQUEST + 1_000 + i, KEY, WRITE, this.#list, { n: 3, replicas: 2, owners: 0 }, 3_600_000);
+    return this;
+  }
+
   /** Starts a get, by default with R = 2. */
   get(quorum: Partial<Quorum> = {}, key = KEY): this {
     this.#key = key;
