@@ -6,7 +6,7 @@ import { utf8Decode, utf8Encode } from "./base/bytes.ts";
 import { parametersFrom } from "./core/protocol/config.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
-import { MemoryStorage } from "./driver/memory-storage.ts";
+import { MemoryDisk, MemoryStorage } from "./driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { TabringStore } from "./store.ts";
 import type { StoreParts, StoreTransport } from "./store-parts.ts";
@@ -76,6 +76,16 @@ describe("a tab that is told to found", () => {
     expect(store.status.members).toBe(1);
     await clock.during(store.put("k", utf8Encode("v")));
     expect(await valuesOf(store, "k")).toEqual(["v"]);
+  });
+
+  test("can be used at once when it is opened again", async () => {
+    const disk = new MemoryDisk();
+    for (const key of ["today", "tomorrow"]) {
+      const { store, opened } = tab(1, { storage: new MemoryStorage({ disk }) });
+      await opened;
+      await expect(clock.during(store.put(key, utf8Encode("v")))).resolves.toMatchObject({ siblings: 1 });
+      await store.close();
+    }
   });
 
   test("joins a cluster that exists, and reads its data as soon as it is ready", async () => {

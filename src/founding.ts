@@ -22,6 +22,7 @@ const UNKNOWING_MS: Millis = 1_000;
 const LOOK_MS: Millis = 100;
 /** Another tab of this browser is founding, or has data of the cluster. */
 const CLAIM_AGAIN_MS: Millis = 2_000;
+const DISK_MS: Millis = 2_000;
 
 type Situation = "nobody" | "no-server" | "unknowing" | "unheard";
 
@@ -45,7 +46,7 @@ export class Founding {
   async start(): Promise<void> {
     while (!this.#isOver()) {
       const waitMs = await this.#look();
-      if (waitMs === 0) return;
+      if (waitMs === 0) break;
       const slept = this.#sleep(waitMs);
       if (this.#situation !== "no-server" || waitMs === CLAIM_AGAIN_MS) {
         // The caller does not wait for other nodes.
@@ -54,6 +55,9 @@ export class Founding {
       }
       await slept;
     }
+    // The caller may write at once, so the node must be past its start, unless its disk hangs.
+    if (!this.#ended) await Promise.race([this.#host.driver().started, this.#sleep(DISK_MS)]);
+    this.#cancel();
   }
 
   /** A second call does nothing. */

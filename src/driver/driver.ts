@@ -113,6 +113,9 @@ export class Driver {
   readonly #gathered: Happening[] = [];
   #node: MemberNode | LightClient | undefined;
   #closed = false;
+  #onStarted = (): void => undefined;
+  /** Resolves when the node has read what it needs of its disk, and has stored its start. */
+  readonly started: Promise<void> = new Promise((resolve) => (this.#onStarted = resolve));
   #at: Millis = 0;
   #cancelTimer: (() => void) | undefined;
   #armedFor: Millis = Infinity;
@@ -456,6 +459,7 @@ export class Driver {
       case "departed":
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":
+        if (effect.note.what === "phase") this.#onStarted();
         if (effect.note.what === "parameters-differ") this.#onStranger(effect.note.peer, effect.note.difference);
         return this.#options.onNote?.(effect.note, this.#at);
       default:

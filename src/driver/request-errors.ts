@@ -19,6 +19,7 @@ import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
 import { getQuorum, putQuorum, unansweredReport } from "../core/requests/request-quorum.ts";
 
 const NOT_MET = "This node has not met its cluster yet. Nothing was sent. Wait until it is a member (`ready()`).";
+const STARTING = "This node is still opening its storage. Nothing was sent. Wait for it (`ready()`).";
 const MOVING =
   "The key is moving to other nodes, and none of the nodes that were asked may answer for it yet. " +
   "Nothing was changed. Retry in a moment.";
@@ -54,7 +55,8 @@ export function requestError(
     case "too-many-siblings":
       return new TooManySiblingsError(failure.siblings);
     case "not-ready":
-      return new NotReadyError(view === undefined ? NOT_MET : MOVING);
+      if (view === undefined) return new NotReadyError(NOT_MET);
+      return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);
     case "overloaded":
       return new OverloadedError();
     case "storage":
