@@ -186,6 +186,8 @@ describe("docs/design.md names the steps that the code takes", () => {
 
   test("of a get, and of the repair that follows it", async () => {
     const rows = rowsBelow("## The way of a get", text);
+    // Replies that come together share a step, which ends before the caller has its answer.
+    cluster.stores[2]!.faults.addLatency(5);
     const steps = await follow((signal) => cluster.stores[0]!.get("carts/ada", { signal }));
     expect(rows.length).toBeGreaterThan(5);
     expect(staleRows(rows, steps).join("\n\n")).toBe("");

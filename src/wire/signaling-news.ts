@@ -31,6 +31,9 @@ const iceServers = list(16, iceServer);
 const address = where(text(1, CHARACTERS_MAX, /^wss?:\/\/[^\s#]+$/), isUrl);
 const news = object({ iceServers, servers: list(SERVERS_MAX, object({ node, address })) });
 
+/** Every host has it, and it only computes. */
+declare const URL: new (text: string) => { readonly host: string };
+
 /** Older browsers lack `URL.canParse`. */
 function isUrl(given: string): boolean {
   try {

@@ -14,7 +14,8 @@ import {
 } from "./latencies.ts";
 
 const DAY_MS = 60_000;
-const [waved, even, quarter] = worlds.map((world) => serveDays(1, world, 1, DAY_MS));
+// A quarter of the load needs a longer day for as many samples.
+const [waved, even, quarter] = worlds.map((world, i) => serveDays(1, world, 1, (i === 2 ? 4 : 1) * DAY_MS));
 const nights = HOURS.slice(0, PART_HOURS);
 const noons = HOURS.slice(3 * PART_HOURS, 4 * PART_HOURS);
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, each) => all + each, 0);
@@ -76,8 +77,9 @@ test("the same hours of several days are merged", () => {
 });
 
 test("the same seed gives the same figures, and another seed gives others", () => {
-  expect(serveDays(1, "a quarter of the load", 1, DAY_MS)).toEqual(quarter);
-  expect(serveDays(2, "a quarter of the load", 1, DAY_MS)).not.toEqual(quarter);
+  const first = serveDays(1, "a quarter of the load", 1, DAY_MS);
+  expect(serveDays(1, "a quarter of the load", 1, DAY_MS)).toEqual(first);
+  expect(serveDays(2, "a quarter of the load", 1, DAY_MS)).not.toEqual(first);
   const told = formatLatencies({
     seed: 1,
     dayMs: DAY_MS,

@@ -498,6 +498,12 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/replica/key-cache.ts": {
+    "digest-outlives-a-write": {
+      trap: "A read misses an acknowledged write.",
+      bug: "The digest of a forgotten record stays when its key is written again.",
+      caughtBy: ["same"],
+      find: "if (!this.#digests.delete(key)) this.#olderDigests.delete(key);",
+    },
     "forgotten-while-writing": {
       trap: "A write is based on an outdated record and destroys the newer one.",
       bug: "A key leaves the memory during a write, and is read back as it was before.",
@@ -630,14 +636,6 @@ export const mutants = mutantsIn<Mutant>({
       scenario: "same-as-at-the-start",
       find: "owner, get.had.set)",
       replace: "owner, this.#replica.peek(get.key)?.set ?? EMPTY)",
-    },
-  },
-  "core/replica/key-cache.ts": {
-    "digest-outlives-a-write": {
-      trap: "A read misses an acknowledged write.",
-      bug: "The digest of a forgotten record stays when its key is written again.",
-      caughtBy: ["same"],
-      find: "if (!this.#digests.delete(key)) this.#olderDigests.delete(key);",
     },
   },
   "core/handoff/hinted-handoff.ts": {
