@@ -43,7 +43,7 @@ export interface PutOptions {
   /**
    * How many of the nodes must have flushed the write to their disk, 0 to n, so that it survives a power failure and
    * not only a crash of the tab or the browser. With 1 or more, all replicas flush it. With 0, the default, one replica
-   * flushes it too, but the request does not wait for that (paper, section 6.1).
+   * flushes it within 100 ms, and the request does not wait for that (paper, section 6.1).
    */
   readonly dw?: number;
   /** Time limit of the request in milliseconds; 5,000 by default. */
