@@ -526,8 +526,8 @@ export class PutCoordinator {
       for (const node of put.counted) {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
         // The write is still in its queue. If it never gets through, anti-entropy brings it.
-        if (this.#waitsFor(node, true)) continue;
-        if (this.#puts.size >= BACKLOG_MIN && this.#busy.has(node, this.#env.now)) continue;
+        const isBehind = this.#puts.size >= BACKLOG_MIN && this.#busy.has(node, this.#env.now);
+        if (isBehind || this.#waitsFor(node, true)) continue;
         this.#keepHint(put, node, put.set);
       }
     for (const request of [...put.sent.keys()]) this.#forgetSent(put, request);

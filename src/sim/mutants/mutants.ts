@@ -416,7 +416,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A put that times out in the queues of busy owners leaves hints for them.",
       caughtBy: ["scenario"],
       scenario: "overload-of-three",
-      find: "        if (this.#waitsFor(node, true)) continue;\n",
+      find: "        if (isBehind || this.#waitsFor(node, true)) continue;\n",
     },
   },
   "sim/world/host.ts": {
