@@ -445,10 +445,17 @@ describe("an owner that is late", () => {
   });
 
   test.each([
-    [0, 1],
-    [16, 0],
-  ])("is still busy at the end of a put, with %i more under way: %i hints", (others, hints) => {
-    const fixture = new CoordinatorFixture(only(3)).put().ownStored().replyPut(2).pass(4_900).replyPut(3);
+    { late: 3, byMs: 4_900, others: 0, hints: 1 },
+    { late: 3, byMs: 4_900, others: 16, hints: 0 },
+    { late: 2, byMs: 4_900, others: 16, hints: 0 },
+    { late: 2, byMs: 1, others: 16, hints: 1 },
+  ])("gets $hints hints beside $others puts, if node $late took $byMs ms", ({ late, byMs, others, hints }) => {
+    const fixture = new CoordinatorFixture(only(3))
+      .put()
+      .ownStored()
+      .replyPut(5 - late)
+      .pass(byMs)
+      .replyPut(late);
     fixture.answers.length = 0;
     expect(fixture.waitingPuts(others).put().ownStored().replyPut(2).pass(5_000).hints).toHaveLength(hints);
   });

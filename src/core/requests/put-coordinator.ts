@@ -526,7 +526,8 @@ export class PutCoordinator {
       for (const node of put.counted) {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
         // The write is still in its queue. If it never gets through, anti-entropy brings it.
-        const isBehind = this.#puts.size >= BACKLOG_MIN && this.#busy.has(node, this.#env.now);
+        // It need not count as busy itself: answers that come after the end of their puts are not timed.
+        const isBehind = this.#puts.size >= BACKLOG_MIN && this.#busy.count(this.#env.now) > 0;
         if (isBehind || this.#waitsFor(node, true)) continue;
         this.#keepHint(put, node, put.set);
       }
