@@ -449,6 +449,7 @@ describe("an owner that is late", () => {
     { late: 3, byMs: 4_900, others: 16, hints: 0 },
     { late: 2, byMs: 4_900, others: 16, hints: 0 },
     { late: 2, byMs: 1, others: 16, hints: 1 },
+    { late: 2, byMs: 1, others: 128, hints: 0 },
   ])("gets $hints hints beside $others puts, if node $late took $byMs ms", ({ late, byMs, others, hints }) => {
     const fixture = new CoordinatorFixture(only(3))
       .put()

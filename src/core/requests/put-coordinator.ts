@@ -28,6 +28,8 @@ import type { Timer } from "../protocol/timers.ts";
 /** So many busy nodes, with so many puts under way, mean that the load is the cause and not single nodes. */
 const OVERLOAD_NODES = 3;
 const OVERLOAD_PUTS = 4;
+/** So many puts under way are a queue, even if no answer shows it. */
+const QUEUE_PUTS = 128;
 
 interface Put {
   readonly request: RequestId;
@@ -527,7 +529,7 @@ export class PutCoordinator {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
         // The write is still in its queue. If it never gets through, anti-entropy brings it.
         // It need not count as busy itself: answers that come after the end of their puts are not timed.
-        const isBehind = this.#puts.size >= BACKLOG_MIN && this.#busy.count(this.#env.now) > 0;
+        const isBehind = this.#puts.size >= (this.#busy.count(this.#env.now) > 0 ? BACKLOG_MIN : QUEUE_PUTS);
         if (isBehind || this.#waitsFor(node, true)) continue;
         this.#keepHint(put, node, put.set);
       }
