@@ -7,6 +7,20 @@
 
 import type { Config } from "../protocol/config.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import { BACKLOG_MIN } from "./backlog.ts";
+
+/** Whether so many nodes are late that the load is the cause, and not single nodes. A stand-in would be late too. */
+export function isOverload(underWay: number, lateNodes: number): boolean {
+  return lateNodes >= 3 && underWay >= 4;
+}
+
+/**
+ * Whether the requests under way are a queue, even if no answer shows it. That alone is no overload: one slow owner
+ * makes a queue as well, and a stand-in ends it.
+ */
+export function isQueue(underWay: number, lateNodes: number): boolean {
+  return underWay >= (lateNodes > 0 ? BACKLOG_MIN : 128);
+}
 
 export class BusyNodes {
   readonly #config: Config;

@@ -440,6 +440,15 @@ describe("an owner that is late", () => {
     expect(fixture.pass(400).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });
 
+  test("gets a stand-in that the caller needs if no other node is late, however many puts are under way", () => {
+    const fixture = new CoordinatorFixture().down(4, 5).put().ownStored().replyPut(2).pass(4_900).replyPut(3);
+    fixture.env.down.clear();
+    fixture.answers.length = 0;
+    fixture.waitingPuts(128).put({ replicas: 3 }).ownStored().replyPut(2);
+    expect(fixture.pass(2_000).asked(4)).toBeUndefined();
+    expect(fixture.pass(500).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
+  });
+
   test("gets a stand-in at once if its link is lost, however busy it was", () => {
     expect(busy().put().lose(3).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });

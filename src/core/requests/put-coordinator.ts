@@ -13,8 +13,7 @@ import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
-import { BACKLOG_MIN } from "../load/backlog.ts";
-import { BusyNodes } from "../load/busy-nodes.ts";
+import { BusyNodes, isOverload, isQueue } from "../load/busy-nodes.ts";
 import type { Hedging } from "./hedging.ts";
 import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport } from "../protocol/message.ts";
@@ -24,12 +23,6 @@ import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
-
-/** So many busy nodes, with so many puts under way, mean that the load is the cause and not single nodes. */
-const OVERLOAD_NODES = 3;
-const OVERLOAD_PUTS = 4;
-/** So many puts under way are a queue, even if no answer shows it. */
-const QUEUE_PUTS = 128;
 
 interface Put {
   readonly request: RequestId;
@@ -297,7 +290,7 @@ export class PutCoordinator {
     const isUrgent = !put.answered && now + config.slowReplyMs > (put.startedAt + put.deadline) / 2;
     // A burst reaches all disks at once, this node's too, before the others can answer late.
     const isLateHere = put.ownUnderWay || this.#busy.has(this.#env.self, this.#env.now);
-    const isBurst = isLateHere && this.#isOverload(put.counted.size) && (!isUrgent || put.answeredBy.size === 0);
+    const isBurst = isLateHere && isOverload(this.size, put.counted.size) && (!isUrgent || put.answeredBy.size === 0);
     let againAt = put.deadline;
     for (const owner of put.tally.in("waiting"))
       if (isBurst || this.#waitsFor(owner, isUrgent)) againAt = now + config.slowReplyMs;
@@ -326,13 +319,9 @@ export class PutCoordinator {
    * `isUrgent`: the client needs its copy, or that of a stand-in, now.
    */
   #waitsFor(owner: NodeId, isUrgent: boolean): boolean {
-    const isOverload = this.#isOverload(this.#busy.count(this.#env.now));
+    const isLoad = isOverload(this.size, this.#busy.count(this.#env.now));
     const isBusy = this.#busy.has(owner, this.#env.now);
-    return isUrgent ? isBusy && isOverload : isBusy || isOverload;
-  }
-
-  #isOverload(lateNodes: number): boolean {
-    return lateNodes >= OVERLOAD_NODES && this.#puts.size >= OVERLOAD_PUTS;
+    return isUrgent ? isBusy && isLoad : isBusy || isLoad;
   }
 
   #replicate(put: Put): void {
@@ -529,7 +518,7 @@ export class PutCoordinator {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
         // The write is still in its queue. If it never gets through, anti-entropy brings it.
         // It need not count as busy itself: answers that come after the end of their puts are not timed.
-        const isBehind = this.#puts.size >= (this.#busy.count(this.#env.now) > 0 ? BACKLOG_MIN : QUEUE_PUTS);
+        const isBehind = isQueue(this.size, this.#busy.count(this.#env.now));
         if (isBehind || this.#waitsFor(node, true)) continue;
         this.#keepHint(put, node, put.set);
       }
