@@ -79,8 +79,12 @@ export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
       await printProfile(job, titleOf(row), () => play(job, "tabring", row, 50 + i, 2 * plan.roundMs));
 }
 
-/** Plays until the journals no longer grow. From then on, folds go with the load. */
+/**
+ * Plays until the journals no longer grow. From then on, folds go with the load. The rows that loaded the keys must be
+ * gone too: fewer of their writes were replaced, so they cost more to fold than any row of the load itself.
+ */
 async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
+  const loadedTo = await job.tabs.all("journalRow", "newest");
   const ends: Record<"oldest" | "newest", number>[] = [];
   for (let round = 0; round < SETTLING_ROUNDS_MAX; round++) {
     const requests = requestsIn(await play(job, "tabring", setting, 20_000 + round, SETTLING_ROUND_MS));
@@ -88,7 +92,8 @@ async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
     const [oldest, newest] = [await job.tabs.all("journalRow", "oldest"), await job.tabs.all("journalRow", "newest")];
     const now = { oldest: sum(oldest), newest: sum(newest) };
     const before = ends[ends.push(now) - 1 - STEADY_ROUNDS];
-    if (before !== undefined && now.oldest - before.oldest >= STEADY_SHARE * (now.newest - before.newest)) return;
+    if (before === undefined || oldest.some((row, tab) => row <= loadedTo[tab]!)) continue;
+    if (now.oldest - before.oldest >= STEADY_SHARE * (now.newest - before.newest)) return;
   }
   throw new Error("The journal has not stopped growing within ten minutes.");
 }
