@@ -417,7 +417,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "An overloaded cluster multiplies its own work.",
       bug: "A put that times out in the queues of busy owners leaves hints for them.",
       caughtBy: ["scenario"],
-      scenario: "overload-of-three",
+      scenario: "overload-of-one",
       find: "        if (isBehind || this.#waitsFor(node, true)) continue;\n",
     },
   },

@@ -9,6 +9,7 @@ import type { Write } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { parseOptions } from "../shrink.ts";
 import { runSeed } from "../swarm.ts";
+import type { StorageProfile } from "../world/virtual-storage.ts";
 import { ScenarioChecks } from "./scenario-checks.ts";
 import { ScenarioClients } from "./scenario-clients.ts";
 import { ScenarioCluster } from "./scenario-cluster.ts";
@@ -138,7 +139,7 @@ class Scenario {
         rest[1] === undefined
           ? checks.showDisks(rest[0] as Key)
           : world.diskOf(cluster.node(rest[0])).slow(factor(rest[1])),
-      disks: () => limitDisks(cluster, rest[0] ?? ""),
+      disks: () => limitDisks(cluster, rest),
       load: () => (checks.load = runLoad(cluster, rest)),
       show: () => cluster.transcript.show(rest[0]),
       check: () => checks.check(rest),
@@ -155,9 +156,12 @@ class Scenario {
   }
 }
 
-function limitDisks({ simulator }: ScenarioCluster, rate: string): void {
+function limitDisks(cluster: ScenarioCluster, [rate = "", ...names]: readonly string[]): void {
   if (!/^[1-9]\d*\/s$/.test(rate)) throw new ScenarioError(`${rate} is no rate`);
-  simulator.setStorageProfile((profile) => ({ ...profile, commitsPerSecond: Number.parseInt(rate) }));
+  const limited = (profile: StorageProfile) => ({ ...profile, commitsPerSecond: Number.parseInt(rate) });
+  if (names.length === 0) cluster.simulator.setStorageProfile(limited);
+  for (const disk of cluster.several(names).map((node) => cluster.simulator.diskOf(node)))
+    disk.profile = limited(disk.profile);
 }
 
 function drop(cluster: ScenarioCluster, words: readonly string[]): void {
