@@ -13,7 +13,7 @@
   import type { Flight, LabNode } from "../../../src/lab/worlds/world.ts";
   import NodeMark from "../../components/NodeMark.svelte";
   import { tokenOf } from "../../state/hash.ts";
-  import { tagsOf } from "./node-tags.ts";
+  import { type Tag, tagsOf } from "./node-tags.ts";
   import RingTag from "./RingTag.svelte";
   import { FAMILIES, familyOf } from "./message-families.ts";
   import {
@@ -51,6 +51,8 @@
   let { session, shelf, pressed }: Props = $props();
 
   const MIDDLE = SIZE / 2;
+  const TAG_STEP = 32;
+  const heightFor = (tags: readonly Tag[] = []): number => TAG_STEP * (tags.length + 1) + 4;
   const tokenWords = (tokens: number): string => `${tokens} token${tokens === 1 ? "" : "s"}`;
 
   /**
@@ -86,6 +88,10 @@
     new Map(
       shown.length > TAGGED_MAX ? [] : shown.map((node) => [node.id, tagsOf(node, scene.world, session.key, drawing)]),
     ),
+  );
+  /** It grows with the labels of its nodes, which would otherwise cover its heading. */
+  const shelfHeight = $derived(
+    Math.max(SHELF_HEIGHT, ...groups.slice(1).flatMap((group) => group.map(({ id }) => heightFor(tags.get(id))))),
   );
   const canCut = $derived(scene.world.abilities.has("cut") && scene.world.abilities.has("heal"));
   const places = $derived.by(() => {
@@ -225,7 +231,7 @@
 
 <svg
   bind:this={svg}
-  viewBox={isAlone ? "150 130 320 320" : `0 0 ${SIZE} ${hasShelf ? SHELF_TOP + SHELF_HEIGHT : SIZE}`}
+  viewBox={isAlone ? "150 130 320 320" : `0 0 ${SIZE} ${hasShelf ? SHELF_TOP + shelfHeight : SIZE}`}
   role="group"
   aria-label="The ring as {seenBy?.name ?? 'nobody'} sees it, with its nodes"
   data-testid="lab-ring"
@@ -235,7 +241,7 @@
     {@const full = island.nodes.length > 0}
     {@const offer = canCut ? "Drag nodes here to cut them off (key x)" : "No node is cut off"}
     <g class="island" class:full class:over={drag?.moved === true && dropAt(islands, drag.at) === i}>
-      <rect x={island.x} y={SHELF_TOP} width={island.width} height={SHELF_HEIGHT - 4} rx="14" />
+      <rect x={island.x} y={SHELF_TOP} width={island.width} height={shelfHeight - 4} rx="14" />
       <text x={island.x + island.width / 2} y={SHELF_TOP + (full ? 20 : 58)}>
         {full ? "Cut off from the ring" : offer}
       </text>
@@ -351,15 +357,13 @@
     {@const { x, y } = places.get(id)!}
     <!-- The shelf has room beside a node, but not below it. -->
     {@const starts = y > SHELF_TOP}
-    {@const top = starts
-      ? Math.min(y, SHELF_TOP + SHELF_HEIGHT - 16 * all.length) - 16 * (all.length - 1)
-      : y + radius + 16}
+    {@const top = starts ? Math.max(y - (TAG_STEP / 2) * (all.length - 1), SHELF_TOP + 44) : y + radius + 16}
     <g aria-hidden="true" data-tags={session.nameOf(id)}>
       {#each all as { kind, words }, i (i)}<RingTag
           {kind}
           {words}
           x={starts ? x + radius + 10 : x}
-          y={top + 32 * i}
+          y={top + TAG_STEP * i}
           {starts}
         />{/each}
     </g>
