@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { encodeMessage } from "../../src/wire/codec.ts";
 import { controlFrame, FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../../src/wire/frame.ts";
-import { type Figures, figuresOf, groupingOf, median, percentile, ratios, rounded } from "./figures.ts";
+import { type Figures, figuresOf, groupingOf, median, percentile, ratios, rounded, spreadOf } from "./figures.ts";
 import { FRAME_BYTES, type FloorMessage, FrameWriter, readFrame } from "./floor.ts";
 import { messagesIn } from "./traffic.ts";
 
@@ -45,6 +45,7 @@ describe("figures", () => {
       cpuMicrosPerRequest: value,
     });
     expect(ratios([all(200), all(20), all(90)], [all(100), all(10), all(100)])).toEqual(all(2));
+    expect(spreadOf([all(200), all(20), all(90)], [all(100), all(10), all(100)])).toEqual([0.9, 2]);
   });
 
   test("grouping is counted for all tabs together", () => {

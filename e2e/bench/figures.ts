@@ -83,6 +83,12 @@ export function ratios(ours: readonly Figures[], base: readonly Figures[]): Figu
   return ofEach((name) => median(ours.map((figures, round) => figures[name] / base[round]![name])));
 }
 
+/** The lowest and the highest ratio of throughput in these rounds. */
+export function spreadOf(ours: readonly Figures[], base: readonly Figures[]): [number, number] {
+  const all = ours.map(({ throughput }, round) => throughput / base[round]!.throughput);
+  return [Math.min(...all), Math.max(...all)];
+}
+
 export function groupingOf(tabs: readonly Traffic[], requests: number): Grouping {
   const all = (name: keyof Traffic): number => sum(tabs.map((tab) => tab[name] ?? 0));
   return {

@@ -49,7 +49,11 @@ const both =
   (name: keyof Compared["floor"]) =>
   (row: Compared): string =>
     several(row.tabring[name], row.floor[name]);
-const SPEED: Columns<Compared> = { "requests/s": both("throughput"), ratio: (row) => row.ratio.throughput };
+const SPEED: Columns<Compared> = {
+  "requests/s": both("throughput"),
+  ratio: (row) => row.ratio.throughput,
+  "of single turns": (row) => row.spread?.map(shown).join(" to "),
+};
 const CPU: Columns<Compared> = { "CPU µs": both("cpuMicrosPerRequest"), "of it deferred": both("deferredMicros") };
 const LEADER: Columns<TablesRow> = { leader: (row) => row.leader, "in flight": (row) => row.inFlight };
 const speedsOf = (what: string, ...names: RequestName[]): Columns<TablesRow> => ({

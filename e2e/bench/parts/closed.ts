@@ -1,6 +1,6 @@
 /** YCSB in a closed loop, Tabring beside the floor: the parts "closed", "keys" and "uncached". */
 
-import { type Figures, type Grouping, groupingOf, medians, ratios, sum } from "../figures.ts";
+import { type Figures, type Grouping, groupingOf, medians, ratios, spreadOf, sum } from "../figures.ts";
 import {
   type CpuSplit,
   type Job,
@@ -20,6 +20,8 @@ import {
 import { openSystems } from "../systems.ts";
 
 const SYSTEMS = ["tabring", "floor"] as const;
+/** On a shared machine two turns differ by a third, so the closed loop gets this many for each round of the plan. */
+const TURNS_PER_ROUND = 3;
 const COUNTING_MS = 200;
 const SETTLING_ROUND_MS = 2_000;
 const SETTLING_ROUNDS_MAX = 300;
@@ -34,6 +36,8 @@ export interface Compared extends Setting {
   readonly floor: Figures & CpuSplit & Partial<Grouping>;
   /** Tabring's figures divided by the floor's. */
   readonly ratio: Figures;
+  /** The lowest and the highest ratio of throughput. Missing in the figures of earlier runs. */
+  readonly spread?: readonly [number, number];
 }
 
 export type ClosedRow = Compared & { readonly kind: "closed" };
@@ -45,9 +49,9 @@ export interface UncachedRow extends Setting, Figures, CpuSplit {
 type Turns = Record<"tabring" | "floor", (Figures & CpuSplit)[][]>;
 
 /** The systems take turns, and so does the one that goes first. */
-async function compare(job: Job, settings: readonly Setting[], keys: number): Promise<Compared[]> {
+async function compare(job: Job, settings: readonly Setting[], keys: number, count: number): Promise<Compared[]> {
   const turns: Turns = { tabring: [], floor: [] };
-  for (let turn = 1; turn <= job.plan.rounds; turn++)
+  for (let turn = 1; turn <= count; turn++)
     for (const system of turn % 2 === 0 ? SYSTEMS : SYSTEMS.toReversed())
       turns[system].push(await playTurn(job, system, settings, turn, job.plan.roundMs));
   for (const system of SYSTEMS) await check(job, system, keys);
@@ -57,14 +61,20 @@ async function compare(job: Job, settings: readonly Setting[], keys: number): Pr
 function compared(settings: readonly Setting[], turns: Turns): Compared[] {
   return settings.map((setting, i) => {
     const [ours, base] = [turns.tabring.map((turn) => turn[i]!), turns.floor.map((turn) => turn[i]!)];
-    return { ...setting, tabring: medians(ours), floor: medians(base), ratio: ratios(ours, base) };
+    return {
+      ...setting,
+      tabring: medians(ours),
+      floor: medians(base),
+      ratio: ratios(ours, base),
+      spread: spreadOf(ours, base),
+    };
   });
 }
 
 export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
   const { tabs, plan } = job;
   for (const system of await openSystems(tabs, "tabring")) await prepare(job, system, plan.keys);
-  const rows = await compare(job, settingsOf(plan, plan.keys), plan.keys);
+  const rows = await compare(job, settingsOf(plan, plan.keys), plan.keys, TURNS_PER_ROUND * plan.rounds);
   job.progress("counting transactions and frames");
   for (const [i, row] of rows.entries()) {
     const counted = async (system: "tabring" | "floor"): Promise<Compared["floor"]> => {
@@ -126,6 +136,7 @@ export async function* keys(job: Job): AsyncGenerator<KeysRow> {
         job,
         settings.filter((setting) => !lasting.includes(setting)),
         keys,
+        plan.rounds,
       )),
     ];
     const restedBytes = (await tabs.memoryBytes()) - emptyBytes;
