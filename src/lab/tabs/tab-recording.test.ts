@@ -600,3 +600,16 @@ test("messages from other builds are counted but not read, and other data is ign
   // Three events could not be read. The note could, but this build has no words for it.
   expect(tabs.recording.missing).toEqual({ strange: 1, untold: 4 });
 });
+
+test("a request keeps its duration although the lab itself was busy, and has asked the tabs late", () => {
+  const tabs = new Tabs(["a", "b", "c"]);
+  tabs.pass(2 * HOLD_MS);
+  tabs.put(tabs.ids[0]!, "carts/ada", "milk");
+  tabs.simulator.runUntil(tabs.simulator.now + 2 * HOLD_MS);
+  tabs.recording.pump(tabs.now);
+  tabs.pass(300);
+  const [asked, answered] = tabs.recording.trace.filter(({ event }) => ["asked", "answered"].includes(event.what));
+  const report = answered?.event.what === "answered" ? answered.event.report : undefined;
+  expect(report?.elapsedMs).toBeGreaterThan(1);
+  expect(answered!.at - asked!.at).toBeCloseTo(report!.elapsedMs);
+});

@@ -1,7 +1,7 @@
 /**
  * A recording of a cluster of real tabs. Each tab reports events separately and late, so this holds them back
- * until all tabs have reported up to that time, at most HOLD_MS, and then applies them in order of time. A
- * message is never received before it is sent. `worldAt` returns the lab's world at any recorded time.
+ * until all tabs have reported up to that time, or had HOLD_MS to do so, and then applies them in order of time.
+ * A message is never received before it is sent. `worldAt` returns the lab's world at any recorded time.
  *
  * A message is matched with its receipt by its bytes. After LOST_MS without a receipt it counts as lost
  * (CUT_LOST_MS across a cut); sent to a node that does not report, it counts as `unseen`. Such a node is
@@ -126,6 +126,8 @@ export class TabRecording implements Recording {
   #actsDone = 0;
   /** The time up to which events are applied. */
   #at: Millis = 0;
+  /** The times of the latest pumps, oldest first. The lab asks the tabs for reports at each. */
+  readonly #pumpedAt: Millis[] = [];
   #version = 0;
   /** The recorder creates new objects for each call, and views ask for them in every frame. */
   #copied: { readonly version: number; readonly flights: readonly Flight[] } | undefined;
@@ -251,7 +253,12 @@ export class TabRecording implements Recording {
       if (now - reporter.heardAt > SILENT_MS && this.reports(node)) tab.phases.push({ at: this.#at, what: "silent" });
     }
     const told = [...this.#reporters].flatMap(([node, { toldTo }]) => (this.reports(node) ? [toldTo] : []));
-    const upTo = Math.max(now - HOLD_MS, Math.min(...told, now));
+    // If the lab was busy, it has not asked, and the answers to its last question may still be unread. To go on without
+    // them would date their events later, and make requests look quicker than they were.
+    const pumpedAt = this.#pumpedAt;
+    pumpedAt.push(now);
+    while ((pumpedAt[2] ?? now) <= now - HOLD_MS) pumpedAt.shift();
+    const upTo = Math.max(Math.min(now - HOLD_MS, pumpedAt[0]!), Math.min(...told, now));
     for (;;) {
       let next: NodeId | undefined;
       let nextAt = upTo;
