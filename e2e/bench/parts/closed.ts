@@ -20,7 +20,7 @@ import {
 import { openSystems } from "../systems.ts";
 
 const SYSTEMS = ["tabring", "floor"] as const;
-/** On a shared machine two turns differ by a third, so the closed loop gets this many for each round of the plan. */
+/** The closed loop plays this many times `--rounds`, because single turns on a shared machine differ by a third. */
 const TURNS_PER_ROUND = 3;
 const COUNTING_MS = 200;
 const SETTLING_ROUND_MS = 2_000;

@@ -9,9 +9,13 @@ import type { Config } from "../protocol/config.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { BACKLOG_MIN } from "./backlog.ts";
 
+const OVERLOAD_NODES = 3;
+const OVERLOAD_REQUESTS = 4;
+const QUEUE_REQUESTS = 128;
+
 /** Whether so many nodes are late that the load is the cause, and not single nodes. A stand-in would be late too. */
 export function isOverload(underWay: number, lateNodes: number): boolean {
-  return lateNodes >= 3 && underWay >= 4;
+  return lateNodes >= OVERLOAD_NODES && underWay >= OVERLOAD_REQUESTS;
 }
 
 /**
@@ -19,7 +23,7 @@ export function isOverload(underWay: number, lateNodes: number): boolean {
  * makes a queue as well, and a stand-in ends it.
  */
 export function isQueue(underWay: number, lateNodes: number): boolean {
-  return underWay >= (lateNodes > 0 ? BACKLOG_MIN : 128);
+  return underWay >= (lateNodes > 0 ? BACKLOG_MIN : QUEUE_REQUESTS);
 }
 
 export class BusyNodes {
