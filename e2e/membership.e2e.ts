@@ -119,7 +119,8 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
         const database = await done(indexedDB.open(name));
         const stores = database.transaction(["identity", "records", "journal"]);
         const { publicKey } = (await done(stores.objectStore("identity").get("node"))) as { publicKey: CryptoKey };
-        const addresses = new Set((await done(stores.objectStore("records").getAllKeys())) as string[]);
+        const texts = IDBKeyRange.lowerBound("");
+        const addresses = new Set((await done(stores.objectStore("records").getAllKeys(texts))) as string[]);
         const numbers = (await done(stores.objectStore("journal").getAllKeys())) as number[];
         const pieces = (await done(stores.objectStore("journal").getAll())) as Uint8Array[];
         for (const { store, key, length } of window.journal!.entriesOf(numbers, pieces))

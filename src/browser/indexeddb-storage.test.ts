@@ -8,6 +8,7 @@ import { describe, expect, test, vi } from "vitest";
 import { StorageError } from "../base/errors.ts";
 import { GroupCommit } from "../driver/group-commit.ts";
 import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
+import { STORE_NAMES } from "../driver/memory-storage.ts";
 import type { StorageWrite } from "../driver/ports.ts";
 import { describeStorageContract } from "../driver/storage-contract.ts";
 import { LATE_AFTER_MS } from "../wire/link.ts";
@@ -312,6 +313,45 @@ test("a scan reads at most one small page beyond its limit", async () => {
   expect(asked.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(51);
   getAll.mockRestore();
   await storage.close();
+});
+
+describe("the fences", () => {
+  async function folded(databaseName: string): Promise<IndexedDbStorage> {
+    const storage = new IndexedDbStorage({ databaseName });
+    await storage.open();
+    await storage.append(put("a", 1), "relaxed", [1, Uint8Array.of(1), Uint8Array.of(2)]);
+    await storage.removeRows(0, 1);
+    return storage;
+  }
+
+  test("stand first in every store after a fold, outlast all rows, and are no data", async () => {
+    const databaseName = freshName();
+    const storage = await folded(databaseName);
+    const puts = vi.spyOn(IDBObjectStore.prototype, "put");
+    await storage.removeRows(0, Infinity);
+    expect(puts).not.toHaveBeenCalled();
+    puts.mockRestore();
+    const { database } = await openNodeDatabase(databaseName);
+    for (const store of [...STORE_NAMES, "journal", "bodies"] as const)
+      expect(await database.getAllKeys(store), store).toEqual(store === "records" ? [-1, "a"] : [-1]);
+    database.close();
+    const { entries } = await storage.scan("records", { after: "", before: "~", countMax: 9, bytesMax: 99 });
+    expect([entries, await storage.readRows(0, Infinity)]).toEqual([[["a", Uint8Array.of(1)]], []]);
+    await storage.close();
+  });
+
+  test("may find no room: the rows are removed all the same", async () => {
+    const { put: original } = Object.getOwnPropertyDescriptors(IDBObjectStore.prototype);
+    const puts = vi.spyOn(IDBObjectStore.prototype, "put").mockImplementation(function (this: unknown, value, key) {
+      if (key === -1) throw new DOMException("No room.", "QuotaExceededError");
+      return original.value!.call(this, value, key);
+    });
+    const storage = await folded(freshName());
+    expect(puts.mock.results.at(-1)!.type).toBe("throw");
+    puts.mockRestore();
+    expect(await storage.readRows(0, Infinity)).toEqual([]);
+    await storage.close();
+  });
 });
 
 test("a record and its leaf are one put into one store, and a flush without writes changes a row", async () => {

@@ -39,6 +39,11 @@ const PIECE_BYTES = 64_000;
 const PIECES_MAX = 65_536;
 /** The heads and the bodies of rows. */
 const ROW_STORES = ["journal", "bodies"] as const;
+/**
+ * The key of an empty entry that stays before all others. In Chromium's LevelDB, a removal or a scan looks past the
+ * end of its store, to the first entry of the next. Without a fence, it steps over all that was removed there lately.
+ */
+const FENCE = -1;
 const OPEN_TIMEOUT_MS = 10_000;
 const TRANSACTION_TIMEOUT_MS = 30_000;
 const CALLS_MAX = 1_024;
@@ -75,7 +80,7 @@ interface OpenNodeDatabaseOptions {
   readonly mustExist?: boolean;
   /** The schema to upgrade to. With `SCHEMA_BEFORE`, a database that has a journal already opens too. */
   readonly version?: number | undefined;
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 export class MissingDatabaseError extends StorageError {
@@ -301,6 +306,7 @@ export class IndexedDbStorage implements RowStorage {
   #database: NodeDatabase | undefined;
   #reopening = false;
   #reopenTries = 0;
+  #isFenced = false;
   /** Calls that wait until the database is open again, in order. */
   readonly #waiting: { readonly go: (database: NodeDatabase) => void; readonly refuse: (error: unknown) => void }[] =
     [];
@@ -382,13 +388,21 @@ export class IndexedDbStorage implements RowStorage {
     });
   }
 
-  removeRows(first: number, last: number): Promise<void> {
+  async removeRows(first: number, last: number): Promise<void> {
     const scope: Scope = { stores: ROW_STORES, mode: "readwrite", durability: "relaxed" };
-    return this.#perform("writing", scope, async (transaction) => {
+    await this.#perform("writing", scope, (transaction) => {
       for (const store of ROW_STORES) transaction.objectStore(store).delete(rowRange(first, last));
       transaction.commit();
-      await completed(transaction);
+      return completed(transaction);
     });
+    if (this.#isFenced) return;
+    this.#isFenced = true;
+    // Fences only save time. So the upgrade does not write them, and a full disk may refuse them.
+    const stores = [...STORE_NAMES, ...ROW_STORES];
+    await this.#perform("writing", { stores, mode: "readwrite" }, (transaction) => {
+      for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), FENCE);
+      return completed(transaction);
+    }).catch(() => undefined);
   }
 
   #write(
@@ -551,7 +565,7 @@ export class IndexedDbStorage implements RowStorage {
         mustExist: this.#storeId !== undefined,
         onVersionChange: (deleted) => this.#displaced(deleted),
         onTerminated: () => this.#cut(mine),
-        ...(openTimeoutMs === undefined ? {} : { timeoutMs: openTimeoutMs }),
+        timeoutMs: openTimeoutMs,
         version,
       });
       mine = database;
