@@ -33,7 +33,9 @@ export async function journalRow(which: "oldest" | "newest"): Promise<number> {
 
 /** Does now what the store would do half a minute later, during another system's round. No round runs meanwhile. */
 export async function finishDeferredWork(store: Store): Promise<void> {
-  if ((await journalRow("oldest")) === 0) return;
+  // To find the oldest row, the browser would step over all that were removed.
+  const hasRows = async (): Promise<boolean> => (await journalRow("newest")) > 0;
+  if (!(await hasRows())) return;
   const { foldAboveBytes } = JOURNAL_LIMITS;
   JOURNAL_LIMITS.foldAboveBytes = 0;
   try {
@@ -42,7 +44,7 @@ export async function finishDeferredWork(store: Store): Promise<void> {
     while (store.preferenceList(`rest${key}`)[0]!.node !== store.status.node) key++;
     await store.put(`rest${key}`, new Uint8Array(1), { w: 1, policy: "last-write-wins" });
     do await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-    while (store.status.hintsOwed > 0 || (await journalRow("oldest")) > 0);
+    while (store.status.hintsOwed > 0 || (await hasRows()));
   } finally {
     JOURNAL_LIMITS.foldAboveBytes = foldAboveBytes;
   }

@@ -37,7 +37,8 @@ export const HELP = `npm run bench -- [flags]; lists have commas. docs/performan
   --tabs LIST       rings: 3,6,12
   --nodes LIST      simulated: 3,10,30,100,300
   --quick           small sizes and short rounds
-  --profile         closed, live and rings: also where the first tab spends its time; tables: the leader
+  --profile         closed, live and rings: also where the first tab spends its time; tables: the leader;
+                    keys: the browser process
   --json            one object as the last line, in place of the tables
   --write           also updates docs/performance.md, its chart and its figures
   --from FILE       measures nothing, and takes saved figures`;

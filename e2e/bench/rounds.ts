@@ -1,6 +1,7 @@
 /** What the parts share: loading keys, and playing rounds of the closed loop in several tabs. */
 
 import { setTimeout as pause } from "node:timers/promises";
+import { browserTasks } from "./browser-tasks.ts";
 import type { Mix, Sample, Workload } from "./closed-loop.ts";
 import { type Figures, figuresOf, sum } from "./figures.ts";
 import { range } from "./items.ts";
@@ -183,6 +184,11 @@ export async function check({ tabs }: Job, system: SystemName, keys: number): Pr
 
 export async function printProfile({ tabs }: Job, title: string, work: () => Promise<unknown>): Promise<void> {
   console.log(profileTable(`The first tab, ${title}`, await profile(tabs.pages[0]!, tabs.builtFolder, work)));
+}
+
+export async function printBrowserTasks({ tabs }: Job, title: string, work: () => Promise<unknown>): Promise<void> {
+  const rows = await browserTasks(tabs.pages[0]!.context().browser()!, work);
+  console.log([`The browser process, ${title}. Processor time of its background tasks:`, ...rows].join("\n"));
 }
 
 /** For one tab and one second. */

@@ -12,6 +12,7 @@ import {
   play,
   playTurn,
   prepare,
+  printBrowserTasks,
   printProfile,
   requestsIn,
   settingsOf,
@@ -126,6 +127,10 @@ export async function* keys(job: Job): AsyncGenerator<KeysRow> {
       if (system === "tabring" && lasting.length > 0) await reachSteadyState(job, lasting[0]!);
       for (let turn = 1; turn <= plan.rounds; turn++)
         turns[system].push(billed(await playEach(job, system, lasting, turn, plan.roundMs)));
+      for (const setting of plan.profile ? lasting.slice(0, 1) : [])
+        await printBrowserTasks(job, `${system}, ${keys} keys, ${titleOf(setting)}`, () =>
+          play(job, system, setting, 50, 5 * plan.roundMs),
+        );
       if (system === "tabring") fullBytes = await tabs.memoryBytes();
       await tabs.rest();
     }
