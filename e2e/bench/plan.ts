@@ -39,6 +39,7 @@ export const HELP = `npm run bench -- [flags]; lists have commas. docs/performan
   --quick           small sizes and short rounds
   --profile         closed, live and rings: also where the first tab spends its time; tables: the leader;
                     keys: the browser process
+  --sqlite          has Chromium keep IndexedDB in SQLite, not in LevelDB
   --json            one object as the last line, in place of the tables
   --write           also updates docs/performance.md, its chart and its figures
   --from FILE       measures nothing, and takes saved figures`;
@@ -60,6 +61,7 @@ export interface Plan {
   readonly rounds: number;
   readonly roundMs: number;
   readonly profile: boolean;
+  readonly sqlite: boolean;
   readonly json: boolean;
   readonly write: boolean;
   readonly help: boolean;
@@ -89,6 +91,7 @@ function flagsOf(args: string[]) {
         tables: flag,
         quick: flag,
         profile: flag,
+        sqlite: flag,
         json: flag,
         write: flag,
         help: flag,
@@ -100,7 +103,7 @@ function flagsOf(args: string[]) {
 }
 
 export function planOf(args: string[]): Plan {
-  const { tables, quick, profile, json, write, help, from, ...given } = flagsOf(args);
+  const { tables, quick, profile, sqlite, json, write, help, from, ...given } = flagsOf(args);
   type Flag = keyof typeof given;
   const names = <Name extends string>(flag: Flag, all: readonly Name[], usual = all): readonly Name[] => {
     const chosen: readonly string[] = given[flag]?.split(",") ?? usual;
@@ -134,6 +137,7 @@ export function planOf(args: string[]): Plan {
     rounds: number("rounds", 1, 100, 3),
     roundMs: number("round-ms", 100, 60_000, quick ? 500 : 1_000),
     profile,
+    sqlite,
     json,
     write,
     help,

@@ -144,6 +144,7 @@ async function measure(plan: Plan): Promise<Measurement[]> {
       if (isStopped) break;
       const startedAt = performance.now();
       const tabs = new Tabs(new Scope(), builtFolder);
+      tabs.usesSqlite = plan.sqlite;
       scope.defer(() => tabs.scope.close());
       const outcome = await attempt(part, { plan, subject, tabs }, `[${i + 1}/${jobs.length}] ${part}`);
       if (outcome.failure !== undefined) process.exitCode = 1;

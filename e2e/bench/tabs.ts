@@ -43,6 +43,8 @@ export class Tabs {
   browserVersion: string | undefined;
   /** What the tabs are told of the device's memory, if it is set before the first one opens. */
   deviceGiB: number | undefined;
+  /** Also to be set before that. */
+  usesSqlite = false;
   #browser: { readonly context: BrowserContext; readonly inspector: CDPSession } | undefined;
   #errors = 0;
 
@@ -119,12 +121,13 @@ export class Tabs {
 
   async #launch(): Promise<void> {
     const launch = { ...chromiumLaunch("whole"), handleSIGINT: false, handleSIGTERM: false };
+    if (this.usesSqlite) launch.args = [...(launch.args ?? []), "--enable-features=IdbSqliteBackingStore"];
     const context = await openDevice(await this.scope.folder("profile"), launch);
     this.scope.defer(() => context.close());
     await context.addInitScript(NO_ICE_SERVERS);
     if (this.deviceGiB !== undefined)
       await context.addInitScript(`Object.defineProperty(navigator, "deviceMemory", { value: ${this.deviceGiB} })`);
-    this.browserVersion = context.browser()!.version();
+    this.browserVersion = context.browser()!.version() + (this.usesSqlite ? " with SQLite" : "");
     this.#browser = { context, inspector: await context.browser()!.newBrowserCDPSession() };
   }
 
