@@ -80,7 +80,7 @@ function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>>
     for (const { name = "" } of await indexedDB.databases()) {
       if (!/\/\d+$/.test(name)) continue;
       const database = await done(indexedDB.open(name));
-      // From 0 on, to leave out the fences.
+      // From 0 on, to leave out the sentinels.
       for (const store of ["records", "journal"] as const)
         counts[store] += await done(database.transaction(store).objectStore(store).count(IDBKeyRange.lowerBound(0)));
       database.close();

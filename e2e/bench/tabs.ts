@@ -43,7 +43,7 @@ export class Tabs {
   browserVersion: string | undefined;
   /** What the tabs are told of the device's memory, if it is set before the first one opens. */
   deviceGiB: number | undefined;
-  /** Also to be set before that. */
+  /** Whether Chromium keeps IndexedDB in SQLite, if it is set before the first tab opens. */
   usesSqlite = false;
   #browser: { readonly context: BrowserContext; readonly inspector: CDPSession } | undefined;
   #errors = 0;

@@ -315,7 +315,7 @@ test("a scan reads at most one small page beyond its limit", async () => {
   await storage.close();
 });
 
-describe("the fences", () => {
+describe("the sentinels", () => {
   async function folded(databaseName: string): Promise<IndexedDbStorage> {
     const storage = new IndexedDbStorage({ databaseName });
     await storage.open();

@@ -40,10 +40,10 @@ const PIECES_MAX = 65_536;
 /** The heads and the bodies of rows. */
 const ROW_STORES = ["journal", "bodies"] as const;
 /**
- * The key of an empty entry that stays before all others. In Chromium's LevelDB, a removal or a scan looks past the
- * end of its store, to the first entry of the next. Without a fence, it steps over all that was removed there lately.
+ * The key of an empty entry that stays first in each store. In Chromium's LevelDB, a removal or a scan reads on to the
+ * first entry of the next store. Without a sentinel there, it steps over every entry that was removed lately.
  */
-const FENCE = -1;
+const SENTINEL = -1;
 const OPEN_TIMEOUT_MS = 10_000;
 const TRANSACTION_TIMEOUT_MS = 30_000;
 const CALLS_MAX = 1_024;
@@ -306,7 +306,7 @@ export class IndexedDbStorage implements RowStorage {
   #database: NodeDatabase | undefined;
   #reopening = false;
   #reopenTries = 0;
-  #isFenced = false;
+  #hasSentinels = false;
   /** Calls that wait until the database is open again, in order. */
   readonly #waiting: { readonly go: (database: NodeDatabase) => void; readonly refuse: (error: unknown) => void }[] =
     [];
@@ -395,12 +395,12 @@ export class IndexedDbStorage implements RowStorage {
       transaction.commit();
       return completed(transaction);
     });
-    if (this.#isFenced) return;
-    this.#isFenced = true;
-    // Fences only save time. So the upgrade does not write them, and a full disk may refuse them.
+    if (this.#hasSentinels) return;
+    this.#hasSentinels = true;
+    // Sentinels only save time, so a full disk may refuse them. In the upgrade, that would keep the data from opening.
     const stores = [...STORE_NAMES, ...ROW_STORES];
     await this.#perform("writing", { stores, mode: "readwrite" }, (transaction) => {
-      for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), FENCE);
+      for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), SENTINEL);
       return completed(transaction);
     }).catch(() => undefined);
   }
