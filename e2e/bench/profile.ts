@@ -3,6 +3,7 @@
  * of our sources.
  */
 
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { basename, join, relative, resolve } from "node:path";
@@ -106,7 +107,10 @@ async function placeOf(
   const script = new URL(url).pathname;
   let map = maps.get(script);
   if (map === undefined) {
-    map = new SourceMap(JSON.parse(await readFile(join(builtFolder, `${script}.map`), "utf8")) as SourceMapPayload);
+    const file = join(builtFolder, `${script}.map`);
+    // The bundler's own runtime has no map.
+    if (!existsSync(file)) return basename(script);
+    map = new SourceMap(JSON.parse(await readFile(file, "utf8")) as SourceMapPayload);
     maps.set(script, map);
   }
   const entry = map.findEntry(line, column);
