@@ -71,7 +71,7 @@ test.each([1, 2, 3, 4])("no acknowledged write is lost, and all disks end equal:
     );
     expect(acknowledged.filter((write) => !found.includes(write.join()))).toEqual([]);
     sums.add([...sets].reduce((sum, [key, set]) => addDigests(sum, recordDigest(key, set)), 0));
-    sums.add([...(await new LeafJournal(journal).load())].reduce((sum, { digest }) => addDigests(sum, digest), 0));
+    sums.add((await new LeafJournal(journal).load()).reduce((sum, { digest }) => addDigests(sum, digest), 0));
   }
   expect(sums.size).toBe(1);
   await cluster.close();

@@ -174,7 +174,7 @@ describe("sums of leaves", () => {
     await storage.open();
     const sums = await storage.loadLeaves();
     await storage.close();
-    return Array.from(sums, ({ leaf, digest }) => ({ leaf, digest })).sort((a, b) => a.leaf - b.leaf);
+    return sums.sort((a, b) => a.leaf - b.leaf);
   }
 
   test("take one row for each transaction, however many commits it has", async () => {
@@ -265,7 +265,7 @@ describe("sums of leaves", () => {
             failing = new FailingStorage(new MemoryStorage({ disk }));
             storage = new GroupCommit(failing);
             await storage.open();
-            expect(Object.fromEntries([...(await storage.loadLeaves())].map((sum) => [sum.leaf, sum.digest]))).toEqual(
+            expect(Object.fromEntries((await storage.loadLeaves()).map((sum) => [sum.leaf, sum.digest]))).toEqual(
               Object.fromEntries(table),
             );
             continue;

@@ -94,7 +94,7 @@ class Fixture {
   /** What a restart would read now. */
   async read(): Promise<[Leaf, Digest][]> {
     const sums = await new LeafJournal(this.#memory).load();
-    return [...sums].map(({ leaf, digest }): [Leaf, Digest] => [leaf, digest]).sort(byLeaf);
+    return sums.map(({ leaf, digest }): [Leaf, Digest] => [leaf, digest]).sort(byLeaf);
   }
 
   keys(kind: "row" | "stretch"): string[] {
@@ -111,7 +111,7 @@ class Fixture {
 describe("LeafJournal", () => {
   test("an empty disk has no sums", async () => {
     const fixture = await new Fixture(4).open();
-    expect([...(await fixture.journal.load())]).toEqual([]);
+    expect(await fixture.journal.load()).toEqual([]);
   });
 
   // Paper: D29.
@@ -279,7 +279,7 @@ describe("LeafJournal", () => {
     const fixture = await new Fixture(4).open();
     fixture.scansToFail = 1;
     await expect(fixture.journal.load()).rejects.toBeInstanceOf(StorageError);
-    expect([...(await fixture.journal.load())]).toEqual([]);
+    expect(await fixture.journal.load()).toEqual([]);
   });
 });
 

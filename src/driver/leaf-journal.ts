@@ -11,7 +11,7 @@
  * Limits: FOLD_AFTER rows, and those written during a fold. A failed fold is retried after as many further rows.
  */
 
-import { addDigests } from "../core/repair/merkle-forest.ts";
+import { addDigests, type Digest, type Leaf } from "../core/repair/merkle-forest.ts";
 import { TabringError } from "../base/errors.ts";
 import { type LeafChange, decodeLeafRow, encodeLeafRow } from "../wire/leaf-row.ts";
 import type { Storage, StorageWrite } from "./ports.ts";
@@ -39,21 +39,21 @@ export class LeafJournal {
   }
 
   /** Returns all sums that are not 0. Rejects if the storage does. */
-  async load(): Promise<Iterable<LeafChange>> {
+  async load(): Promise<{ leaf: Leaf; digest: Digest }[]> {
     const sums: Sums = new Map();
     const { rows, stretches } = await this.#read();
     for (const { bytes } of stretches) apply(sums, decoded(bytes));
     this.#changes = 0;
-    for (const { bytes } of rows) {
-      const changes = decoded(bytes);
+    for (const changes of rows.map(({ bytes }) => decoded(bytes))) {
       apply(sums, changes);
       this.#changes += changes.length;
     }
     const last = rows.at(-1);
     if (last !== undefined) this.#next = Math.max(this.#next, numberOf(last.key) + 1);
     this.#rows = rows.length;
-    // No list: the garbage collector would copy its 100,000 objects while the store opens.
-    return { [Symbol.iterator]: () => settingOf(sums) };
+    const leaves: { leaf: Leaf; digest: Digest }[] = [];
+    for (const [stretch, digests] of sums) eachSum(stretch, digests, (leaf, digest) => leaves.push({ leaf, digest }));
+    return leaves;
   }
 
   /** Returns the row for a transaction that makes these changes. */
@@ -91,7 +91,8 @@ export class LeafJournal {
     for (const { key, bytes } of stretches) if (touched.has(numberOf(key))) apply(sums, decoded(bytes));
     for (const changes of changed) apply(sums, changes);
     const writes: StorageWrite[] = [...sums].map(([stretch, digests]) => {
-      const changes = [...settingOf([[stretch, digests]])];
+      const changes: LeafChange[] = [];
+      eachSum(stretch, digests, (leaf, digest) => changes.push({ leaf, change: "set", digest }));
       return {
         store: "leaves",
         key: keyOf("stretch", stretch),
@@ -147,11 +148,8 @@ function apply(sums: Sums, changes: readonly LeafChange[]): void {
   }
 }
 
-/** The changes that set the sums which are not 0. */
-function* settingOf(sums: Iterable<[number, Float64Array]>): Generator<LeafChange> {
-  for (const [stretch, digests] of sums)
-    for (let i = 0; i < STRETCH; i++)
-      if (digests[i] !== 0) yield { leaf: stretch * STRETCH + i, change: "set", digest: digests[i]! };
+function eachSum(stretch: number, digests: Float64Array, take: (leaf: Leaf, digest: Digest) => void): void {
+  for (let i = 0; i < STRETCH; i++) if (digests[i] !== 0) take(stretch * STRETCH + i, digests[i]!);
 }
 
 function keyOf(kind: "row" | "stretch", number: number): string {

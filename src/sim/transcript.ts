@@ -323,7 +323,7 @@ const events: Formats<NodeEvent, "kind"> = {
   stored: (event) => `stored #${event.ticket}`,
   "storage-failed": (event) => `storage-failed #${event.ticket} ${event.reason}`,
   scanned: (event) => `scanned #${event.ticket} entries=${event.entries.length}${event.done ? " done" : ""}`,
-  "leaves-loaded": (event) => `leaves-loaded #${event.ticket} leaves=${[...event.leaves].length}`,
+  "leaves-loaded": (event) => `leaves-loaded #${event.ticket} leaves=${event.leaves.length}`,
   closing: () => "closing",
   visibility: (event) => `visibility ${event.hidden ? "hidden" : "shown"}`,
 };

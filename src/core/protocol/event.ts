@@ -108,7 +108,7 @@ export type NodeEvent = {
     | {
         readonly kind: "leaves-loaded";
         readonly ticket: Ticket;
-        readonly leaves: Iterable<{ readonly leaf: Leaf; readonly digest: Digest }>;
+        readonly leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[];
       }
     /** A deadline given by `wakeAt` has passed. Harmless at any other time. */
     | { readonly kind: "wake" }

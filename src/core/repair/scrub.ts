@@ -79,7 +79,7 @@ export class Scrub {
     this.#env.emit({ kind: "load-leaves", ticket: this.#loading });
   }
 
-  onLeavesLoaded(ticket: Ticket, leaves: Iterable<{ readonly leaf: Leaf; readonly digest: Digest }>): void {
+  onLeavesLoaded(ticket: Ticket, leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[]): void {
     if (ticket !== this.#loading) return;
     this.#loading = undefined;
     for (const { leaf, digest } of leaves) this.#forest.set(leaf, digest);
