@@ -15,6 +15,7 @@ beforeEach(async () => {
   cluster = await testCluster(3);
 });
 afterEach(async () => {
+  vi.useRealTimers();
   for (const stop of pages.values()) stop.abort();
   await cluster.close();
 });
@@ -87,6 +88,40 @@ test.each([
   await until(() => expect(after.copy).toBeDefined());
   expect(after.purchase).toMatchObject({ operation: before.purchase!.operation, number: 1, outcome });
   expect([after.copy?.number, after.copy?.buyer]).toEqual([2, undefined]);
+});
+
+/** The pages' timers run only when the test says so. The nodes have the cluster's clock. */
+const holdPageTimers = (): unknown => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+
+/** A light client buys, and its page ends before the news has left. Members do not see such a node come or go. */
+async function buyInSilence(ada: RareBookState): Promise<Store> {
+  const store = await cluster.add({ light: true });
+  const channel = store.channel("rare-books");
+  vi.spyOn(store, "channel").mockReturnValueOnce({ ...channel, send: () => undefined });
+  const phone = page("phone", store);
+  await opened(ada, phone);
+  await cluster.pass(5_000);
+  await phone.buy("phone");
+  pages.get("phone")!.abort();
+  expect([phone.purchase?.outcome, ada.copy?.buyer]).toEqual(["won", undefined]);
+  return store;
+}
+
+test("a page that reloads tells the others what it may not have told", async () => {
+  holdPageTimers();
+  const ada = page("ada", cluster.stores[0]!);
+  page("phone", await buyInSilence(ada));
+  await cluster.pass(5_000);
+  expect(ada.copy?.buyer).toBe("phone");
+});
+
+test("a tab sees a sale within half a minute although nobody tells it", async () => {
+  holdPageTimers();
+  const ada = page("ada", cluster.stores[0]!);
+  await buyInSilence(ada);
+  await vi.advanceTimersByTimeAsync(30_000);
+  await cluster.pass(5_000);
+  expect(ada.copy?.buyer).toBe("phone");
 });
 
 test("a buyer is told when a recovery on the other side of a cut has taken the sale back", async () => {

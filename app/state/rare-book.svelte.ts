@@ -1,15 +1,16 @@
 /**
  * The last copy of a rare book. It is an item of a table, because two sales of one copy could not be merged.
  *
- * The page leaves tables alone until somebody opens the glass case, here or in another tab. From then on it reads only
- * when it has a reason to, so that the table's nodes can sleep: tabs tell each other of changes over a channel.
+ * The page leaves tables alone until somebody opens the glass case, here or in another tab. From then on it reads
+ * seldom, so that the table's nodes can sleep: tabs tell each other of changes over a channel. That news can be lost,
+ * so a tab also reads after CALM_MS without any.
  */
 
 import type { Channel, RecoveryPlan, RequestOptions, Store, Table } from "../../src/api.ts";
 import { NoMajorityError, NoTableError } from "../../src/base/errors.ts";
 import { rememberTabFact, tabFact } from "../remembered.ts";
 import { randomHex } from "./hash.ts";
-import { onReachChange } from "./rereader.ts";
+import { CALM_MS, onReachChange } from "./rereader.ts";
 import { pause } from "./waiting.ts";
 
 const TABLE = "rare-books";
@@ -49,6 +50,8 @@ export class RareBookState {
   readonly #cluster: string;
   readonly #signal: AbortSignal;
   #woken = new AbortController();
+  /** The page before a reload may have written, and ended before its news had left. */
+  #owesNews = false;
 
   isOpen = $state(false);
   /** As it was last read. */
@@ -67,7 +70,7 @@ export class RareBookState {
     this.#signal = signal;
     const kept = tabFact(cluster, "rare-book");
     if (kept === undefined) return;
-    this.isOpen = true;
+    this.isOpen = this.#owesNews = true;
     this.purchase = (JSON.parse(kept) as { purchase?: Purchase }).purchase;
   }
 
@@ -99,8 +102,9 @@ export class RareBookState {
       if (this.isOpen) await this.#look();
       else await pause(GATHER_MS, woken).then(() => woken.aborted || this.#tell("is-it-open"));
       if (this.fault !== undefined || this.purchase?.outcome === "open") await pause(pauseMs, woken);
+      else if (this.isOpen) await pause(CALM_MS, woken);
       else if (!woken.aborted) await new Promise((resolve) => woken.addEventListener("abort", resolve));
-      pauseMs = woken.aborted ? FIRST_PAUSE_MS : Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+      pauseMs = woken.aborted || this.fault === undefined ? FIRST_PAUSE_MS : Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
     }
     this.#channel.close();
   }
@@ -157,6 +161,8 @@ export class RareBookState {
       const { item, version } = await this.#withTable(() => this.#table.get(KEY, { signal: this.#signal }));
       const copy = (this.copy = { ...KEY, number: 1, ...item, version });
       this.fault = undefined;
+      if (this.#owesNews) this.#tell("look");
+      this.#owesNews = false;
       if (before === undefined || before !== this.purchase) return;
       // The read began after the answer, so only a recovery can have taken that answer back.
       if (before.outcome === "won" && copy.number <= before.number && copy.sale !== before.operation)

@@ -6,7 +6,7 @@ import { pause } from "./waiting.ts";
 const FIRST_MS = 250;
 const LONGEST_MS = 4_000;
 /** In case a reason was missed, such as a hint that reached a stand-in. */
-const CALM_MS = 30_000;
+export const CALM_MS = 30_000;
 
 export class Rereader {
   #woken = new AbortController();
