@@ -134,6 +134,8 @@ test("beside the server, each copy is sold once although all buy during a cut @f
 });
 
 test("without the server, each copy is sold once although all buy during a cut @full", async () => {
+  // After a cut the server may lead before it reaches all three tabs. It then has the only vote for a moment.
+  await seated(cluster.tabs, { votes: 5, leader: server });
   await cutOnlyServer();
   for (let cut = 0; cut < CUTS_WITHOUT; cut++) {
     await restock(cluster.tabs[cut % 3]!);
