@@ -601,12 +601,15 @@ test("messages from other builds are counted but not read, and other data is ign
   expect(tabs.recording.missing).toEqual({ strange: 1, untold: 4 });
 });
 
-test("a request keeps its duration although the lab itself was busy, and has asked the tabs late", () => {
+test.each<[string, (tabs: Tabs) => void]>([
+  ["the lab itself was busy, and has asked the tabs late", (tabs) => tabs.recording.pump(tabs.now)],
+  ["the tab has answered a look at a key before it reported", (tabs) => tabs.answer(tabs.ids[0]!, "carts/ada")],
+])("a request keeps its duration although %s", (_, disturb) => {
   const tabs = new Tabs(["a", "b", "c"]);
   tabs.pass(2 * HOLD_MS);
   tabs.put(tabs.ids[0]!, "carts/ada", "milk");
   tabs.simulator.runUntil(tabs.simulator.now + 2 * HOLD_MS);
-  tabs.recording.pump(tabs.now);
+  disturb(tabs);
   tabs.pass(300);
   const [asked, answered] = tabs.recording.trace.filter(({ event }) => ["asked", "answered"].includes(event.what));
   const report = answered?.event.what === "answered" ? answered.event.report : undefined;

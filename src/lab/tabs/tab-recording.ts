@@ -244,6 +244,8 @@ export class TabRecording implements Recording {
         for (const member of snapshot.view.view?.members ?? []) if (!isGone(member)) this.#meet(member.node);
       },
     });
+    // The answer to a look is sent at once, so it has overtaken the events before it.
+    reporter.queue.sort((a, b) => a.at - b.at);
   }
 
   /** Records everything that is complete by now. */
