@@ -1,6 +1,7 @@
 /** Tests the load itself, on a system that answers at once. */
 
 import { describe, expect, test } from "vitest";
+import { OverloadedError } from "../../src/index.ts";
 import { type Sample, type System, type Workload, closedLoop, load } from "./closed-loop.ts";
 import { VALUE_BYTES, keyOf, range } from "./items.ts";
 
@@ -49,6 +50,17 @@ async function loaded(): Promise<Table> {
 }
 
 describe("the load", () => {
+  test("loading slows down for a system that is overloaded, and gives up if that takes nothing", async () => {
+    const table = new Table();
+    const taking = (atOnce: number): System => ({
+      get: (key) => table.get(key),
+      put: (key, value) => (table.underWay < atOnce ? table.put(key, value) : Promise.reject(new OverloadedError())),
+    });
+    await expect(load(taking(0), range(0, KEYS))).rejects.toThrow(OverloadedError);
+    await load(taking(2), range(0, KEYS));
+    expect([...table.touched.values()]).toEqual(range(0, KEYS).map(() => 1));
+  });
+
   // Paper: E22.
   test("half of the requests of workload A are reads, and 95 of 100 of workload B", async () => {
     for (const [workload, share] of [

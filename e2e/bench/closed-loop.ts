@@ -6,6 +6,7 @@
  * answered. The same seed gives all systems the same requests.
  */
 
+import { OverloadedError } from "../../src/base/errors.ts";
 import { Prng } from "../../src/base/prng.ts";
 import { Items, demandItem, keyOf } from "./items.ts";
 
@@ -58,10 +59,17 @@ export async function forEach(
   await Promise.all(Array.from({ length: inFlight }, loop));
 }
 
-/** Puts each of the keys once. */
-export function load(system: System, keys: readonly number[], inFlight = LOADS_IN_FLIGHT): Promise<void> {
+/** Puts each of the keys once. Those that an overloaded system refuses are put afterwards, fewer at a time. */
+export async function load(system: System, keys: readonly number[], inFlight = LOADS_IN_FLIGHT): Promise<void> {
   const items = Items.of(system);
-  return forEach(keys, inFlight, (key) => system.put(keyOf(key), items.next(key)));
+  const refused: number[] = [];
+  await forEach(keys, inFlight, (key) =>
+    system.put(keyOf(key), items.next(key)).catch((error: unknown) => {
+      if (!(error instanceof OverloadedError) || inFlight === 1) throw error;
+      refused.push(key);
+    }),
+  );
+  if (refused.length > 0) await load(system, refused, Math.ceil(inFlight / 2));
 }
 
 /** Each call of the returned function starts one request. */

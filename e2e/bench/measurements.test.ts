@@ -4,12 +4,13 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { chartOf } from "./chart.ts";
 import { docsFile, filled } from "./docs-page.ts";
+import { stolenShare } from "./host.ts";
 import { type Measurement, type Row, fromFile, merged, toFile } from "./measurements.ts";
 import { latenciesOf } from "./parts/live.ts";
 import { simulate } from "./parts/simulated.ts";
 import { PARTS, UsageError, planOf } from "./plan.ts";
 import { billed } from "./rounds.ts";
-import { summaryOf } from "./summary.ts";
+import { conditionsOf, summaryOf } from "./summary.ts";
 
 const CONDITIONS = { machine: "", processors: 2, load: 0, date: "", rounds: 1, roundMs: 1, seconds: 1 };
 const measurement = (changes: Partial<Measurement>): Measurement => ({
@@ -65,6 +66,16 @@ test("the highest rate is below the first one that missed, also after saving", (
   const load = { kind: "open", system: "tabring", workload: "a", drivers: 3 };
   const rows = [10, 299, Infinity, 20].map((p999Ms, i) => ({ ...load, perSecond: 250 << i, p999Ms }) as Row);
   expect(summaryOf(fromFile(toFile([measurement({ rows })])))).toMatch(/highest rate[^|]*\| 500 /);
+});
+
+test("a measurement is named if the host has taken the processor from it", () => {
+  const before = "cpu  100 0 100 100 0 0 0 100 50 0\ncpu0 1 1 1 1 1 1 1 1 1 1";
+  const stolen = stolenShare(before, "cpu  150 0 110 115 0 0 0 125 90 0\ncpu0 2 2 2 2 2 2 2 2 2 2");
+  expect([stolen, stolenShare(undefined, undefined)]).toEqual([0.25, undefined]);
+  const all = [measurement({ stolen }), measurement({ part: "live", stolen: 0.01 }), measurement({ part: "rings" })];
+  expect(conditionsOf(fromFile(toFile(all))).match(/.*Disturbed.*/g)).toEqual([
+    "- **Disturbed**, with the share of the processor that the host took: open, Tabring (25 %)",
+  ]);
 });
 
 test("the page and its chart show the saved figures", () => {

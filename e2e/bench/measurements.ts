@@ -37,6 +37,8 @@ export interface Measurement {
   readonly processors: number;
   /** The load average before the run. */
   readonly load: number;
+  /** The share of the processor that the host of a virtual machine took meanwhile. */
+  readonly stolen?: number | undefined;
   readonly date: string;
   readonly rounds: number;
   readonly roundMs: number;

@@ -11,6 +11,7 @@ import { availableParallelism, cpus, loadavg, type } from "node:os";
 import { PEERS } from "../../compare/peers.ts";
 import { defaultParameters } from "../../src/core/protocol/config.ts";
 import { sectionsOf, writeDocs } from "./docs-page.ts";
+import { processorTimes, stolenShare } from "./host.ts";
 import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, type Row, fromFile, rowsOf, toFile, toJson } from "./measurements.ts";
 import { closed, keys, uncached } from "./parts/closed.ts";
@@ -143,6 +144,7 @@ async function measure(plan: Plan): Promise<Measurement[]> {
     for (const [i, { part, subject }] of jobs.entries()) {
       if (isStopped) break;
       const startedAt = performance.now();
+      const times = processorTimes();
       const tabs = new Tabs(new Scope(), builtFolder);
       tabs.usesSqlite = plan.sqlite;
       scope.defer(() => tabs.scope.close());
@@ -154,6 +156,7 @@ async function measure(plan: Plan): Promise<Measurement[]> {
         ...conditions,
         browser: tabs.browserVersion,
         seconds: (performance.now() - startedAt) / 1_000,
+        stolen: stolenShare(times, processorTimes()),
         ...outcome,
       });
       mkdirSync("test-results", { recursive: true });

@@ -1,6 +1,7 @@
 /** The headline figures beside their targets, and where they were measured. */
 
 import { sum } from "./figures.ts";
+import { STOLEN_MAX } from "./host.ts";
 import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
 import { BATCH } from "./parts/converged.ts";
@@ -114,9 +115,13 @@ export function conditionsOf(all: readonly Measurement[]): string {
     ...each(({ browser }) => browser && `Chromium ${browser}`),
     ...each(({ subject, version }) => version && `${nameOf(subject)} ${version}`),
   ];
+  const disturbed = each(({ part, subject, stolen = 0 }) =>
+    stolen > STOLEN_MAX ? `${part}, ${nameOf(subject)} (${Math.round(100 * stolen)} %)` : undefined,
+  ).join("; ");
   return [
     ...runs,
     [...versions, `${shown(sum(all.map(({ seconds }) => seconds)) / 60)} minutes in all`].join(", "),
+    ...(disturbed === "" ? [] : [`**Disturbed**, with the share of the processor that the host took: ${disturbed}`]),
     ...each(({ part, subject, failure }) => failure && `**Failed**: ${part}, ${nameOf(subject)}. ${failure}`),
   ]
     .map((line) => `- ${line}`)
