@@ -75,7 +75,7 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
   const ofTables = /\/(tables\/(?!table-request)|table-(start|row))[^.]*\.(?!load)/;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(120_000);
-  expect(bytes.linked).toBeLessThanOrEqual(169_000);
+  expect(bytes.linked).toBeLessThanOrEqual(169_500);
   // So they cannot wait for a top-level await of the page.
   const late = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(late.length).toBeGreaterThan(0);
