@@ -37,25 +37,34 @@ test.afterEach(async () => {
   await elsewhere.close();
 });
 
-/** Types a name without saving it, and follows a link to another site, with the store busy if `busy`. */
-async function typeAndLeave(tab: Tab, busy: boolean): Promise<void> {
+/** Types a name without saving it, and follows a link to another site. The store reads and writes to the last. */
+async function typeAndLeave(tab: Tab): Promise<void> {
   await tab.page.getByTestId("shopper-change").click();
   await tab.page.getByTestId("shopper-input").fill("Half a na");
-  await tab.page.evaluate((isBusy) => {
+  await tab.page.evaluate(() => {
     const told: string[] = (window.told = []);
     const { store } = window.tabring!;
     store.on("status", ({ state }) => told.push(state));
     addEventListener("pageshow", ({ persisted }) => told.push(persisted ? "restored" : "loaded"));
-    addEventListener("pagehide", () => {
-      for (let i = 0; isBusy && i < 20; i++) store.put(`carts/busy-${i}`, new Uint8Array(1_000)).catch(() => undefined);
-    });
-    for (let i = 0; isBusy && i < 200; i++) store.put(`carts/busy-${i}`, new Uint8Array(1_000)).catch(() => undefined);
-  }, busy);
+    const work = (): void => {
+      for (let i = 0; i < 20; i++) store.put(`carts/busy-${i}`, new Uint8Array(1_000)).catch(() => undefined);
+      store
+        .bucket("carts")
+        .list()
+        .catch(() => undefined);
+    };
+    // It captures, so it runs before the store's listener. The page then freezes in the middle of transactions.
+    addEventListener("pagehide", work, { capture: true });
+    work();
+  });
   await tab.page.goto(elsewhere.address);
 }
 
 /** Returns from the cache. The typed text is still there, and the store works. */
 async function comeBack(tab: Tab): Promise<void> {
+  const session = await tab.page.context().newCDPSession(tab.page);
+  session.on("Page.backForwardCacheNotUsed", (why) => console.log("The browser dropped the page:", why));
+  await session.send("Page.enable");
   // The page was loaded long ago, so no load event comes.
   await tab.page.goBack({ waitUntil: "commit" });
   await expect(tab.page.getByTestId("shopper-input")).toHaveValue("Half a na");
@@ -73,8 +82,8 @@ test("after the back button, a busy member and a light client have the typed tex
   const node = await member.node();
   await member.put("carts/back", "before");
 
-  await typeAndLeave(member, true);
-  await typeAndLeave(light, false);
+  await typeAndLeave(member);
+  await typeAndLeave(light);
   await waitUntil(
     async () => (await other.nodes()).some((info) => info.node === node && info.reachability === "down"),
     { what: "the other tab misses the member" },
@@ -98,14 +107,14 @@ test("after the back button, a busy member and a light client have the typed tex
   for (const { uncaught } of [member, other, light]) expect(uncaught).toEqual([]);
 });
 
-test("a member whose node another tab has taken over returns as a new node", async () => {
+test("a busy member whose node another tab has taken over returns as a new node", async () => {
   const member = await cluster.openTab();
   await member.stocked();
   const other = await cluster.openTab();
   await cluster.settled();
   const node = await member.node();
   await member.put("carts/taken", "kept");
-  await typeAndLeave(member, false);
+  await typeAndLeave(member);
   // The page frees its node after it was left.
   const held = (): Promise<number> =>
     other.page.evaluate(async () => {

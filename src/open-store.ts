@@ -219,6 +219,10 @@ async function memberOpening(
       isSpare: spare !== undefined,
       spares: spare ? undefined : async (host) => (await spareCode()).spareTabs(host, openSpare),
       discard: () => discardIdentity(identity),
+      abandon: () => {
+        database.abandon();
+        void identity.release();
+      },
       onClosed: () => identity.release(),
     };
     if (options.persist !== false) void askToPersist();

@@ -66,6 +66,7 @@ class Browser {
         clock: this.clock,
         random,
         zone: "here",
+        abandon: () => void this.log.push("abandoned"),
         onClosed: () => {
           this.held.delete(node);
           this.log.push("identity closed");
@@ -181,6 +182,25 @@ describe("a page that is left and shown again", () => {
     await browser.settle();
     expect([tab.status.node, page.status.node]).toEqual([nodeId(1), nodeId(2)]);
     await tab.close();
+  });
+
+  test.each(["open", "closing"])("lets go of its disk before it freezes, if its store is %s", async (state) => {
+    const page = await opened();
+    browser.log.length = 0;
+    if (state === "closing") void page.close();
+    browser.watcher!.onLeaving();
+    expect(browser.log).toEqual(["transport closed", "abandoned"]);
+  });
+
+  test("keeps the disk of a node that has departed until it is deleted", async () => {
+    const other = await PageStore.open(browser.make, undefined, () => () => undefined);
+    store = await PageStore.open(browser.make, undefined, browser.watch);
+    browser.hub.transports.get(nodeId(2))!.connect(nodeId(1));
+    await browser.settle();
+    store.on("departed", () => browser.watcher!.onLeaving());
+    await browser.clock.during(store.leave());
+    expect(browser.log).not.toContain("abandoned");
+    await other.close();
   });
 
   test("stays closed if the store was closed before or after it returned", async () => {

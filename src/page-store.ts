@@ -85,8 +85,8 @@ export class PageStore extends TabringStore {
   override async closeBecause(why: string, data?: Closure["data"]): Promise<void> {
     this.#page = "closed";
     this.#turns++;
-    this.#unwatch();
-    await super.closeBecause(why, data);
+    // The page may be left before the disk is closed.
+    await super.closeBecause(why, data).finally(this.#unwatch);
     await this.#reopening;
   }
 
@@ -125,10 +125,13 @@ export class PageStore extends TabringStore {
         this.setHidden(hidden);
       },
       onLeaving: () => {
-        if (this.#page !== "here") return;
-        this.#page = "away";
-        this.#turns++;
-        void super.closeBecause(LEFT);
+        if (this.#page === "here") {
+          this.#page = "away";
+          this.#turns++;
+          void super.closeBecause(LEFT);
+        }
+        // Closing waits for the disk, whose answers a frozen page does not get. For the data, this is a crash.
+        this.abandon();
       },
       // After "unfrozen" the node greets its peers again by itself.
       onResumed: (from) => {

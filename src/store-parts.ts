@@ -75,6 +75,8 @@ export interface StoreParts extends Configured {
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */
   readonly discard?: () => Promise<void>;
+  /** Closes the storage and frees the identity in the same task, because the page may freeze after it. */
+  readonly abandon?: () => void;
   /** Runs once, as the last step of closing the store. */
   readonly onClosed?: () => void | Promise<void>;
 }

@@ -515,6 +515,11 @@ export class TabringStore implements Store {
     return this.#closing;
   }
 
+  /** Lets go of the disk before the closing has ended. A node that has departed keeps it, because it deletes it. */
+  protected abandon(): void {
+    if (this.#departure === undefined) this.#parts.abandon?.();
+  }
+
   /** Replaces the reason why this store is closed. */
   protected explainClosing(why: string): void {
     this.#closure = { ...this.#closure, why };

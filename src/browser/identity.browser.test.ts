@@ -4,7 +4,7 @@
  */
 
 import { deleteDB, openDB } from "idb";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { defaultParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -101,6 +101,19 @@ describe("claimIdentity", () => {
     await reopened.open();
     expect(await reopened.read([{ store: "records", key: "k" }])).toEqual([Uint8Array.of(5)]);
     await reopened.close();
+  });
+
+  test("a second release leaves a later claim of the slot alone", async () => {
+    const [cluster, tab] = [freshCluster(), tabMemory()];
+    const first = await claim(cluster, tab);
+    await first.release();
+    await claim(cluster, tab);
+    await first.release();
+    const requests = vi.spyOn(navigator.locks, "request");
+    await claim(cluster, tab, true);
+    // It would wait for its own page.
+    expect(requests.mock.calls.map(([name]) => name)).not.toContain(first.databaseName);
+    requests.mockRestore();
   });
 
   test("a duplicated tab finds the lock held and becomes another node", async () => {

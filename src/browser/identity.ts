@@ -16,6 +16,7 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import { TEXT, takeArgument } from "../driver/arguments.ts";
 import { META_KEY } from "../driver/node-disk.ts";
+import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
 import {
   MissingDatabaseError,
@@ -277,7 +278,7 @@ export async function discardIdentity({ databaseName }: Pick<Identity, "database
   } catch (error) {
     throw new StorageError(
       `The database ${databaseName} of a node that has departed could not be deleted ` +
-        `(${error instanceof Error ? error.message : String(error)}). No data is lost: other nodes hold all of it. ` +
+        `(${asError(error).message}). No data is lost: other nodes hold all of it. ` +
         "Delete the database in the browser's settings.",
     );
   }
@@ -486,11 +487,14 @@ export async function takeLock(host: Host, name: string, waitMs: number): Promis
     request.catch((error: unknown) => (waiting.signal.aborted ? settle(false) : refuse(refusedLock(error))));
   }).finally(stopTimer);
   if (!taken) return undefined;
-  return async () => {
+  let freed: Promise<void> | undefined;
+  const release = async (): Promise<void> => {
     free();
     heldHere.delete(name);
     await request.catch(() => {});
   };
+  // By a second call, this page may hold the lock anew.
+  return () => (freed ??= release());
 }
 
 /** Opens the slot's database under its lock and reads the identity, or creates one. */

@@ -105,6 +105,22 @@ describe("in a real browser", () => {
     await deleteDB(databaseName);
   });
 
+  test("an abandoned storage ends its reads and begins nothing; the next one finds its last write", async () => {
+    const databaseName = freshName();
+    const [left, next] = [new IndexedDbStorage({ databaseName }), new IndexedDbStorage({ databaseName })];
+    await left.open();
+    const calls = [left.commit(put("a", Uint8Array.of(1)), "relaxed"), left.read([{ store: "records", key: "a" }])];
+    left.abandon();
+    left.abandon();
+    calls.push(left.commit(put("a", Uint8Array.of(2)), "relaxed"));
+    const outcomes = Promise.allSettled(calls);
+    await next.open();
+    expect(await next.read([{ store: "records", key: "a" }])).toEqual([Uint8Array.of(1)]);
+    expect((await outcomes).map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"]);
+    await next.close();
+    await deleteDB(databaseName);
+  });
+
   test("the storage does not block another connection that deletes the database", async () => {
     const databaseName = freshName();
     const reasons: string[] = [];

@@ -354,6 +354,21 @@ describe("the sentinels", () => {
   });
 });
 
+test.each(["close", "abandon"] as const)("%s flushes relaxed writes, and only those", async (end) => {
+  const flushes = [];
+  for (const commits of [[], ["relaxed"], ["relaxed", "strict"], ["strict", "relaxed"]] as const) {
+    const storage = new IndexedDbStorage({ databaseName: freshName() });
+    await storage.open();
+    for (const durability of commits) await storage.append(put("a", 1), durability);
+    const transactions = vi.spyOn(IDBDatabase.prototype, "transaction");
+    void storage[end]();
+    flushes.push(transactions.mock.calls.map(([, , options]) => options?.durability));
+    await storage.close();
+    vi.restoreAllMocks();
+  }
+  expect(flushes).toEqual([[], ["strict"], [], ["strict"]]);
+});
+
 test("a record and its leaf are one put into one store, and a flush without writes changes a row", async () => {
   const storage = new GroupCommit(new Journal(new IndexedDbStorage({ databaseName: freshName() }), pageClock));
   await storage.open();

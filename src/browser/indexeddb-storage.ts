@@ -4,13 +4,14 @@
  *
  * States: new, open, and then one final state: closed; displaced (another tab upgrades or deletes the database);
  * wiped (the browser has deleted the data). If the browser cuts the connection, calls wait in order while the
- * database is opened again.
+ * database is opened again. Closing flushes.
  *
  * Limits: 1,024 calls at a time. Opening fails after 10 s, a transaction after 30 s.
  */
 
 import { openDB, unwrap, type DBSchema, type IDBPDatabase } from "idb";
 import { StorageError } from "../base/errors.ts";
+import { closedError } from "../driver/group-commit.ts";
 import { DiskFullError } from "../driver/journal.ts";
 import { STORE_NAMES } from "../driver/memory-storage.ts";
 import type {
@@ -163,7 +164,7 @@ export async function openNodeDatabase(
       (late) => late.close(),
       () => {},
     );
-    if (version === SCHEMA_BEFORE && (error as Error | null)?.name === "VersionError")
+    if (version === SCHEMA_BEFORE && asError(error).name === "VersionError")
       return openNodeDatabase(databaseName, { ...options, version: SCHEMA_VERSION });
     throw missing
       ? new MissingDatabaseError(databaseName)
@@ -175,7 +176,7 @@ export async function openNodeDatabase(
 
 function storageErrorOf(error: unknown, what: string): StorageError {
   if (error instanceof StorageError) return error;
-  const name = error instanceof Error || error instanceof DOMException ? error.name : "unknown";
+  const { name, message } = asError(error);
   if (name === "QuotaExceededError")
     return new DiskFullError(
       `The browser's quota for this site is used up (${what}). ` +
@@ -188,8 +189,7 @@ function storageErrorOf(error: unknown, what: string): StorageError {
         "Reload the page to get that version.",
     );
   return new StorageError(
-    `The browser's database failed while ${what} (${name}: ` +
-      `${error instanceof Error ? error.message : String(error)}). ` +
+    `The browser's database failed while ${what} (${name}: ${message}). ` +
       "It is not known whether a write was stored; earlier acknowledged writes are safe. " +
       "If this continues, reload the page.",
   );
@@ -307,11 +307,12 @@ export class IndexedDbStorage implements RowStorage {
   #reopening = false;
   #reopenTries = 0;
   #hasSentinels = false;
+  #isFlushed = true;
   /** Calls that wait until the database is open again, in order. */
   readonly #waiting: { readonly go: (database: NodeDatabase) => void; readonly refuse: (error: unknown) => void }[] =
     [];
   /** Calls with a running transaction, and its connection. */
-  readonly #started = new Set<{ readonly database: NodeDatabase; readonly reject: (error: unknown) => void }>();
+  readonly #started = new Map<IDBTransaction, [NodeDatabase, reject: (error: unknown) => void]>();
   readonly #underWay = new Set<Promise<unknown>>();
   /** No other tab writes records here, because this one holds the lock of the database. */
   readonly #records = new KeyFilter((after, count) =>
@@ -401,6 +402,7 @@ export class IndexedDbStorage implements RowStorage {
     const stores = [...STORE_NAMES, ...ROW_STORES];
     await this.#perform("writing", { stores, mode: "readwrite" }, (transaction) => {
       for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), SENTINEL);
+      transaction.commit();
       return completed(transaction);
     }).catch(() => undefined);
   }
@@ -412,6 +414,7 @@ export class IndexedDbStorage implements RowStorage {
     row?: NumberedRow,
   ): Promise<void> {
     for (const { store, key } of writes) if (store === "records") this.#records.add(key);
+    this.#isFlushed = durability === "strict";
     // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
     const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);
     const stores = isBareFlush ? [...spanned, "identity" as const] : spanned;
@@ -467,13 +470,24 @@ export class IndexedDbStorage implements RowStorage {
     });
   }
 
+  /**
+   * Closes for a page that the browser is about to freeze. Writes are committed as they begin, and end without
+   * the page. A read would hold up the next tab's writes, and the browser would drop this page for it.
+   */
+  abandon(): void {
+    for (const [transaction] of this.#started)
+      try {
+        transaction.abort();
+      } catch {
+        // It is committed, or has ended.
+      }
+    void this.close();
+  }
+
   async close(): Promise<void> {
-    this.#refuseFromNow(
-      "closed",
-      new StorageError(
-        "The storage is closed. Nothing was written; acknowledged writes are safe. Open the store again.",
-      ),
-    );
+    // The node may owe a flush, and its timer has stopped.
+    if (!this.#isFlushed) this.commit([], "strict").catch(() => undefined);
+    this.#refuseFromNow("closed", closedError());
     await Promise.allSettled(this.#underWay);
   }
 
@@ -499,7 +513,7 @@ export class IndexedDbStorage implements RowStorage {
       .catch((error: unknown) => {
         // Chromium may count the refused bytes, and refuse small writes too, until a transaction commits. A removal
         // always may, and no row has this key. Nothing waits for it, so that results keep their order.
-        if ((error as Error | null)?.name === "QuotaExceededError")
+        if (asError(error).name === "QuotaExceededError")
           this.#attempt({ stores: ["meta"], mode: "readwrite" }, (transaction) => {
             transaction.objectStore("meta").delete("no row");
             return completed(transaction);
@@ -520,13 +534,12 @@ export class IndexedDbStorage implements RowStorage {
     const start = (database: NodeDatabase): Promise<Result> => {
       const transaction = unwrap(database).transaction(stores, mode, durability === undefined ? {} : { durability });
       return new Promise<Result>((resolve, reject) => {
-        const call = { database, reject };
-        this.#started.add(call);
+        this.#started.set(transaction, [database, reject]);
         const withinMs = this.#options.transactionTimeoutMs ?? TRANSACTION_TIMEOUT_MS;
         const stopTimer = deadline(pageClock, withinMs, () => this.#cut(database));
         const settled = (): void => {
           stopTimer();
-          this.#started.delete(call);
+          this.#started.delete(transaction);
         };
         body(transaction)
           .finally(settled)
@@ -615,10 +628,10 @@ export class IndexedDbStorage implements RowStorage {
    */
   #cut(database: NodeDatabase | undefined): void {
     this.#dropConnection(database);
-    for (const call of this.#started) {
-      if (call.database !== database) continue;
-      this.#started.delete(call);
-      call.reject(new DOMException("The connection to the database was cut.", "AbortError"));
+    for (const [transaction, [connection, reject]] of this.#started) {
+      if (connection !== database) continue;
+      this.#started.delete(transaction);
+      reject(new DOMException("The connection to the database was cut.", "AbortError"));
     }
   }
 

@@ -234,7 +234,7 @@ function refuse(ended: Ended<never>, error: StorageError): void {
   void Promise.resolve(error).then(ended);
 }
 
-function closedError(): StorageError {
+export function closedError(): StorageError {
   return new StorageError(
     "The storage is closed. Nothing was written; what was acknowledged before is safe. Open the store again.",
   );
