@@ -37,7 +37,7 @@ test.afterEach(async () => {
   await elsewhere.close();
 });
 
-/** Types a name without saving it, and follows a link to another site. The store reads and writes to the last. */
+/** Types a name without saving it, and follows a link to another site. The store is busy as the page is left. */
 async function typeAndLeave(tab: Tab): Promise<void> {
   await tab.page.getByTestId("shopper-change").click();
   await tab.page.getByTestId("shopper-input").fill("Half a na");

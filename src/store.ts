@@ -515,7 +515,7 @@ export class TabringStore implements Store {
     return this.#closing;
   }
 
-  /** Lets go of the disk before the closing has ended. A node that has departed keeps it, because it deletes it. */
+  /** Frees the disk at once. A departed node keeps its lock, or it could delete a database that another tab uses. */
   protected abandon(): void {
     if (this.#departure === undefined) this.#parts.abandon?.();
   }

@@ -111,7 +111,7 @@ describe("claimIdentity", () => {
     await first.release();
     const requests = vi.spyOn(navigator.locks, "request");
     await claim(cluster, tab, true);
-    // It would wait for its own page.
+    // A request for that lock would wait for this page itself.
     expect(requests.mock.calls.map(([name]) => name)).not.toContain(first.databaseName);
     requests.mockRestore();
   });

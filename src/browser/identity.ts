@@ -493,7 +493,7 @@ export async function takeLock(host: Host, name: string, waitMs: number): Promis
     heldHere.delete(name);
     await request.catch(() => {});
   };
-  // By a second call, this page may hold the lock anew.
+  // Only the first call counts: this page may have taken the lock again since.
   return () => (freed ??= release());
 }
 
