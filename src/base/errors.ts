@@ -67,6 +67,20 @@ export class InvalidOperationError extends TabringError {
   }
 }
 
+/** One `operation` id was used for a different write. Nothing was written by this call. */
+export class OperationReusedError extends TabringError {
+  /** The id that was used twice. */
+  readonly operation: string;
+  constructor(operation: string) {
+    super(
+      "operation-reused",
+      `The operation id ${operation} was already used for a different write. Nothing was written by this call. ` +
+        "Give each write an id of its own, and repeat an id only to retry the same write.",
+    );
+    this.operation = operation;
+  }
+}
+
 /** What is known about a request that did not reach its quorum. */
 interface Shortfall {
   readonly operation: "get" | "put";
