@@ -89,13 +89,16 @@ test.each([1, 2, 3] as const)("with placement %i the store shows tokens and firs
   expect(second.status).toMatchObject({ state: "online", partitionsOwned: 32, partitionsHeld: 32 });
 });
 
-test("the status shows the protocol version in use, and nodes() the version that each node reads", async () => {
-  const first = await openNode(1, { found: parametersFrom({ partitions: 16 }) });
-  const held = await openNode(2, { writesProtocol: 1 });
-  expect(first.status.protocol).toBe(PROTOCOL_VERSION);
-  expect(held.status.protocol).toBe(1);
-  expect(first.nodes().map((node) => node.protocol)).toEqual([PROTOCOL_VERSION, PROTOCOL_VERSION]);
-});
+test.each([1, 3, 4])(
+  "with writesProtocol %i, the status shows it and nodes() shows what each build reads",
+  async (version) => {
+    const first = await openNode(1, { found: parametersFrom({ partitions: 16 }) });
+    const held = await openNode(2, { writesProtocol: version });
+    expect(first.status.protocol).toBe(PROTOCOL_VERSION);
+    expect(held.status.protocol).toBe(version);
+    expect(first.nodes().map((node) => node.protocol)).toEqual([PROTOCOL_VERSION, PROTOCOL_VERSION]);
+  },
+);
 
 test("a newcomer does not join a cluster with other parameters than it expects, and says so", async () => {
   await openNode(1, { found: parametersFrom({ n: 3, partitions: 16 }) });

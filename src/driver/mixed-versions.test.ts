@@ -9,7 +9,7 @@ import { type Config, defaultConfig, parametersFrom } from "../core/protocol/con
 import type { Lane } from "../core/protocol/effect.ts";
 import { NewerFormatError, ProtocolVersionError } from "../base/errors.ts";
 import type { Key, NodeId, OperationId } from "../core/protocol/identifiers.ts";
-import { PROTOCOL, PROTOCOL_VERSION, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
+import { PROTOCOL, PROTOCOL_VERSION, type ProtocolRange, formOf } from "../core/protocol/protocol-versions.ts";
 import { encodeMeta } from "../wire/record.ts";
 import { Driver } from "./driver.ts";
 import { LeapingClock } from "./leaping-clock.ts";
@@ -92,7 +92,8 @@ test("an older build gets only messages that it reads, and the others get the ne
   for (const { transport } of [first, second])
     expect(transport.sent.filter(({ to, version }) => to === id(3) && version > 1)).toEqual([]);
   expect(older.transport.sent.filter(({ version }) => version > 1)).toEqual([]);
-  expect(second.transport.sent.some(({ to, version }) => to === id(1) && version === PROTOCOL_VERSION)).toBe(true);
+  const newest = formOf("replica-put", PROTOCOL_VERSION);
+  expect(second.transport.sent.some(({ to, version }) => to === id(1) && version === newest)).toBe(true);
   expect(refused).toEqual([]);
 });
 

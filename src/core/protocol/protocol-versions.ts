@@ -12,6 +12,7 @@
  *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels;
  *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other;
  *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
+ *   4   the current version; `FORMS` lists the messages that have a new form in it
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -19,7 +20,7 @@ import { type View, isGone, memberOf } from "../membership/membership.ts";
 import type { Message } from "./message.ts";
 
 /** The newest version that this build reads and writes. */
-export const PROTOCOL_VERSION = 3;
+export const PROTOCOL_VERSION = 4;
 /** The oldest version that this build reads. A build that raises it refuses older ones, and names both ranges. */
 export const PROTOCOL_MIN = 1;
 

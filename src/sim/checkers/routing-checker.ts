@@ -18,7 +18,7 @@ import { type View, mergeView } from "../../core/membership/membership.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import type { NodeView } from "../../core/node.ts";
 import { type PreferenceList, digestOf, ringOf } from "../../core/ring/ring.ts";
-import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import { PROTOCOL_MIN } from "../../core/protocol/protocol-versions.ts";
 import { EXTRA_BURST, EXTRA_PER_SECOND } from "../../core/membership/view-refresh.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { isOlder } from "../faults/mixed-versions.ts";
@@ -216,7 +216,7 @@ export class RoutingChecker {
       return;
     const view = this.#simulator.inspect(node);
     // The node may still know the older version of a peer that was just upgraded.
-    if (view?.peers.some((peer) => peer.node === prefer && peer.protocol < PROTOCOL_VERSION) === true) return;
+    if (view?.peers.some((peer) => peer.node === prefer && peer.protocol === PROTOCOL_MIN) === true) return;
     const counts = listOf(view, key)?.counted.includes(prefer) === true;
     const refused = effects.some((effect) => effect.kind === "answer" && effect.what.kind === "reply");
     if (!counts || refused || (prefer !== node && !reaches(view, prefer))) return;

@@ -13,7 +13,9 @@ import type { ClusterParameters } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
-import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+
+/** The first protocol version with buffered buckets. */
+const BUFFERS_SINCE = 2;
 
 const SETS_MAX = 12;
 const AGREE_MS_MAX: Millis = 60_000;
@@ -97,7 +99,7 @@ export class BucketChanges {
     const node = this.#prng.pick(simulator.running);
     if (node === undefined) return;
     // An older build does not know buffered buckets, so it would not refuse them.
-    const mayBuffer = simulator.inspect(node)?.protocol === PROTOCOL_VERSION;
+    const mayBuffer = (simulator.inspect(node)?.protocol ?? 0) >= BUFFERS_SINCE;
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
     simulator.setBucket(
       node,

@@ -15,19 +15,29 @@ import { DynamoNode } from "../../core/dynamo-node.ts";
 import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import { MixedVersions, ONE_VERSION, canGoBack, drawVersions, isOlder, olderConfig } from "./mixed-versions.ts";
+import {
+  MixedVersions,
+  ONE_VERSION,
+  type OlderVersion,
+  canGoBack,
+  drawVersions,
+  isOlder,
+  olderConfig,
+} from "./mixed-versions.ts";
 import { Simulator } from "../world/simulator.ts";
 import { Sometimes } from "../checkers/sometimes.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
 
 describe("the plan", () => {
-  test("mixes versions in one seed of four, most of them with older nodes from the start", () => {
+  test("mixes in version 1 or 3 in two seeds of five, most of them with older nodes from the start", () => {
     const plans = Array.from({ length: 2_000 }, (_, seed) =>
       drawVersions(Prng.fromNumber(seed), 10, 0, 60_000, seed % 2 === 0),
     );
     const mixed = plans.filter((plan) => plan.isMixed);
-    expect(mixed.length / plans.length).toBeCloseTo(0.25, 1);
+    const shareOf = (version: number) => mixed.filter((plan) => plan.olderVersion === version).length / plans.length;
+    expect(shareOf(1)).toBeCloseTo(0.25, 1);
+    expect(shareOf(3)).toBeCloseTo(0.15, 1);
     const withOlder = mixed.filter((plan) => plan.older.includes(true));
     expect(withOlder.length / mixed.length).toBeCloseTo(2 / 3, 1);
     const share = withOlder.flatMap((plan) => plan.older).filter(Boolean).length / (10 * withOlder.length);
@@ -46,60 +56,69 @@ const operations = fc.array(
   fc.record({ node: fc.nat(3), what: fc.constantFrom("put", "upgrade", "downgrade", "crash"), held: fc.boolean() }),
   { minLength: 4, maxLength: 10 },
 );
+const olderVersions = fc.constantFrom<OlderVersion>(1, 3);
 
 // Paper: E18.
 test("random upgrades and downgrades lose no data, and nodes use the newest version that all can read", () => {
   fc.assert(
-    fc.property(fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }), operations, (older, acts) => {
-      const { simulator } = world();
-      const base = { ...defaultConfig, antiEntropyMs: 2_000, rebalanceAfterMs: 500 };
-      const nodes: NodeId[] = [];
-      for (const [i, isOld] of older.entries()) {
-        const config = { ...base, zone: `zone-${i}` };
-        const found = i === 0 ? { found: parametersFrom({ n: 3, r: 2, w: 2, partitions: 8 }) } : {};
-        const seeds = nodes.slice(0, 1);
-        nodes.push(simulator.add({ name: `n${i}`, config: isOld ? olderConfig(config) : config, seeds, ...found }));
-      }
-      simulator.runUntil(20_000);
-      const written: string[] = [];
-      for (const [i, { node: index, what, held }] of acts.entries()) {
-        const node = nodes[index]!;
-        const { zone } = simulator.configOf(node);
-        if (what === "put") {
-          const key = `carts/${i}`;
-          let result: ClientResult | undefined;
-          const operation = i.toString(16).padStart(32, "0") as OperationId;
-          const write = { value: utf8Encode(key), context: [], operation, at: i, w: undefined };
-          simulator.put(node, key as Key, write, {}, (answer) => (result = answer));
-          simulator.runUntil(simulator.now + 1_000);
-          expect(result?.outcome).toBe("put");
-          written.push(key);
-        } else {
-          simulator.crash(node);
-          const newer = { ...base, zone, writesProtocol: held ? 1 : Infinity };
-          const readable = canGoBack(simulator.diskOf(node).meta);
-          if (what === "upgrade") simulator.reconfigure(node, newer);
-          else if (what === "downgrade" && readable) simulator.reconfigure(node, olderConfig({ ...base, zone }));
-          simulator.restart(node);
-          simulator.runUntil(simulator.now + 12_000);
+    fc.property(
+      fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }),
+      operations,
+      olderVersions,
+      (older, acts, version) => {
+        const { simulator } = world();
+        const base = { ...defaultConfig, antiEntropyMs: 2_000, rebalanceAfterMs: 500 };
+        const nodes: NodeId[] = [];
+        for (const [i, isOld] of older.entries()) {
+          const config = { ...base, zone: `zone-${i}` };
+          const found = i === 0 ? { found: parametersFrom({ n: 3, r: 2, w: 2, partitions: 8 }) } : {};
+          const seeds = nodes.slice(0, 1);
+          nodes.push(
+            simulator.add({ name: `n${i}`, config: isOld ? olderConfig(config, version) : config, seeds, ...found }),
+          );
         }
-        const readBy = (each: NodeId): number => Math.min(PROTOCOL_VERSION, simulator.configOf(each).protocolMax);
-        const shared = Math.min(...nodes.map(readBy));
-        for (const each of nodes) {
-          const view = simulator.viewOf(each)!;
-          for (const other of nodes) expect(memberOf(view, other)?.protocolMax).toBe(readBy(other));
-          const { writesProtocol } = simulator.configOf(each);
-          expect(simulator.inspect(each)?.protocol).toBe(Math.min(shared, writesProtocol));
+        simulator.runUntil(20_000);
+        const written: string[] = [];
+        for (const [i, { node: index, what, held }] of acts.entries()) {
+          const node = nodes[index]!;
+          const { zone } = simulator.configOf(node);
+          if (what === "put") {
+            const key = `carts/${i}`;
+            let result: ClientResult | undefined;
+            const operation = i.toString(16).padStart(32, "0") as OperationId;
+            const write = { value: utf8Encode(key), context: [], operation, at: i, w: undefined };
+            simulator.put(node, key as Key, write, {}, (answer) => (result = answer));
+            simulator.runUntil(simulator.now + 1_000);
+            expect(result?.outcome).toBe("put");
+            written.push(key);
+          } else {
+            simulator.crash(node);
+            const newer = { ...base, zone, writesProtocol: held ? version : Infinity };
+            const readable = canGoBack(simulator.diskOf(node).meta, version);
+            if (what === "upgrade") simulator.reconfigure(node, newer);
+            else if (what === "downgrade" && readable)
+              simulator.reconfigure(node, olderConfig({ ...base, zone }, version));
+            simulator.restart(node);
+            simulator.runUntil(simulator.now + 12_000);
+          }
+          const readBy = (each: NodeId): number => Math.min(PROTOCOL_VERSION, simulator.configOf(each).protocolMax);
+          const shared = Math.min(...nodes.map(readBy));
+          for (const each of nodes) {
+            const view = simulator.viewOf(each)!;
+            for (const other of nodes) expect(memberOf(view, other)?.protocolMax).toBe(readBy(other));
+            const { writesProtocol } = simulator.configOf(each);
+            expect(simulator.inspect(each)?.protocol).toBe(Math.min(shared, writesProtocol));
+          }
         }
-      }
-      for (const key of written)
-        for (const node of nodes) {
-          let result: ClientResult | undefined;
-          simulator.get(node, key as Key, {}, (answer) => (result = answer));
-          simulator.runUntil(simulator.now + 1_000);
-          expect(result?.outcome === "got" && result.set.siblings.length).toBe(1);
-        }
-    }),
+        for (const key of written)
+          for (const node of nodes) {
+            let result: ClientResult | undefined;
+            simulator.get(node, key as Key, {}, (answer) => (result = answer));
+            simulator.runUntil(simulator.now + 1_000);
+            expect(result?.outcome === "got" && result.set.siblings.length).toBe(1);
+          }
+      },
+    ),
     { numRuns: 12 },
   );
 });
@@ -119,6 +138,7 @@ describe("the checker", () => {
   test("recognizes the configuration of an older build", () => {
     expect(isOlder(defaultConfig)).toBe(false);
     expect(isOlder(olderConfig(defaultConfig))).toBe(true);
+    expect(isOlder(olderConfig(defaultConfig, 3))).toBe(false);
   });
 });
 

@@ -1,9 +1,9 @@
 /**
- * Mixes node versions in one seed of four: nodes start with an older build, are upgraded or downgraded on the
+ * Mixes node versions in two seeds of five: nodes start with an older build, are upgraded or downgraded on the
  * same disk, or are kept by an operator from writing new formats. With light clients the founder is never
  * older, because they can enter only through it.
  *
- * The older build is the present one limited to protocol version 1; `older-builds.test.ts` runs real old builds.
+ * The older build is the present one limited to protocol version 1 or 3; `../older-builds` runs real old builds.
  *
  * The checker ("protocol"): no node sends a peer what it cannot read, and no node stores what an older build
  * might have to read and cannot.
@@ -15,20 +15,25 @@ import type { Effect, NodeMeta } from "../../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { presentMembers } from "../../core/membership/membership.ts";
 import type { Message } from "../../core/protocol/message.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import { PROTOCOL_MIN, PROTOCOL_VERSION, reads } from "../../core/protocol/protocol-versions.ts";
 import { encodeMeta } from "../../wire/record.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { Sometimes } from "../checkers/sometimes.ts";
 
-/** The share of seeds with mixed versions. */
-const MIXED = 0.25;
+/** The protocol versions that a simulated older build can have: the oldest, and the latest released one. */
+export type OlderVersion = 1 | 3;
+
+/** The share of seeds that mix in version 1. */
+const WITH_VERSION_1 = 0.25;
+/** The share of the remaining seeds that mix in version 3. */
+const WITH_VERSION_3 = 0.2;
 /** The share of nodes that start with an older build. With 0, some nodes are downgraded later. */
 const OLDER = [0.5, 0.5, 0] as const;
 /** The first protocol version whose nodes store how far they have caught up with the write logs of others. */
 const LOGS_SINCE = 2;
-/** The first format of a node's stored state that contains it. */
-const LOGS_FORMAT = 3;
+/** The newest format of a node's stored state that each older build reads. */
+const META_FORMAT_MAX: Readonly<Record<OlderVersion, number>> = { 1: 2, 3: 3 };
 /**
  * The final upgrades start this long after the last fault, one node every ROLLING_MS. The cluster must be at
  * rest only after them.
@@ -57,16 +62,18 @@ interface Change {
 
 export interface VersionPlan {
   readonly isMixed: boolean;
+  readonly olderVersion: OlderVersion;
   /** Whether each node starts with an older build, in the order in which nodes are added. */
   readonly older: readonly boolean[];
   readonly changes: readonly Change[];
-  /** Newer builds may write only version 1 until all nodes are upgraded. */
+  /** Newer builds may write only the older version until all nodes are upgraded. */
   readonly heldBack: boolean;
   readonly endsUpgraded: boolean;
 }
 
 export const ONE_VERSION: VersionPlan = {
   isMixed: false,
+  olderVersion: 1,
   older: [],
   changes: [],
   heldBack: false,
@@ -75,7 +82,8 @@ export const ONE_VERSION: VersionPlan = {
 
 /** `nodes`: how many there will be, the founder first. `withLights`: whether there are light clients. */
 export function drawVersions(prng: Prng, nodes: number, from: Millis, until: Millis, withLights: boolean): VersionPlan {
-  if (!prng.chance(MIXED)) return ONE_VERSION;
+  const olderVersion = prng.chance(WITH_VERSION_1) ? 1 : prng.chance(WITH_VERSION_3) ? 3 : undefined;
+  if (olderVersion === undefined) return ONE_VERSION;
   const share = prng.pick(OLDER)!;
   const older = Array.from({ length: nodes }, (_, i) => prng.chance(share) && !(withLights && i === 0));
   const meanMs = Math.floor((until - from) / prng.between(2, 12));
@@ -88,22 +96,28 @@ export function drawVersions(prng: Prng, nodes: number, from: Millis, until: Mil
       closes: prng.chance(0.5),
       downMs: prng.pick([50, 500, 3_000, 8_000])!,
     });
-  return { isMixed: true, older, changes, heldBack: prng.chance(0.25), endsUpgraded: prng.chance(0.6) };
+  return { isMixed: true, olderVersion, older, changes, heldBack: prng.chance(0.25), endsUpgraded: prng.chance(0.6) };
 }
 
 /** The config of the same node with an older build. */
-export function olderConfig(config: Config): Config {
+export function olderConfig(config: Config, version: OlderVersion = PROTOCOL_MIN): Config {
+  if (version > PROTOCOL_MIN) return { ...config, protocolMax: version };
   const unknown = { reapAfterMs: Number.POSITIVE_INFINITY, history: {}, recentWritesMax: 0 };
   return { ...config, ...unknown, protocolMax: PROTOCOL_MIN };
 }
 
+/** Whether the node's build is too old for tables, followers and exports. A build of version 3 has all of them. */
 export function isOlder(config: Config): boolean {
-  return config.protocolMax < PROTOCOL_VERSION;
+  return !reads(config.protocolMax, "table-message");
+}
+
+function isCurrent(config: Config): boolean {
+  return config.protocolMax >= PROTOCOL_VERSION;
 }
 
 /** Whether an older build can read the state that a newer one has stored. */
-export function canGoBack(meta: NodeMeta | undefined): boolean {
-  return meta === undefined || encodeMeta(meta)[0]! < LOGS_FORMAT;
+export function canGoBack(meta: NodeMeta | undefined, version: OlderVersion = PROTOCOL_MIN): boolean {
+  return meta === undefined || encodeMeta(meta)[0]! <= META_FORMAT_MAX[version];
 }
 
 interface MixedOptions {
@@ -131,8 +145,8 @@ export class MixedVersions {
 
   /** The config with which the `index`-th node starts. */
   configOf(index: number, config: Config): Config {
-    if (this.#plan.older[index] === true) return olderConfig(config);
-    return this.#plan.heldBack ? { ...config, writesProtocol: PROTOCOL_MIN } : config;
+    if (this.#plan.older[index] === true) return olderConfig(config, this.#plan.olderVersion);
+    return this.#plan.heldBack ? { ...config, writesProtocol: this.#plan.olderVersion } : config;
   }
 
   schedule(): void {
@@ -155,7 +169,7 @@ export class MixedVersions {
       this.#simulator.after(ROLLING_FROM_MS + i * ROLLING_MS, () => {
         this.#outstanding--;
         const config = this.#simulator.configOf(node);
-        if (!isOlder(config) && config.writesProtocol >= PROTOCOL_VERSION) return;
+        if (isCurrent(config) && config.writesProtocol >= PROTOCOL_VERSION) return;
         this.#simulator.close(node);
         this.#simulator.reconfigure(node, { ...this.#newerLike(config), writesProtocol: Number.POSITIVE_INFINITY });
         this.#simulator.restart(node);
@@ -210,7 +224,7 @@ export class MixedVersions {
     const [founder] = simulator.nodes;
     const able = simulator.running.filter(
       (node) =>
-        isOlder(simulator.configOf(node)) === (to === "newer") &&
+        isCurrent(simulator.configOf(node)) === (to === "older") &&
         this.#options.mayChange(node) &&
         !(to === "older" && node === founder),
     );
@@ -219,12 +233,14 @@ export class MixedVersions {
     if (closes) simulator.close(node);
     else simulator.crash(node);
     const config = simulator.configOf(node);
+    const { olderVersion } = this.#plan;
     if (to === "newer") simulator.reconfigure(node, this.#newerLike(config));
     // An older build refuses a format that it does not know before it changes anything.
-    else if (canGoBack(simulator.diskOf(node).meta)) simulator.reconfigure(node, olderConfig(config));
+    else if (canGoBack(simulator.diskOf(node).meta, olderVersion))
+      simulator.reconfigure(node, olderConfig(config, olderVersion));
     else this.#options.sometimes.reached("downgrade refused");
     if (to === "newer") this.#options.sometimes.reached("upgraded");
-    else if (isOlder(simulator.configOf(node))) this.#options.sometimes.reached("downgraded");
+    else if (!isCurrent(simulator.configOf(node))) this.#options.sometimes.reached("downgraded");
     simulator.after(downMs, () =>
       this.#options.whenAwake(() => {
         if (!this.#ended) simulator.restart(node);
@@ -233,13 +249,13 @@ export class MixedVersions {
   }
 
   #newerLike({ capacity, zone }: Config): Config {
-    const writesProtocol = this.#plan.heldBack ? PROTOCOL_MIN : Number.POSITIVE_INFINITY;
+    const writesProtocol = this.#plan.heldBack ? this.#plan.olderVersion : Number.POSITIVE_INFINITY;
     return { ...this.#options.newer, capacity, zone, writesProtocol };
   }
 
   #isMixedNow(): boolean {
     if (!this.#plan.isMixed) return false;
-    const older = this.#simulator.running.filter((node) => isOlder(this.#simulator.configOf(node))).length;
+    const older = this.#simulator.running.filter((node) => !isCurrent(this.#simulator.configOf(node))).length;
     return older > 0 && older < this.#simulator.running.length;
   }
 

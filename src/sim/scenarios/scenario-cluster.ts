@@ -154,11 +154,11 @@ export class ScenarioCluster {
 
   #add(word: string, found: ClusterParameters | undefined, seed: NodeId | undefined): void {
     const [, name, capacity, zone, version] =
-      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([12]))?$/.exec(word) ?? [];
+      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([13]))?$/.exec(word) ?? [];
     if (name === undefined || name.length > 16 || this.nodes.has(name))
       throw new ScenarioError(`${word} is no name for a new node`);
     const own = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
-    const config = version === "1" ? olderConfig(own) : own;
+    const config = version === undefined ? own : olderConfig(own, version === "1" ? 1 : 3);
     const node = this.simulator.add({ name, id: idOf(name), config, found, seeds: seed === undefined ? [] : [seed] });
     this.#first ??= node;
     this.nodes.set(name, node);
@@ -175,13 +175,14 @@ export class ScenarioCluster {
   build(words: readonly string[]): void {
     const [name, version] = words;
     const node = this.node(name);
-    if (version !== "1" && version !== "2") throw new ScenarioError("build which version?");
+    const older = version === "1" ? 1 : version === "3" ? 3 : undefined;
+    if (older === undefined && version !== "newest") throw new ScenarioError("build which version: 1, 3 or newest?");
     const { capacity, zone } = this.simulator.configOf(node);
     const newer = { ...this.#config, capacity, zone };
     this.simulator.close(node);
-    const refused = version === "1" && !canGoBack(this.simulator.diskOf(node).meta);
+    const refused = older !== undefined && !canGoBack(this.simulator.diskOf(node).meta, older);
     if (refused) this.transcript.add("refused: what is on its disk was written by a newer build, and stays as it is");
-    this.simulator.reconfigure(node, version === "1" && !refused ? olderConfig(newer) : newer);
+    this.simulator.reconfigure(node, older !== undefined && !refused ? olderConfig(newer, older) : newer);
     this.simulator.restart(node);
   }
 

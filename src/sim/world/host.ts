@@ -16,7 +16,7 @@ import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { NodeView } from "../../core/node.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, type ProtocolRange } from "../../core/protocol/protocol-versions.ts";
+import { PROTOCOL_MIN, PROTOCOL_VERSION, type ProtocolRange, reads } from "../../core/protocol/protocol-versions.ts";
 import type { EventQueue } from "./event-queue.ts";
 import type { HostOptions, SimulatedNode, SimulatorOptions } from "./simulator-options.ts";
 import type { VirtualNetwork } from "./virtual-network.ts";
@@ -184,8 +184,9 @@ export class Host {
     const { meta } = this.storage;
     this.#clockOrigin = options.skewedClocks === true ? prng.below(1_000_000) : 0;
     this.#steppedAt = -1;
-    // An older build does not look at the rows of tables.
-    const savedTables = config.protocolMax < PROTOCOL_VERSION ? new Map<string, string>() : this.storage.savedTables();
+    // A build from before tables does not look at their rows.
+    const hasTables = reads(config.protocolMax, "table-message");
+    const savedTables = hasTables ? this.storage.savedTables() : new Map<string, string>();
     const node = options.makeNode({ id: this.id, config, meta, seed, seeds, savedTables }, light === true);
     this.#node = node;
     this.#step({ kind: "started", wall: this.wallMs });
