@@ -5,6 +5,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
+import { decodeText } from "./user-files.ts";
 
 /** A certificate, followed by its chain if it has one, and its private key. Both are PEM texts. */
 export interface Certificate {
@@ -16,15 +17,52 @@ const DAY_MS = 86_400_000;
 const VALID_MS = 30 * DAY_MS;
 const FILE = "tabring.pem";
 
+const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----/gs;
+
+/**
+ * Returns the PEM blocks of a file in the strict form that OpenSSL reads. Editors, mail and environment variables add
+ * byte order marks, indentation and other line ends (RFC 7468, section 3). Anything else is left for
+ * {@link certificateFault} to name.
+ */
+export function tidyPem(given: string | Uint8Array): string {
+  const text = typeof given === "string" ? given : decodeText(given, "lenient");
+  const blocks = [...text.matchAll(PEM_BLOCK)];
+  // Dropping a block that was cut off would silently shorten the chain.
+  if (blocks.length === 0 || blocks.length !== text.split("-----BEGIN ").length - 1) return text;
+  return blocks
+    .map(([, label, body = ""]) => {
+      const lines = body.replace(/\\[nr]|\s/g, "").replace(/.{1,64}/g, "$&\n");
+      return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
+    })
+    .join("");
+}
+
 /** Why it cannot be used until `untilMs`; undefined if it can. */
 export function certificateFault({ cert, key }: Certificate, untilMs = Date.now()): string | undefined {
+  const isCertificate = (text: string): boolean => /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(text);
+  const isKey = (text: string): boolean => text.includes("PRIVATE KEY-----");
+  if (!isCertificate(cert) && isKey(cert) && isCertificate(key)) return "the certificate and the key are swapped";
+  if (cert.includes("CERTIFICATE REQUEST-----") && !isCertificate(cert))
+    return "it is a signing request (CSR), not the certificate that was issued for it";
+  if (!isCertificate(cert)) return 'it has no line "BEGIN CERTIFICATE"; DER and PKCS #12 must be converted to PEM';
+  if (!isKey(key)) return 'its key has no line "BEGIN PRIVATE KEY"; DER and PKCS #12 must be converted to PEM';
+  if (/BEGIN ENCRYPTED|Proc-Type: ?4,ENCRYPTED/.test(key)) return "its key has a password; `openssl pkey` removes it";
+  let failure = "the PEM text of its key is damaged or incomplete";
   try {
+    const privateKey = createPrivateKey(key);
+    failure = "its PEM text is damaged or incomplete";
     const parsed = new X509Certificate(cert);
-    if (!parsed.checkPrivateKey(createPrivateKey(key))) return "the key belongs to another certificate";
+    if (!parsed.checkPrivateKey(privateKey)) {
+      const chain = (cert.match(PEM_BLOCK) ?? []).filter(isCertificate);
+      return chain.some((each) => new X509Certificate(each).checkPrivateKey(privateKey))
+        ? "the server's own certificate must come first in the chain"
+        : "the key belongs to another certificate";
+    }
+    failure = "TLS refuses it or its chain";
     createSecureContext({ cert, key });
     return Date.parse(parsed.validTo) < untilMs ? `it expired on ${parsed.validTo}` : undefined;
-  } catch {
-    return "it or its key is no valid PEM text, or the key has a password";
+  } catch (error) {
+    return `${failure} (${(error as Error).message})`;
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { IceServer, IceServers } from "../src/api.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { ICE_SERVERS_WANTED, parseIceServers } from "../src/wire/signaling-news.ts";
+import { ICE_SERVERS_WANTED, checkIceServers } from "../src/wire/ice-list.ts";
 import { NOTHING_STARTED } from "./server-options.ts";
 
 const REFRESH_MS = 60_000;
@@ -10,10 +10,11 @@ const REFRESH_MS = 60_000;
 /** Rejects with an `InvalidArgumentError` if the function fails or returns no valid list. */
 export async function iceServersOf(given: IceServers, safe = NOTHING_STARTED): Promise<readonly IceServer[]> {
   if (typeof given !== "function") return given;
-  let what = "returned no valid list";
+  let what: string;
   try {
-    const list = parseIceServers(await given());
-    if (list !== undefined) return list;
+    const list = checkIceServers(await given());
+    if (typeof list !== "string") return list;
+    what = `returned no valid list: ${list}`;
   } catch (error) {
     what = `failed (${String(error)})`;
   }

@@ -64,6 +64,7 @@ async function main(): Promise<void> {
     invite,
     https,
     iceServers,
+    spa: settings.spa === true,
     onNotice: say,
     ...(address === undefined ? {} : { address }),
     ...(pages === undefined ? {} : { staticFolder: pages }),

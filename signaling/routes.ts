@@ -5,7 +5,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isLoopback } from "../src/wire/signaling-news.ts";
-import { type Site, answerText, requestedPath, serveStatic } from "./static-files.ts";
+import { type Site, answerText, requestedPath, serveFallback, serveStatic } from "./static-files.ts";
 
 export interface Routes {
   readonly site: Site | undefined;
@@ -41,6 +41,7 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   }
   const repaired = withFragment(url);
   if (repaired !== undefined) return answerText(response, 302, "This link was escaped.", { Location: repaired });
+  if (site !== undefined && (await serveFallback(site, path, request, response))) return;
   answerText(response, 404, site === undefined ? "Only /health and /signal answer here." : "There is no such file.");
 }
 

@@ -1,14 +1,22 @@
 /** The options of `startServer`, and their checks. */
 
-import { realpathSync, statSync } from "node:fs";
+import { existsSync, realpathSync, statSync } from "node:fs";
 import type { Server } from "node:http";
 import { Server as NetServer } from "node:net";
 import { resolve } from "node:path";
 import type { IceServers, Invite } from "../src/api.ts";
-import { FUNCTION, InvalidArgumentError, type Kind, type Kinds, kind, takeOptions } from "../src/driver/arguments.ts";
+import {
+  FLAG,
+  FUNCTION,
+  InvalidArgumentError,
+  type Kind,
+  type Kinds,
+  kind,
+  takeOptions,
+} from "../src/driver/arguments.ts";
 import { INVITE } from "../src/invite.ts";
-import { ICE_OPTION } from "../src/wire/signaling-news.ts";
-import { certificateFault } from "./certificate.ts";
+import { iceOption } from "../src/driver/ice-option.ts";
+import { certificateFault, tidyPem } from "./certificate.ts";
 
 /** The options of `startServer`. */
 export interface ServerOptions {
@@ -30,6 +38,11 @@ export interface ServerOptions {
   readonly https?: boolean | { readonly cert: string; readonly key: string };
   /** A folder with the pages to serve. Without it the server serves none. */
   readonly staticFolder?: string;
+  /**
+   * For a single-page application: a route without a file, such as /orders/7, gets the `index.html` of `staticFolder`.
+   * A missing script or image still gets 404. Off by default.
+   */
+  readonly spa?: boolean;
   /** Where the cluster's secret and the data are kept; ".tabring" by default. One server at a time can use it. */
   readonly dataFolder?: string;
   /** From 1 on, the server is a full member and keeps data on its disk. With 0, the default, it leaves that to tabs. */
@@ -65,10 +78,11 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   address: { wanted: 'an address without "?" or "#", such as "https://example.org/shop/"', own: publicAddressOf },
   https: { wanted: "true, or { cert, key } with the PEM texts of a certificate and its key", own: httpsOf },
   staticFolder: kind("the path of a folder that exists", isFolder),
+  spa: FLAG,
   dataFolder: NAME,
   capacity: upTo(1_000),
   invite: INVITE,
-  iceServers: ICE_OPTION,
+  iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
 };
 
@@ -81,6 +95,11 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
     new InvalidArgumentError(`${fault}. ${NOTHING_STARTED} ${advice}.`);
   if (http !== undefined && staticFolder !== undefined)
     throw refusal("With `http`, your own server answers all requests for files", "Leave out `staticFolder`");
+  if (options.spa === true && (staticFolder === undefined || !existsSync(resolve(staticFolder, "index.html"))))
+    throw refusal(
+      "`spa` (--spa) answers routes with index.html, but there is no such file to serve",
+      "Name the folder that contains it with `staticFolder` (--static)",
+    );
   if (http !== undefined && https !== false)
     throw refusal("With `http`, your own server decides on HTTPS", "Leave out `https`");
   const fault = typeof https === "object" ? certificateFault(https) : undefined;
@@ -113,5 +132,5 @@ function httpsOf(given: unknown): ServerOptions["https"] {
   if (typeof given === "boolean") return given;
   const { cert, key } = Object(given) as Record<string, unknown>;
   const isText = (part: unknown): part is string | Buffer => typeof part === "string" || Buffer.isBuffer(part);
-  return isText(cert) && isText(key) ? { cert: cert.toString(), key: key.toString() } : undefined;
+  return isText(cert) && isText(key) ? { cert: tidyPem(cert), key: tidyPem(key) } : undefined;
 }

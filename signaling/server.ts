@@ -97,6 +97,8 @@ export interface ServerOptions {
   readonly dataFolder?: string;
   /** The pages. Without it only `/health` and `/signal` answer. */
   readonly staticFolder?: string;
+  /** Whether `index.html` answers for routes that have no file. */
+  readonly spa?: boolean;
   /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
   readonly relay?: boolean;
   readonly limits?: Partial<ServerLimits>;
@@ -154,8 +156,8 @@ async function startHttp(
   limits: ServerLimits,
 ): Promise<{ http: Server; close(): Promise<void> }> {
   const { requestWithinMs } = limits;
-  const { staticFolder: folder, dataFolder } = options;
-  const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder) };
+  const { staticFolder: folder, dataFolder, spa = false } = options;
+  const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder), spa };
   const routes: Routes = { site, base: baseOf(options), network: () => addressesOf(http, options).network };
   const http = createServer(
     { headersTimeout: requestWithinMs, requestTimeout: requestWithinMs, connectionsCheckingInterval: requestWithinMs },

@@ -47,7 +47,7 @@ describe("an invalid setting is refused in two or three sentences", () => {
     [["--invite", "http://one.test/#cluster=a"], "Put the link in quotes"],
     [["--address", "one.test"], "Write it like https://example.org"],
     [["--cert", "a.pem"], "--cert and --key belong together."],
-    [["--cert", "no.pem", "--key", "no.pem"], '--cert names "no.pem", which cannot be read.'],
+    [["--cert", "no.pem", "--key", "no.pem"], '--cert names "no.pem", but there is no such file.'],
     [["--ice", "turn:one.test"], "TURN needs a password"],
     [["--ice", fileURLToPath(import.meta.url)], "The file of --ice has no valid list."],
     [["--data", ""], "--data has no value."],
@@ -78,5 +78,5 @@ test("--ice takes STUN addresses, or a file that is read again", async ({ onTest
   writeFileSync(file, JSON.stringify(list));
   expect(await iceServersOf(iceServers!)).toEqual(list);
   writeFileSync(file, "[");
-  await expect(iceServersOf(iceServers!)).rejects.toThrow("the file of --ice has no valid list");
+  await expect(iceServersOf(iceServers!)).rejects.toThrow("The file of --ice has no valid list");
 });

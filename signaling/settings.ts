@@ -3,15 +3,15 @@
  * to something other than an address.
  */
 
-import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import type { IceServer, IceServers, Invite } from "../src/api.ts";
+import type { IceServers, Invite } from "../src/api.ts";
 import { TabringError } from "../src/base/errors.ts";
 import { parseInvite } from "../src/invite.ts";
-import { ICE_SERVERS_WANTED, parseIceServers } from "../src/wire/signaling-news.ts";
-import type { Certificate } from "./certificate.ts";
+import { type Certificate, tidyPem } from "./certificate.ts";
+import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
 import { DEFAULT_HOST } from "./listening.ts";
 import { DEFAULT_DATA_FOLDER, isFolder, publicAddressOf } from "./server-options.ts";
+import { readUserFile } from "./user-files.ts";
 
 /** A flag or its value cannot be used. Nothing was started. */
 export class UsageError extends TabringError {
@@ -26,6 +26,8 @@ export interface Settings {
   readonly data: string;
   /** Undefined if the flag was not given. */
   readonly staticFolder: string | undefined;
+  /** Whether `index.html` answers for routes that have no file. */
+  readonly spa: true | undefined;
   /** Whether the server's node holds data. */
   readonly keep: boolean;
   readonly invite: Invite | undefined;
@@ -41,6 +43,7 @@ const FLAGS = {
   host: ["ADDRESS", "127.0.0.1, for this computer alone; 0.0.0.0, as with npm start, for everyone on its network"],
   data: ["FOLDER", `where the cluster's secret and the data are kept; ${DEFAULT_DATA_FOLDER}`],
   static: ["FOLDER", "the pages to serve"],
+  spa: ["", "answer routes that have no file with index.html, for a single-page application"],
   keep: ["", "keep the data on this disk, also while no tab is open"],
   invite: ["LINK", "serve the cluster of this link, for example as its second server; put it in quotes"],
   address: ["URL", "where others reach this server, such as https://example.org/shop/ behind a proxy"],
@@ -87,6 +90,7 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     host: given.host ?? DEFAULT_HOST,
     data: given.data ?? DEFAULT_DATA_FOLDER,
     staticFolder: given.static,
+    spa: given.spa === undefined ? undefined : true,
     keep: given.keep === "",
     invite,
     address: given.address,
@@ -99,39 +103,22 @@ function certificateOf(cert: string | undefined, key: string | undefined): Certi
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
     throw new UsageError("--cert and --key belong together", "Give both, or --https alone to have a certificate made");
-  return { cert: textOf("--cert", cert), key: textOf("--key", key) };
+  return { cert: pemOf("--cert", cert), key: pemOf("--key", key) };
 }
 
-function textOf(flag: string, path: string): string {
+function pemOf(flag: string, path: string): string {
   try {
-    return readFileSync(path, "utf8");
-  } catch {
-    throw new UsageError(`${flag} names ${JSON.stringify(path)}, which cannot be read`, "Check its path and rights");
+    return tidyPem(readUserFile(path));
+  } catch (error) {
+    throw new UsageError(`${flag} names ${JSON.stringify(path)}, but ${(error as Error).message}`, "Name a PEM file");
   }
 }
 
-/** A file is read again and again, because passwords for TURN often expire. */
 function iceServersOf(value: string): IceServers {
-  if (/^(stun|turn)s?:/.test(value)) {
-    const list = parseIceServers([{ urls: value.split(",") }]);
-    if (list !== undefined) return list;
-    throw new UsageError("--ice has no valid list", "Write stun:HOST; TURN needs a password, and so a JSON file");
-  }
-  if (listIn(textOf("--ice", value)) === undefined)
-    throw new UsageError("The file of --ice has no valid list", `Write as JSON ${ICE_SERVERS_WANTED}`);
-  return () => {
-    const list = listIn(readFileSync(value, "utf8"));
-    if (list === undefined) throw new TypeError("the file of --ice has no valid list");
-    return list;
-  };
-}
-
-function listIn(text: string): IceServer[] | undefined {
   try {
-    return parseIceServers(JSON.parse(text));
-  } catch {
-    // The parser's message would quote passwords.
-    return undefined;
+    return iceServersOfFlag(value);
+  } catch (error) {
+    throw new UsageError((error as Error).message, ICE_FLAG_ADVICE);
   }
 }
 

@@ -1,34 +1,10 @@
 /** Serves the files of one folder, except hidden ones and those of a data folder. */
 
 import { readFileSync } from "node:fs";
-import { open, realpath, stat } from "node:fs/promises";
-import type { IncomingMessage, ServerResponse } from "node:http";
+import { realpath, stat } from "node:fs/promises";
+import { type IncomingMessage, STATUS_CODES, type ServerResponse } from "node:http";
 import { basename, extname, join, relative, resolve, sep } from "node:path";
-import { pipeline } from "node:stream/promises";
-
-const CONTENT_TYPES: Readonly<Record<string, string>> = {
-  ".avif": "image/avif",
-  ".css": "text/css; charset=utf-8",
-  ".gif": "image/gif",
-  ".html": "text/html; charset=utf-8",
-  ".ico": "image/x-icon",
-  ".jpeg": "image/jpeg",
-  ".jpg": "image/jpeg",
-  ".js": "text/javascript; charset=utf-8",
-  ".json": "application/json; charset=utf-8",
-  ".map": "application/json; charset=utf-8",
-  ".mjs": "text/javascript; charset=utf-8",
-  ".mp3": "audio/mpeg",
-  ".mp4": "video/mp4",
-  ".pdf": "application/pdf",
-  ".png": "image/png",
-  ".svg": "image/svg+xml",
-  ".txt": "text/plain; charset=utf-8",
-  ".wasm": "application/wasm",
-  ".webmanifest": "application/manifest+json",
-  ".webp": "image/webp",
-  ".woff2": "font/woff2",
-};
+import { sendFile } from "./send-file.ts";
 
 /** Error codes by which systems say that a file does not exist. */
 const NO_FILE: ReadonlySet<string> = new Set(["ELOOP", "ENAMETOOLONG", "ENOENT", "ENOTDIR"]);
@@ -48,6 +24,8 @@ export interface Site {
   readonly folder: string;
   readonly dataFolder: string | undefined;
   readonly isDemo: boolean;
+  /** Whether `index.html` answers for routes that have no file. */
+  readonly spa: boolean;
 }
 
 export function isDemo(folder: string): boolean {
@@ -60,8 +38,7 @@ export function isDemo(folder: string): boolean {
 
 /**
  * Answers a GET or HEAD, or returns false if there is no such file. `/a/` is `a/index.html`; `/a` is `a` or `a.html`,
- * or otherwise leads to `/a/`. Rejects if the file cannot be read, or if the client disconnects before it has
- * everything; it leaves nothing open.
+ * or otherwise leads to `/a/`. Rejects if the file cannot be read.
  */
 export async function serveStatic(
   site: Site,
@@ -81,24 +58,41 @@ export async function serveStatic(
     answerText(response, 302, "This is a folder.", headers);
     return true;
   }
-  const { path: place, size } = file;
-  const handle = await open(place);
-  try {
-    response.writeHead(200, {
-      ...SECURITY_HEADERS,
-      ...(site.isDemo && { "Content-Security-Policy": DEMO_POLICY }),
-      "Content-Type": CONTENT_TYPES[extname(place).toLowerCase()] ?? "application/octet-stream",
-      "Content-Length": size,
-      // The demo's assets have a hash in their names. Everything else may change with the next build.
-      "Cache-Control": site.isDemo && path.startsWith("/assets/") ? "public, max-age=31536000, immutable" : "no-cache",
-    });
-    if (request.method === "HEAD" || size === 0) response.end();
-    // Send it in pieces, so that a client that does not read occupies the memory of one piece and not of the file.
-    else await pipeline(handle.createReadStream({ end: size - 1, autoClose: false }), response);
-    return true;
-  } finally {
-    await handle.close();
-  }
+  // The demo's assets have a hash in their names. Everything else may change with the next build.
+  const caching = site.isDemo && path.startsWith("/assets/") ? "public, max-age=31536000, immutable" : "no-cache";
+  return serveFile(site, file, { "Cache-Control": caching }, request, response);
+}
+
+/**
+ * Answers with the site's `index.html` if the site is a single-page application and the request is for one of its
+ * routes. Otherwise returns false: a missing script or image must fail with 404, not with a page in its place.
+ */
+export async function serveFallback(
+  site: Site,
+  path: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<boolean> {
+  if (!site.spa || HIDDEN.test(path) || DATA_FILE.test(path)) return false;
+  // Browsers name HTML when they navigate, also to a route with a dot. Scripts, `fetch` and curl accept anything.
+  const { accept = "*/*" } = request.headers;
+  const isRoute = accept.includes("text/html") || (accept.trim() === "*/*" && extname(path) === "");
+  const page = isRoute ? await fileWithin(site, "/index.html") : undefined;
+  if (page === undefined) return false;
+  return serveFile(site, page, { "Cache-Control": "no-cache", Vary: "Accept" }, request, response);
+}
+
+async function serveFile(
+  site: Site,
+  file: string,
+  caching: Readonly<Record<string, string>>,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<boolean> {
+  const headers = { ...SECURITY_HEADERS, ...(site.isDemo && { "Content-Security-Policy": DEMO_POLICY }), ...caching };
+  const unmet = await sendFile(file, headers, request, response);
+  if (unmet !== undefined) answerText(response, unmet.status, `${STATUS_CODES[unmet.status]}.`, unmet.headers);
+  return true;
 }
 
 export function answerText(response: ServerResponse, status: number, text: string, headers: object = {}): void {
@@ -122,10 +116,7 @@ export function requestedPath(target: string): string | undefined {
  * The real path of a file inside the folder, with links resolved. Undefined if it is outside, private, missing or not a
  * file. Rejects if that cannot be determined.
  */
-async function fileWithin(
-  { folder, dataFolder }: Site,
-  path: string,
-): Promise<{ path: string; size: number } | undefined> {
+async function fileWithin({ folder, dataFolder }: Site, path: string): Promise<string | undefined> {
   try {
     const root = await realpath(resolve(folder));
     const file = await realpath(join(root, path));
@@ -134,8 +125,7 @@ async function fileWithin(
     const data = dataFolder === undefined ? undefined : await realpath(dataFolder).catch(() => undefined);
     // The pages may lie inside the data folder.
     if (data !== undefined && file.startsWith(data + sep) && !root.startsWith(data + sep)) return undefined;
-    const found = await stat(file);
-    return found.isFile() ? { path: file, size: found.size } : undefined;
+    return (await stat(file)).isFile() ? file : undefined;
   } catch (error) {
     if (NO_FILE.has((error as NodeJS.ErrnoException).code ?? "")) return undefined;
     throw error;

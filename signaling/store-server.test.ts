@@ -44,7 +44,7 @@ test.each<[object, string]>([
   [{ invite: "a link" }, "must be an invite"],
   [{ address: "https://one.test/app?a" }, 'without "?" or "#"'],
   [{ https: "yes" }, "`https`"],
-  [{ https: { cert: "cert.pem", key: "key.pem" } }, "no valid PEM text"],
+  [{ https: { cert: "cert.pem", key: "key.pem" } }, 'no line "BEGIN CERTIFICATE"'],
   [{ iceServers: ["stun:one.test"] }, "`iceServers`"],
   [{ iceServers: () => Promise.reject(new Error("no account")) }, "no account"],
 ])("wrong option %# is refused by name before anything is written", async (options, text) => {

@@ -17,7 +17,7 @@ import {
   takeArgument,
   takeOptions,
 } from "./driver/arguments.ts";
-import { ICE_OPTION } from "./wire/signaling-news.ts";
+import { iceOption } from "./driver/ice-option.ts";
 
 const NOTHING = "Nothing was opened.";
 
@@ -90,7 +90,7 @@ const OPEN: Kinds<OpenStoreOptions> = {
   canaryMs: ANY,
   shared: FLAG,
   signal: SIGNAL,
-  iceServers: ICE_OPTION,
+  iceServers: iceOption(NOTHING),
 };
 
 /** Without `secret` and `seeds`, both are undefined: the cluster is one of this browser alone. */

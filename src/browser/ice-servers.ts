@@ -5,7 +5,8 @@
 
 import { InvalidArgumentError } from "../driver/arguments.ts";
 import type { Clock } from "../driver/ports.ts";
-import { ICE_SERVERS_WANTED, type IceServer, parseIceServers } from "../wire/signaling-news.ts";
+import { ICE_SERVERS_WANTED, checkIceServers } from "../wire/ice-list.ts";
+import type { IceServer } from "../wire/signaling-news.ts";
 import type { RtcConnection, RtcHandlers } from "./rtc-connection.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 
@@ -89,8 +90,8 @@ export class IceConnections {
       );
     try {
       // The page's code must not run in the middle of a node's step.
-      const list = parseIceServers(await Promise.resolve().then(own));
-      if (list === undefined) fail("returned no valid list");
+      const list = checkIceServers(await Promise.resolve().then(own));
+      if (typeof list === "string") fail(`returned no valid list: ${list}`);
       else this.#list = list;
     } catch (error) {
       fail(`failed (${String(error)})`);

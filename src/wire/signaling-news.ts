@@ -17,6 +17,7 @@ export const SERVERS_MAX = 8;
 const SERVER_NEWS = 2;
 
 const CHARACTERS_MAX = 2_048;
+// Wider than `ice-list.ts` allows: older servers hand out such addresses, and their news must not end the link.
 const iceUrl = text(1, CHARACTERS_MAX, /^(stun|turn)s?:[^\s/]+$/);
 const iceUrls = where(list(16, iceUrl), ({ length }) => length > 0);
 const oneOrMore: Shape<string | string[]> = (given, path) => (Array.isArray(given) ? iceUrls : iceUrl)(given, path);
@@ -58,20 +59,6 @@ export interface ServerNews {
   /** The sender, and the servers to which it has a link. */
   readonly servers: readonly { readonly node: NodeId; readonly address: string }[];
 }
-
-export const ICE_SERVERS_WANTED =
-  'a list of at most 16 servers such as { urls: "stun:example.org" }, with `username` and `credential` for TURN';
-
-/** A copy of a valid list; undefined for anything else. */
-export function parseIceServers(given: unknown): IceServer[] | undefined {
-  return fitting(iceServers, given) as IceServer[] | undefined;
-}
-
-/** The option `iceServers` of a store or a server. */
-export const ICE_OPTION = {
-  wanted: `${ICE_SERVERS_WANTED}, or a function that returns one`,
-  own: (given: unknown, of: object): unknown => (typeof given === "function" ? given.bind(of) : parseIceServers(given)),
-};
 
 export function isServerAddress(given: unknown): given is string {
   return fitting(address, given) !== undefined;

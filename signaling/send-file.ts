@@ -1,0 +1,63 @@
+/**
+ * Sends one file over HTTP. The package `send` supplies media types, conditional requests and ranges, and the package
+ * `compression` negotiates Brotli or gzip. Both stream, so a client that does not read occupies only a small buffer.
+ * Which files may be sent is decided in `static-files.ts`.
+ */
+
+import type { Stats } from "node:fs";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import compression from "compression";
+import send from "send";
+
+/** The package's types describe Express, but the middleware uses only Node's request and response. */
+type Middleware = (request: IncomingMessage, response: ServerResponse, next: () => void) => void;
+
+const compress = compression({
+  // A range counts bytes of the file itself, so a partial response must not be compressed.
+  filter: (request, response) => response.statusCode === 200 && compression.filter(request, response),
+}) as Middleware;
+
+/** The request cannot be met, for example because its range lies beyond the end of the file. */
+export interface Unmet {
+  readonly status: number;
+  readonly headers?: object;
+}
+
+/**
+ * Resolves when the response has ended or the client has gone. If the request cannot be met, it resolves with the
+ * status and leaves the response to the caller. Rejects if the file cannot be read.
+ */
+export function sendFile(
+  path: string,
+  headers: Readonly<Record<string, string>>,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<Unmet | undefined> {
+  return new Promise((resolve, reject) => {
+    if (response.destroyed) return resolve(undefined);
+    response.once("close", () => resolve(undefined));
+    // The caller has checked the path. The served folder itself may lie in a hidden one.
+    const file = send(request, encodeURIComponent(path), { dotfiles: "allow", index: false, cacheControl: false });
+    file.on("headers", (_response: unknown, _path: string, stats: Stats) => {
+      for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+      response.setHeader("ETag", entityTag(stats));
+      // A 304 must repeat this header, but `compression` adds it only to responses that it could compress.
+      response.appendHeader("Vary", "Accept-Encoding");
+    });
+    file.on("error", (error: Error & Unmet) => {
+      // Otherwise the error page would go out with the length and the cache lifetime of the file.
+      if (!response.headersSent) for (const name of response.getHeaderNames()) response.removeHeader(name);
+      if (error.status < 500 && !response.headersSent) resolve(error);
+      else reject(error);
+    });
+    compress(request, response, () => file.pipe(response));
+  });
+}
+
+/**
+ * Includes the inode's change time. Reproducible builds and npm archives give all files one fixed modification time,
+ * and a new `index.html` often has the size of the old one. The tag is weak because all encodings share it.
+ */
+function entityTag({ size, mtimeMs, ctimeMs }: Stats): string {
+  return `W/"${[size, mtimeMs, ctimeMs].map((part) => Math.round(part * 1_000).toString(36)).join("-")}"`;
+}

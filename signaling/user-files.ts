@@ -1,0 +1,36 @@
+/** Reads the small text files that an operator names, in the encodings that editors and shells write. */
+
+import { readFileSync } from "node:fs";
+
+const READ_FAULTS: Readonly<Record<string, string>> = {
+  ENOENT: "there is no such file",
+  EISDIR: "that is a folder",
+  EACCES: "this account may not read the file",
+};
+
+/** Throws an error whose message is a clause such as "there is no such file". */
+export function readUserFile(path: string): Uint8Array {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    throw new Error(READ_FAULTS[code] ?? `the file cannot be read (${code})`, { cause: error });
+  }
+}
+
+/**
+ * Decodes UTF-8 or UTF-16, which Windows PowerShell writes for `>`, and drops a byte order mark. With "strict" it
+ * throws for other encodings, because a guessed one would silently change a password.
+ */
+export function decodeText(bytes: Uint8Array, mode: "strict" | "lenient"): string {
+  const [first, second] = bytes;
+  // Without a byte order mark, the zero byte of the first ASCII character shows the byte order.
+  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
+  const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
+  try {
+    const encoding = isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8";
+    return new TextDecoder(encoding, { fatal: mode === "strict" }).decode(bytes).replace(/^\uFEFF+/, "");
+  } catch (error) {
+    throw new Error("its encoding is neither UTF-8 nor UTF-16; save it as UTF-8", { cause: error });
+  }
+}
