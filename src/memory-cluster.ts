@@ -4,7 +4,7 @@ import { Prng } from "./base/prng.ts";
 import { defaultParameters } from "./core/protocol/config.ts";
 import type { ClusterParameters, Config } from "./core/protocol/config.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
-import { PROTOCOL } from "./core/protocol/protocol-versions.ts";
+import { PROTOCOL, type ProtocolRange } from "./core/protocol/protocol-versions.ts";
 import { MemoryDisk, MemoryStorage } from "./driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
@@ -18,6 +18,12 @@ export function nodeId(n: number): NodeId {
 
 type NodeConfig = Partial<Pick<Config, "history" | "removeAfterMs" | "reapAfterMs">>;
 
+interface Build {
+  readonly TabringStore: typeof TabringStore;
+  readonly MemoryTransport: typeof MemoryTransport;
+  readonly LINK_PROTOCOL: ProtocolRange;
+}
+
 export class MemoryCluster {
   readonly clock = new LeapingClock();
   readonly hub = new MemoryHub();
@@ -29,6 +35,8 @@ export class MemoryCluster {
   storageOf: ((n: number) => Storage) | undefined;
   /** Replaces other parts of a node, such as its zone. */
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
+  /** Runs a node on the classes of a recorded build. Undefined stands for the current one. */
+  buildOf: ((n: number) => Build | undefined) | undefined;
   readonly #name: string;
   readonly #parameters: ClusterParameters;
   readonly #config: NodeConfig;
@@ -65,7 +73,8 @@ export class MemoryCluster {
     const prng = Prng.fromNumber(this.disks.has(n) ? n + this.clock.time : n);
     const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
     const options = { self: nodeId(n), cluster: this.#name, secret: new Uint8Array(32), clock: this.clock, random };
-    const memory = new MemoryTransport(this.hub, { ...options, protocol });
+    const build = this.buildOf?.(n) ?? { TabringStore, MemoryTransport, LINK_PROTOCOL: protocol };
+    const memory = new build.MemoryTransport(this.hub, { ...options, protocol: build.LINK_PROTOCOL });
     const transport: StoreTransport = Object.assign(memory, {
       setCut: () => undefined,
       setServerCut: () => undefined,
@@ -73,7 +82,7 @@ export class MemoryCluster {
     });
     const disk = this.disks.get(n) ?? new MemoryDisk();
     this.disks.set(n, disk);
-    const store = new TabringStore({
+    const store = new build.TabringStore({
       node: nodeId(n),
       cluster: this.#name,
       storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),

@@ -1,4 +1,4 @@
-/** Today's stores on the bytes that the builds of protocol versions 1 and 2 wrote (`tool/record-data.mjs`). */
+/** Today's stores on the bytes that the builds of protocol versions 1 to 3 wrote (`tool/record-data.mjs`). */
 
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
@@ -6,6 +6,7 @@ import type { Store } from "./api.ts";
 import { MemoryDisk, MemoryStorage } from "./driver/memory-storage.ts";
 import type { StoreName } from "./driver/ports.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
+import { expectRecordedTables } from "./recorded-contents.ts";
 
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());
@@ -30,31 +31,52 @@ const NOTES = [
 ];
 const notesAt = (store: Store) => cluster.clock.during(store.bucket("notes").list());
 
-test.each([1, 2])("the disks of version %i open with their members, settings, records and hints", async (version) => {
-  cluster = new MemoryCluster("recorded");
-  const notes = new Set<string>();
-  for (const n of [1, 2, 3, 4]) {
-    const disk = new MemoryDisk();
-    const storage = new MemoryStorage({ disk });
-    const rows = rowsOf(version).filter(({ node }) => node === n);
-    await storage.open();
-    await storage.commit(rows, "strict");
-    await storage.close();
-    cluster.disks.set(n, disk);
-    const store = await cluster.open(n);
-    expect(store.status.members).toBe(4);
-    store.on("trace", ({ note }) => notes.add(note.what));
-  }
-  const store = cluster.stores[3]!;
-  expect(await notesAt(store)).toMatchObject(NOTES);
-  expect((await cluster.clock.during(store.bucket("notes").get("caf\u00e9"))).value).toBe("open");
-  expect(store.buckets()).toMatchObject([{ name: "sessions", properties: { policy: "last-write-wins" } }]);
-  expect(notes).toContain("hint-delivered");
-});
+async function diskOf(version: number, n: number): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const storage = new MemoryStorage({ disk });
+  const rows = rowsOf(version).filter(({ node }) => node === n);
+  await storage.open();
+  await storage.commit(rows, "strict");
+  await storage.close();
+  return disk;
+}
 
-test("an archive of version 2 is restored", async () => {
+test.each([1, 2, 3])(
+  "the disks of version %i open with their members, settings, records and hints",
+  async (version) => {
+    cluster = new MemoryCluster("recorded");
+    const notes = new Set<string>();
+    for (const n of [1, 2, 3, 4]) {
+      cluster.disks.set(n, await diskOf(version, n));
+      const store = await cluster.open(n);
+      expect(store.status.members).toBe(4);
+      store.on("trace", ({ note }) => notes.add(note.what));
+    }
+    const store = cluster.stores[3]!;
+    expect(await notesAt(store)).toMatchObject(NOTES);
+    expect((await cluster.clock.during(store.bucket("notes").get("caf\u00e9"))).value).toBe("open");
+    expect(store.buckets()).toMatchObject([{ name: "sessions", properties: { policy: "last-write-wins" } }]);
+    expect(notes).toContain("hint-delivered");
+  },
+);
+
+// Node 1 has created the tables and has only a log. The others were sent a snapshot.
+test.each([{ nodes: [1, 2] }, { nodes: [2, 3] }, { nodes: [1, 2, 3, 4] }])(
+  "the tables of version 3 open whole on the disks of nodes $nodes",
+  async ({ nodes }) => {
+    cluster = new MemoryCluster("recorded");
+    for (const n of nodes) {
+      cluster.disks.set(n, await diskOf(3, n));
+      await cluster.open(n);
+    }
+    const cursor = rowsOf(3).find(({ store }) => (store as string) === "cursor")!.key;
+    await cluster.clock.during(expectRecordedTables(cluster.stores.at(-1)!, cursor));
+  },
+);
+
+test.each([2, 3])("an archive of version %i is restored", async (version) => {
   cluster = new MemoryCluster("new");
   const store = await cluster.open(1);
-  await cluster.clock.during(store.restore(rowsOf(2).at(-1)!.value));
+  await cluster.clock.during(store.restore(rowsOf(version).at(-1)!.value));
   expect(await notesAt(store)).toMatchObject(NOTES);
 });

@@ -121,7 +121,7 @@ const ENTRIES = [
   /\.setup\.ts$/,
   /^app\/offline\/cache-worker\.ts$/,
   /^signaling\/main\.ts$/,
-  /^tool\/(build-package|record-build|record-data|example)\.mjs$/,
+  /^tool\/(build-package|record-(build|data|database|server)|example)\.mjs$/,
   /^e2e\/seed-worker\.ts$/,
   /^examples\/first\.ts$/,
   /^(tool\/reference|compare)\/run\.ts$/,

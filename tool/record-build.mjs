@@ -1,7 +1,10 @@
 /**
  * `node tool/record-build.mjs COMMIT FILE`: writes the node as of a commit, its core and its codec, to one minified
- * file without imports. Tests let it join a ring of current nodes (`src/sim/older-builds`). The commit is checked
- * out in a temporary folder.
+ * file. Tests let it join a ring of current nodes (`src/sim/older-builds`). The commit is checked out in a temporary
+ * folder.
+ *
+ * From protocol version 3 on, the file also has the whole store with its tables and `openStore`, so that it runs in
+ * clusters of stores and in real tabs. It imports the package's dependencies instead of containing copies of them.
  */
 
 import { execFileSync } from "node:child_process";
@@ -27,16 +30,19 @@ export { decodeMessage, encodeMessage } from "./src/wire/codec.ts";
 export { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./src/wire/record.ts";
 export { Handshake } from "./src/wire/handshake.ts";
 `;
-/** Up to 9f91115, the latest recorded build, the core was one folder. */
+/** Up to 9f91115, the core was one folder. */
 const ONE_FOLDER = `
 export { DynamoNode } from "./src/core/node.ts";
 export { defaultConfig } from "./src/core/config.ts";
 export { LINK_PROTOCOL } from "./src/wire/handshake.ts";
 `;
 const FOLDERS = `
-export { DynamoNode } from "./src/core/dynamo-node.ts";
+export { DynamoClient, DynamoNode } from "./src/core/dynamo-node.ts";
 export { defaultConfig } from "./src/core/protocol/config.ts";
 export { PROTOCOL as LINK_PROTOCOL } from "./src/core/protocol/protocol-versions.ts";
+export { MemoryTransport } from "./src/driver/memory-transport.ts";
+export { TabringStore } from "./src/store.ts";
+export { openStore, parseInvite } from "./src/index.ts";
 `;
 
 const head = `/**
@@ -54,6 +60,7 @@ try {
     entryPoints: ["recorded.ts"],
     nodePaths: [join(root, "node_modules")],
     bundle: true,
+    packages: entry === FOLDERS ? "external" : "bundle",
     write: false,
     format: "esm",
     target: "es2022",

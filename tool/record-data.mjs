@@ -1,7 +1,7 @@
 /**
  * `node --import tsx tool/record-data.mjs TREE FILE`: lets the build in the folder TREE, a checkout with its packages,
  * write siblings, a tombstone and hints in a cluster of four. FILE gets the bytes of the disks, and an archive if that
- * build can export. `src/recorded-data.test.ts` opens them.
+ * build can export. A build with tables also fills some. `src/recorded-data.test.ts` opens them.
  */
 
 import { randomBytes } from "node:crypto";
@@ -12,6 +12,7 @@ import { defaultParameters } from "../src/core/protocol/config.ts";
 import { LeapingClock } from "../src/driver/leaping-clock.ts";
 import { MemoryDisk, MemoryStorage, STORE_NAMES } from "../src/driver/memory-storage.ts";
 import { nodeId } from "../src/memory-cluster.ts";
+import { writeTables } from "./recorded-contents.mjs";
 
 const [tree, file] = process.argv.slice(2);
 if (tree === undefined || file === undefined) {
@@ -43,6 +44,7 @@ await put("cafe\u0301", "open");
 await put("both", "tea");
 await put("both", "coffee");
 await clock.during(store.delete("notes/gone", { context: (await put("gone", "soon")).context }));
+const cursor = store.setTable === undefined ? undefined : await clock.during(writeTables(store));
 await clock.pass(30_000);
 await stores[3].close();
 for (const key of ["hinted/1", "hinted/2"]) await put(key, "late");
@@ -64,5 +66,6 @@ for (const [i, disk] of disks.entries()) {
       rows.push(`${i + 1}\t${name}\t${key}\t${Buffer.from(bytes).toString("base64")}\n`);
   }
 }
+if (cursor !== undefined) rows.push(`0\tcursor\t${cursor}\t\n`);
 if (pieces.length > 0) rows.push(`0\tarchive\t\t${Buffer.concat(pieces).toString("base64")}\n`);
 writeFileSync(file, rows.join(""));

@@ -2,7 +2,7 @@
  * Recorded older builds together with current nodes, over bytes: each side uses its own codec, and any message
  * that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts): it reads and writes only version 1. `version-2.js` is the last build
- * before version 3.
+ * before version 3, and `version-3.js` the last before version 4. `src/recorded-store.test.ts` covers its tables.
  */
 
 import { describe, expect, test } from "vitest";
@@ -25,6 +25,7 @@ import { Handshake, type HandshakeOptions } from "../../wire/handshake.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../wire/record.ts";
 import * as recorded from "./version-1.js";
 import * as second from "./version-2.js";
+import * as third from "./version-3.js";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
@@ -33,13 +34,14 @@ import { calmStorage } from "../world/virtual-storage.ts";
 const quick: Partial<Config> = { antiEntropyMs: 2_000, scrubMs: 500, rebalanceAfterMs: 500 };
 const older: Partial<Config> = { ...quick, protocolMax: 1 };
 const released: Partial<Config> = { ...quick, protocolMax: 2 };
+const withTables: Partial<Config> = { ...quick, protocolMax: 3 };
 
 /** The recorded build that plays a node with this configuration; undefined for the current one. */
 function recordedFor({ protocolMax }: Partial<Config>): typeof second | undefined {
-  return protocolMax === 1 ? recorded : protocolMax === 2 ? second : undefined;
+  return [recorded, second, third][(protocolMax ?? Infinity) - 1];
 }
 
-/** Recorded builds answer callers by an effect for each kind of answer, current ones by the effect `answer`. */
+/** Versions 1 and 2 answer callers by an effect for each kind of answer, later ones by the effect `answer`. */
 const ANSWERS = new Set(["reply", "report-sizes", "report-change", "gathered", "bucket-set", "report-statistics"]);
 
 function withCurrentAnswers(node: SimulatedNode): SimulatedNode {
@@ -64,8 +66,12 @@ class World {
   constructor() {
     this.simulator = new Simulator(3, {
       makeNode: (options, light) => {
-        if (light) return new LightClient(options);
         const build = recordedFor(options.config);
+        if (build === third) {
+          const Node = light ? third.DynamoClient : third.DynamoNode;
+          return new Node({ ...options, config: { ...third.defaultConfig, ...quick, zone: options.config.zone } });
+        }
+        if (light) return new LightClient(options);
         if (build === undefined) return new DynamoNode(options);
         return withCurrentAnswers(new build.DynamoNode({ ...options, config: { ...build.defaultConfig, ...quick } }));
       },
@@ -276,14 +282,17 @@ describe("a recorded build of version 1 in a ring of current nodes", () => {
   });
 });
 
-describe("the recorded build of version 2 in a ring of current nodes", () => {
+describe.each([
+  { version: 2, config: released, codec: second },
+  { version: 3, config: withTables, codec: third },
+])("the recorded build of version $version among current nodes", ({ version, config, codec }) => {
   test("joins, serves requests, and leaves with all of its data handed over", () => {
     const world = new World();
     const today = [world.add(quick), world.add(quick), world.add(quick)];
     for (const [i, key] of keys.entries()) expect(world.put(today[i % 3]!, key, `${i}`)).toBe("put");
-    const old = world.add(released);
+    const old = world.add(config);
     expect(world.phase(old)).toBe("member");
-    for (const node of [...today, old]) expect(world.simulator.inspect(node)?.protocol).toBe(2);
+    for (const node of [...today, old]) expect(world.simulator.inspect(node)?.protocol).toBe(version);
     for (const [i, key] of keys.entries()) {
       expect(world.get(old, key)).toEqual([`${i}`]);
       expect(world.put(i % 2 === 0 ? old : today[i % 3]!, key, `again ${i}`)).toBe("put");
@@ -299,6 +308,31 @@ describe("the recorded build of version 2 in a ring of current nodes", () => {
     for (const node of today) expect(world.simulator.inspect(node)?.protocol).toBe(PROTOCOL_VERSION);
   });
 
+  test("is upgraded and downgraded on the same disk, node by node, without losing data", () => {
+    const world = new World();
+    const nodes = [world.add(config), world.add(config), world.add(config)];
+    for (const [i, key] of keys.entries()) expect(world.put(nodes[i % 3]!, key, `${i}`)).toBe("put");
+    world.run(30_000);
+    for (const [round, build] of [quick, config, quick].entries())
+      for (const node of nodes) {
+        world.upgrade(node, build);
+        for (const [i, key] of keys.entries()) expect(world.put(nodes[i % 3]!, key, `${round} ${i}`)).toBe("put");
+        for (const other of nodes)
+          for (const [i, key] of keys.entries()) expect(world.get(other, key)).toEqual([`${round} ${i}`]);
+      }
+    for (const node of nodes) expect(world.simulator.inspect(node)?.protocol).toBe(PROTOCOL_VERSION);
+    const disk = world.simulator.diskOf(nodes[0]!);
+    const meta = metaOf(world, nodes[0]!);
+    expect(codec.decodeMeta(encodeMeta(meta))).toEqual(meta);
+    expect(decodeMeta(codec.encodeMeta(meta))).toEqual(meta);
+    for (const [, record] of disk.all("records")) {
+      expect(decodeRecord(codec.encodeRecord(record))).toEqual(record);
+      expect(codec.decodeRecord(encodeRecord(record))).toEqual(record);
+    }
+  });
+});
+
+describe("the recorded build of version 2 in a ring of current nodes", () => {
   test('flushes the copy that a current node would flush "soon", and answers reads with the value', () => {
     const world = new World();
     const [today, old] = [world.add(quick), world.add(released)];
@@ -334,28 +368,23 @@ describe("the recorded build of version 2 in a ring of current nodes", () => {
     expect(followed).toMatchObject({ complete: false, older: true });
     expect(world.noted("not-read")).toBe(0);
   });
+});
 
-  test("is upgraded and downgraded on the same disk, node by node, without losing data", () => {
-    const world = new World();
-    const nodes = [world.add(released), world.add(released), world.add(released)];
-    for (const [i, key] of keys.entries()) expect(world.put(nodes[i % 3]!, key, `${i}`)).toBe("put");
-    world.run(30_000);
-    for (const [round, build] of [quick, released, quick].entries())
-      for (const node of nodes) {
-        world.upgrade(node, build);
-        for (const [i, key] of keys.entries()) expect(world.put(nodes[i % 3]!, key, `${round} ${i}`)).toBe("put");
-        for (const other of nodes)
-          for (const [i, key] of keys.entries()) expect(world.get(other, key)).toEqual([`${round} ${i}`]);
-      }
-    for (const node of nodes) expect(world.simulator.inspect(node)?.protocol).toBe(PROTOCOL_VERSION);
-    const disk = world.simulator.diskOf(nodes[0]!);
-    const meta = metaOf(world, nodes[0]!);
-    expect(second.decodeMeta(encodeMeta(meta))).toEqual(meta);
-    expect(decodeMeta(second.encodeMeta(meta))).toEqual(meta);
-    for (const [, record] of disk.all("records")) {
-      expect(decodeRecord(second.encodeRecord(record))).toEqual(record);
-      expect(second.decodeRecord(encodeRecord(record))).toEqual(record);
+describe("the recorded build of version 3 in a ring of current nodes", () => {
+  test("gets its hints and delivers those of others, and light clients of both builds are served", () => {
+    const { world, today, old } = mixedRing(withTables);
+    const lights = [world.add(quick, { light: true }), world.add(withTables, { light: true })];
+    for (const [i, away] of [old, today[2]!].entries()) {
+      world.simulator.crash(away);
+      world.run(8_000);
+      for (const key of keys) expect(world.put(lights[i]!, key, `without ${away}`)).toBe("put");
+      world.simulator.restart(away);
+      world.run(20_000);
+      for (const key of keys) expect(world.get(lights[1 - i]!, key)).toEqual([`without ${away}`]);
     }
+    expect(world.noted("hint-delivered", old)).toBeGreaterThan(0);
+    expect(world.noted("hint-delivered")).toBeGreaterThan(world.noted("hint-delivered", old));
+    expect(world.noted("not-read")).toBe(0);
   });
 });
 
@@ -451,7 +480,7 @@ describe("the greeting", () => {
   });
   const theirs = { self: "b".repeat(32) as NodeId, role: "responder", nonce: filled(2) } as const;
 
-  test.each([1, 2])("of the build of version %i succeeds and names what it reads", (max) => {
+  test.each([1, 2, 3])("of the build of version %i succeeds and names what it reads", (max) => {
     const build = recordedFor({ protocolMax: max })!;
     const mine = new Handshake(options({}));
     const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));
