@@ -88,7 +88,14 @@ export const TRANSACT: Kinds<TransactOptions> = { ...REQUEST, operation: ANY };
 const CONDITIONS: Kinds<Conditions> = { if: ANY, version: ANY };
 export const WRITE: Kinds<TransactOptions & Conditions> = { ...TRANSACT, ...CONDITIONS };
 
-const SETTINGS: Kinds<TableSettings> = { partition: ATTRIBUTE, sort: ATTRIBUTE, expires: ATTRIBUTE };
+const KEY_TYPE = oneOf("string", "number", "mixed");
+const SETTINGS: Kinds<TableSettings> = {
+  partition: ATTRIBUTE,
+  sort: ATTRIBUTE,
+  expires: ATTRIBUTE,
+  partitionType: KEY_TYPE,
+  sortType: KEY_TYPE,
+};
 const CHANGE: Kinds<ItemChange> = { set: RECORD, add: RECORD, remove: TEXTS };
 const TESTS = { is: ANY, not: ANY, atLeast: BOUND, atMost: BOUND, exists: FLAG };
 const WRITE_KINDS = ["put", "update", "delete", "check"] as const;
@@ -112,7 +119,7 @@ export function optionsOf<Options extends object>(call: string, given: unknown, 
 export function settingsOf(given: unknown): TableSettings {
   const settings = optionsOf("setTable", takeArgument("The settings of a table", given, RECORD, NOTHING), SETTINGS);
   takeArgument("The setting `partition` of a table", settings.partition, ATTRIBUTE, NOTHING);
-  const names = Object.values(settings);
+  const names = [settings.partition, settings.sort, settings.expires].filter((name) => name !== undefined);
   if (new Set(names).size < names.length)
     throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Give each setting its own.`);
   return settings;

@@ -182,10 +182,13 @@ const outcomes = list(LIST_MAX, tuple<Outcome>(operation, count, integer(INVALID
 export const page: Shape<Page> = object({ rows, outcomes, entries });
 
 const attribute = text(1, 256);
+const keyType = oneOf("string", "number", "mixed");
 export const settings: Shape<TableSettings> = object({
   partition: attribute,
   sort: maybe(attribute),
   expires: maybe(attribute),
+  partitionType: maybe(keyType),
+  sortType: maybe(keyType),
 });
 export const leftItem: Shape<LeftItem> = object({
   era,
@@ -215,6 +218,7 @@ const write = object({
   change: maybe(object({ set: maybe(item), add: maybe(amounts), remove: maybe(list(ATTRIBUTES_MAX, anyText)) })),
   condition: maybe((given, path) => (given === "absent" || given === "present" ? given : tests(given, path))),
   version: maybe(count),
+  knowsPaths: maybe(flag),
 });
 const plan = object({
   ...voteCount,

@@ -3,6 +3,8 @@ import { expect, test } from "vitest";
 import { addressOf, parseAddress } from "./address.ts";
 import type { Row } from "./entry.ts";
 import { Refused, decide, settingsAddress } from "./item.ts";
+import { viewOf } from "./row-view.ts";
+import { Rows } from "./rows.ts";
 import type { Item, ItemWrite } from "./table-request.ts";
 
 const SETTINGS: Row = [settingsAddress("t"), JSON.stringify({ partition: "id", expires: "until" }), 1, 0];
@@ -12,7 +14,12 @@ function after(before: Item | undefined, write: Partial<ItemWrite>): unknown {
   const stands: Row[] = before === undefined ? [] : [[addressOf("t", ["a"]), JSON.stringify(before), 2, 0]];
   try {
     const writes = [{ table: "t", kind: "update", item: { id: "a" }, ...write } as const];
-    const { rows, failed } = decide(writes, 3, (address) => [SETTINGS, ...stands].find((row) => row[0] === address));
+    const { rows, failed } = decide(
+      writes,
+      3,
+      viewOf(new Rows([{ rows: [SETTINGS, ...stands], outcomes: [], entries: [] }])),
+      0,
+    );
     return failed === undefined ? JSON.parse(rows[0]![1] ?? "null") : "refused";
   } catch (error) {
     return error instanceof Refused && error.failure.code === "invalid" ? error.failure.fault : error;

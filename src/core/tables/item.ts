@@ -4,6 +4,7 @@ import { utf8Length } from "../../base/bytes.ts";
 import { SETTINGS, addressOf } from "./address.ts";
 import { type Row, rowWeight } from "./entry.ts";
 import * as shapes from "./group-message.ts";
+import type { RowView } from "./row-view.ts";
 import {
   type AttributeTest,
   ITEM_BYTES_MAX,
@@ -67,7 +68,13 @@ export function keyItem(settings: TableSettings, key: readonly KeyPart[]): Item 
 }
 
 /** The rows of the entry with this index. If a condition fails, all are as they stand. */
-export function decide(writes: readonly ItemWrite[], index: number, rowAt: RowAt): { rows: Row[]; failed?: number } {
+export function decide(
+  writes: readonly ItemWrite[],
+  index: number,
+  view: RowView,
+  _wall: number,
+): { rows: Row[]; failed?: number } {
+  const rowAt: RowAt = (address) => view.at(address);
   const targets = writes.map((write) => {
     const settings = settingsOf(write.table, rowAt);
     const address = addressIn(write.table, settings, write.item);

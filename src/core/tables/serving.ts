@@ -10,15 +10,17 @@
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import { END, LEFT_BEHIND, SETTINGS, tablePrefix } from "./address.ts";
+import { LEFT_BEHIND, tablePrefix } from "./address.ts";
+import { define } from "./define.ts";
 import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, runsOf } from "./entry.ts";
-import { Refused, decide, settingsAddress } from "./item.ts";
+import { Refused, decide } from "./item.ts";
 import type { Leader } from "./leader.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
+import { viewOf } from "./row-view.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
 import { votersOf } from "./seats.ts";
-import { GROUP_BYTES_MAX, TABLES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
+import { GROUP_BYTES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
 
 const PENDING_WEIGHT_MAX = 1_048_576;
 const LEFT_KEPT_MS = 30 * 24 * 3_600_000;
@@ -152,28 +154,18 @@ export class Service {
   }
 
   #decide(ask: WriteAsk, index: number, clock: Millis): Decision {
-    if (ask.kind === "write") return decide(ask.writes, index, (address) => this.#rowAt(address));
+    const { log, host } = this.#replica;
+    const view = viewOf(log.rows, this.#latest);
+    if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
+    if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
     if (ask.kind === "recover") return { rows: [] };
-    if (ask.kind === "hand-in") {
-      const expiresAt = Math.max(clock, this.#replica.host.wall) + LEFT_KEPT_MS;
-      const rows = ask.items.map((item): Row => {
-        // With the version, so that two nodes that hand in different states of an item both keep theirs.
-        const address = tablePrefix(LEFT_BEHIND) + item.era + JSON.stringify([item.table, item.key, item.version]);
-        return [address, JSON.stringify(item), index, expiresAt];
-      });
-      return { rows };
-    }
-    const { partition, sort, expires } = ask.settings;
-    const [address, text] = [settingsAddress(ask.table), JSON.stringify({ partition, sort, expires })];
-    const before = this.#rowAt(address);
-    if (before?.[1] === text) return { rows: [before] };
-    if (before !== undefined) throw new Refused(`The table "${ask.table}" exists with other settings: ${before[1]}`);
-    if (partition === sort) throw new Refused("The sort key must be another attribute than the partition key");
-    const prefix = tablePrefix(SETTINGS);
-    const pending = [...this.#latest.keys()].filter((each) => each.startsWith(prefix));
-    if ([...this.#replica.log.rows.between(prefix, prefix + END)].length + pending.length >= TABLES_MAX)
-      throw new Refused(`The cluster has ${TABLES_MAX} tables already, the maximum`);
-    return { rows: [[address, text, index, 0]] };
+    const expiresAt = Math.max(clock, host.wall) + LEFT_KEPT_MS;
+    const rows = ask.items.map((item): Row => {
+      // With the version, so that two nodes that hand in different states of an item both keep theirs.
+      const address = tablePrefix(LEFT_BEHIND) + item.era + JSON.stringify([item.table, item.key, item.version]);
+      return [address, JSON.stringify(item), index, expiresAt];
+    });
+    return { rows };
   }
 
   #sweep(clock: Millis): void {

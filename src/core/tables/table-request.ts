@@ -23,6 +23,9 @@ export const PAGE_ITEMS_MAX = 1_000;
 export const GROUP_BYTES_MAX = 16 * 1_048_576;
 export const TABLE_NAME = /^[\w.-]{1,64}$/;
 
+/** "mixed" allows both numbers and strings. `12` and `"12"` are then two different keys. */
+export type KeyType = "string" | "number" | "mixed";
+
 export interface TableSettings {
   /** The attribute whose value is the partition key. A query reads the items of one such value. */
   readonly partition: string;
@@ -30,6 +33,10 @@ export interface TableSettings {
   readonly sort?: string | undefined;
   /** The attribute with the time, in milliseconds since 1970, at which an item is deleted. */
   readonly expires?: string | undefined;
+  /** The type of the partition key. By default a key must have the type of the keys that the table holds. */
+  readonly partitionType?: KeyType | undefined;
+  /** The type of the sort key, with the same default. */
+  readonly sortType?: KeyType | undefined;
 }
 
 /** Holds if all that is given holds. `atLeast` and `atMost` compare two numbers or two texts, and fail otherwise. */
@@ -60,6 +67,11 @@ export interface ItemWrite {
   readonly condition?: "absent" | "present" | readonly AttributeTest[] | undefined;
   /** The item must have this version; 0 if it must be absent. */
   readonly version?: number | undefined;
+  /**
+   * Set by callers of protocol 4 on a change that has a path. Older callers know no paths, so for them a dotted name
+   * that leads into no object of the item still creates an attribute with that name.
+   */
+  readonly knowsPaths?: boolean | undefined;
 }
 
 export type TableAsk =

@@ -1,0 +1,21 @@
+/** Which protocol version a node must read to serve a request as its caller means it. */
+
+import type { ItemWrite, TableAsk } from "./table-request.ts";
+
+/**
+ * Returns 4 for a request that a leader of protocol 3 would misread without an error: that leader drops declared key
+ * types, takes a path for the name of one attribute, and adds in binary floating point.
+ */
+export function protocolOf(ask: TableAsk): 3 | 4 {
+  if (ask.kind === "define") return (ask.settings.partitionType ?? ask.settings.sortType) === undefined ? 3 : 4;
+  return ask.kind === "write" && ask.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;
+}
+
+function hasPath({ condition, change: { set = {}, add = {}, remove = [] } = {} }: ItemWrite): boolean {
+  const tested = typeof condition === "object" ? condition.map(({ attribute }) => attribute) : [];
+  return [...tested, ...Object.keys(set), ...Object.keys(add), ...remove].some((name) => /[.[]/.test(name));
+}
+
+function hasInexactAmount({ change }: ItemWrite): boolean {
+  return !Object.values(change?.add ?? {}).every(Number.isSafeInteger);
+}
