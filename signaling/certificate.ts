@@ -41,6 +41,7 @@ export function tidyPem(given: string | Uint8Array): string {
 export function certificateFault({ cert, key }: Certificate, untilMs = Date.now()): string | undefined {
   const isCertificate = (text: string): boolean => /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(text);
   const isKey = (text: string): boolean => text.includes("PRIVATE KEY-----");
+  if (cert.trim() === "" || key.trim() === "") return `${cert.trim() === "" ? "it" : "its key"} is empty`;
   if (!isCertificate(cert) && isKey(cert) && isCertificate(key)) return "the certificate and the key are swapped";
   if (cert.includes("CERTIFICATE REQUEST-----") && !isCertificate(cert))
     return "it is a signing request (CSR), not the certificate that was issued for it";

@@ -1,7 +1,7 @@
 /** The value of `--ice`: STUN addresses, or a JSON file with STUN and TURN servers. */
 
 import { existsSync } from "node:fs";
-import jsonc, { type ParseError } from "jsonc-parser";
+import { type ParseError, parse, printParseErrorCode } from "jsonc-parser";
 import type { IceServer, IceServers } from "../src/api.ts";
 import { checkIceServers } from "../src/wire/ice-list.ts";
 import { decodeText, readUserFile } from "./user-files.ts";
@@ -41,15 +41,14 @@ function readIceFile(path: string): IceServer[] {
 function parseJson(text: string): unknown {
   if (text.trim() === "") throw new Error("the file is empty");
   const errors: ParseError[] = [];
-  const value: unknown = jsonc.parse(text, errors, { allowTrailingComma: true });
+  const value: unknown = parse(text, errors, { allowTrailingComma: true });
   const [first] = errors;
   if (first === undefined) return value;
   const lines = text.slice(0, first.offset).split(/\r\n?|\n/);
   const what =
     first.offset >= text.trimEnd().length
       ? "the text ends too early"
-      : jsonc
-          .printParseErrorCode(first.error)
+      : printParseErrorCode(first.error)
           .replace(/\B[A-Z]/g, " $&")
           .toLowerCase()
           .replace("invalid symbol", "names and strings need straight double quotes");

@@ -94,6 +94,7 @@ describe("--cert and --key", async () => {
   const locked = (type: "pkcs1" | "pkcs8") =>
     createPrivateKey(key).export({ type, format: "pem", cipher: "aes-128-cbc", passphrase: "x" });
   test.each([
+    ["its key is empty", cert, ""],
     ["are swapped", key, cert],
     ["must be converted to PEM", new X509Certificate(cert).raw, key],
     ["its key has a password", cert, locked("pkcs8")],

@@ -43,6 +43,7 @@ test.each<readonly [unknown, string]>([
   [{ urls: "turn:one.test", ...login, username: "" }, "without `username`"],
   [{ urls: "turn:one.test", ...login, username: 1_700_000_000 }, "`username` that is not a string"],
   [{ urls: "turn:one.test", ...login, username: "ü".repeat(300) }, "`username` that is too long"],
+  [{ urls: "turn:one.test", ...login, credential: "hunter2\n" }, "`credential` with a line break"],
   [{ url: "stun:one.test" }, "not an object with `urls`"],
   ["stun:one.test", "not an object with `urls`"],
   [null, "not an object with `urls`"],

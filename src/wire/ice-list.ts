@@ -44,6 +44,7 @@ function checkServer(given: unknown): IceServer | string {
     if (isTurn && (value ?? "") === "") return `is a TURN server without \`${name}\``;
     if (value === undefined || value === null) continue;
     if (typeof value !== "string") return `has a \`${name}\` that is not a string`;
+    if (/\p{Cc}/u.test(value)) return `has a \`${name}\` with a line break or another control character`;
     if (utf8Encode(value).length > (name === "username" ? USERNAME_BYTES_MAX : CHARACTERS_MAX))
       return `has a \`${name}\` that is too long`;
     server[name] = value;
