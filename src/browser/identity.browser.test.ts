@@ -20,7 +20,7 @@ import {
   slotDatabaseName,
   type Identity,
 } from "./identity.ts";
-import { IndexedDbStorage } from "./indexeddb-storage.ts";
+import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
 
 /** The sessionStorage of one tab, apart from the tab that runs the tests. */
 function tabMemory(copyOf: Record<string, string> = {}) {
@@ -64,17 +64,34 @@ async function remember(identity: Identity, value: Uint8Array): Promise<void> {
   await storage.close();
 }
 
+async function idInOlderBuilds({ publicKey }: CryptoKeyPair): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", await crypto.subtle.exportKey("raw", publicKey));
+  return toHex(new Uint8Array(hash, 0, 16));
+}
+
 describe("claimIdentity", () => {
-  test("the first claim is new; its id hashes a public key whose private key cannot be exported", async () => {
+  test("the first claim needs no Ed25519, and older builds derive the same id from its database", async () => {
+    const generateKey = crypto.subtle.generateKey.bind(crypto.subtle);
+    vi.spyOn(crypto.subtle, "generateKey").mockImplementation((algorithm, ...rest) =>
+      JSON.stringify(algorithm).includes("Ed25519")
+        ? Promise.reject(new DOMException("Unrecognized name", "NotSupportedError"))
+        : generateKey(algorithm, ...rest),
+    );
     const identity = await claim(freshCluster());
     expect(identity).toMatchObject({ slot: 0, origin: "new" });
-    expect(identity.node).toMatch(/^[0-9a-f]{32}$/);
-    const raw = await crypto.subtle.exportKey("raw", identity.keys.publicKey);
-    expect(identity.node).toBe(toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", raw))).slice(0, 32));
-    expect(identity.keys.privateKey.extractable).toBe(false);
-    const said = new TextEncoder().encode("I am");
-    const signature = await crypto.subtle.sign("Ed25519", identity.keys.privateKey, said);
-    expect(await crypto.subtle.verify("Ed25519", identity.keys.publicKey, signature, said)).toBe(true);
+    const database = await openDB(identity.databaseName);
+    const stored = (await database.get("identity", "node")) as CryptoKeyPair;
+    database.close();
+    expect(identity.node).toBe(await idInOlderBuilds(stored));
+  });
+
+  test("an Ed25519 identity of an older build keeps its id", async () => {
+    const cluster = freshCluster();
+    const pair = await crypto.subtle.generateKey({ name: "Ed25519" }, false, ["sign", "verify"]);
+    const { database } = await openNodeDatabase(slotDatabaseName(cluster, 0), {});
+    await database.put("identity", pair, "node");
+    database.close();
+    expect(await claim(cluster)).toMatchObject({ slot: 0, origin: "taken-up", node: await idInOlderBuilds(pair) });
   });
 
   test("claims at the same moment get different slots and ids", async () => {

@@ -3,7 +3,7 @@
  * `tabring/<cluster>/<slot>`. A tab is the node of a slot while it holds the exclusive Web Lock of that name, so
  * two tabs are never the same node.
  *
- * The node id is the hash of a public key, which lies in the database beside the data. If the browser evicts the data,
+ * The node id is the hash of a random key, which lies in the database beside the data. If the browser evicts the data,
  * the identity goes too. A node with its old id but without its memory would reuse dots, and others would take its new
  * writes for old ones (riak_kv issue 679). For the same reason localStorage is not used: it outlives the database.
  */
@@ -54,7 +54,7 @@ export class InvalidClusterError extends TabringError {
 }
 
 export interface Identity {
-  /** The first 128 bits of the SHA-256 hash of the raw public key. */
+  /** The first 128 bits of the SHA-256 hash of the raw `keys.publicKey`. */
   readonly node: NodeId;
   readonly keys: StoredIdentity;
   readonly slot: number;
@@ -524,14 +524,12 @@ export async function readIdentity(
   }
 }
 
+/**
+ * Nothing is ever signed, so the id needs only random bytes. They are stored as a key that can be exported raw, because
+ * tabs of older builds derive the id from `publicKey` in that way. Every WebCrypto has HMAC, unlike Ed25519.
+ */
 async function makeKeys(host: Host, database: NodeDatabase): Promise<Identity["keys"]> {
-  let pair: CryptoKeyPair;
-  try {
-    pair = await host.subtle.generateKey({ name: "Ed25519" }, false, ["sign", "verify"]);
-  } catch {
-    throw missingHere("Ed25519 in its WebCrypto");
-  }
-  const keys = { publicKey: pair.publicKey, privateKey: pair.privateKey };
+  const keys = { publicKey: await host.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, true, ["verify"]) };
   // Other nodes will know this node by its id, so the id must be as durable as the writes that it acknowledges.
   const transaction = database.transaction("identity", "readwrite", { durability: "strict" });
   await Promise.all([transaction.store.add(keys, "node"), transaction.done]);

@@ -52,17 +52,17 @@ const CALLS_MAX = 1_024;
 const SCAN_PAGE_FIRST = 8;
 const SCAN_PAGE_MAX = 256;
 
-/** The key pair in the `identity` store, under `node`. The private key can sign but cannot be exported. */
+/** What the `identity` store has under `node`. */
 export interface StoredIdentity {
+  /** The source of the node id: an HMAC key, or the public half of an Ed25519 pair if an older build made it. */
   readonly publicKey: CryptoKey;
-  readonly privateKey: CryptoKey;
 }
 
 /** The object stores of a node's database. Those of the `Storage` port have bytes under out-of-line keys. */
 interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: Uint8Array }> {
   /**
    * Not reachable through the `Storage` port. `storeId` is a random id from the creation of the database, `node`
-   * the key pair, `flush` what a flush writes if it has nothing else to write.
+   * the source of the node id, `flush` what a flush writes if it has nothing else to write.
    */
   identity: { key: "storeId" | "node" | "flush"; value: string | StoredIdentity };
   journal: { key: number; value: Uint8Array };
