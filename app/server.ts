@@ -11,11 +11,16 @@ export function seedAddress(): string {
 
 /** Empty if the server does not answer. A server for plain files has no such path, or returns a page there. */
 async function ask(path: string): Promise<string> {
+  // Safari before 16 has no `AbortSignal.timeout`.
+  const waiting = new AbortController();
+  const timer = setTimeout(() => waiting.abort(), ANSWER_MS);
   try {
-    const response = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(ANSWER_MS) });
+    const response = await fetch(path, { cache: "no-store", signal: waiting.signal });
     return response.ok ? (await response.text()).trim() : "";
   } catch {
     return "";
+  } finally {
+    clearTimeout(timer);
   }
 }
 

@@ -279,10 +279,10 @@ export class TabringStore implements Store {
     return (await clusterFigures()).clusterStatistics(this.#driver, timeoutMs, signal);
   }
 
-  plan = ((change: OperatorChange, options?: { timeoutMs?: number }) =>
-    isRecovery(change)
+  plan: Store["plan"] = (change: OperatorChange | { kind: "recover" }, options?: { timeoutMs?: number }) =>
+    (isRecovery(change)
       ? this.#tables.call("planRecovery", options)
-      : this.#membership.plan(change, options)) as Store["plan"];
+      : this.#membership.plan(change as OperatorChange, options)) as never;
   remove: Store["remove"] = (node, options) => this.#membership.remove(node, options);
   goOnWithout: Store["goOnWithout"] = (nodes) => this.#membership.goOnWithout(nodes);
   commit: Store["commit"] = async (plan: MembershipPlan | RecoveryPlan | undefined, options?: object) => {

@@ -62,7 +62,7 @@ function writeDeepImports(all) {
 }
 
 /** Returns the files that went into the bundle. */
-async function bundle(names, output) {
+async function bundle(names, output, plugins = []) {
   const { build } = await import("vite");
   const postBanner = `/*! Tabring ${manifest.version}, MIT. Bundled code of others: see tabring/dist/${LICENCES} */`;
   const [result] = await build({
@@ -70,11 +70,12 @@ async function bundle(names, output) {
     root,
     publicDir: false,
     logLevel: "warn",
+    plugins,
     build: {
       lib: { entry: names.map((name) => join(root, "dist", "src", `${name}.js`)), formats: ["es"] },
       emptyOutDir: false,
       target: "es2022",
-      rolldownOptions: { output: { minify: true, postBanner, ...output } },
+      rolldownOptions: { checks: { bundlerTimings: false }, output: { minify: true, postBanner, ...output } },
     },
   });
   return result.output.flatMap((chunk) => chunk.moduleIds);
@@ -89,13 +90,19 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const unregister = register();
   const { compile } = await import("./package/compile.ts");
   const { DEEP } = await import("./package/entries.ts");
+  const { demandSupported, supportedBrowsers } = await import("./browsers/check.ts");
   await unregister();
-  for (const [path, text] of await compile()) write(`dist/${path}`, text);
+  const modules = await compile();
+  // The clock of `memory-cluster` is for tests in Node.
+  demandSupported(new Map([...modules].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
+  for (const [path, text] of modules) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   writeCommonJs();
   writeDeepImports(DEEP);
-  const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false });
+  const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false }, [
+    supportedBrowsers(),
+  ]);
   const split = await bundle(["index", "presence", "crdt"], {
     entryFileNames: "browser/[name].js",
     chunkFileNames: "browser/[name]-[hash].js",

@@ -52,7 +52,7 @@
   }
 </script>
 
-<div class="card heed snug small" data-testid="rare-votes" data-missing={missing.toSorted().join(" ")}>
+<div class="card heed snug small" data-testid="rare-votes" data-missing={[...missing].sort().join(" ")}>
   <p role="status">
     <strong>This tab cannot sell it now.</strong>
     {#if isShort}

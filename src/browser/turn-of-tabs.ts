@@ -8,7 +8,11 @@ export async function inTurnOfTabs<Result>(name: string, work: () => Promise<Res
   const { locks } = navigator as { readonly locks?: LockManager };
   let begun: Promise<Result> | undefined;
   const begin = (): Promise<Result> => (begun ??= work());
+  // Safari before 16 has no `AbortSignal.timeout`.
+  const waiting = new AbortController();
+  const timer = setTimeout(() => waiting.abort(), WAIT_MS);
   // It rejects if the wait is over, if the browser refuses locks, or as the work does.
-  await locks?.request(name, { signal: AbortSignal.timeout(WAIT_MS) }, begin).catch(() => undefined);
+  await locks?.request(name, { signal: waiting.signal }, begin).catch(() => undefined);
+  clearTimeout(timer);
   return begin();
 }

@@ -332,7 +332,7 @@ const events: Formats<NodeEvent, "kind"> = {
 function formatJson(text: string, names: Names): string {
   return text
     .replace(/(\d{6})\.\d{14}\.([0-9a-f]{32})\.\d+\.\d+/g, (_, count: string, by: string) => `${Number(count)}.${by}`)
-    .replace(/(?<!"operation":")[0-9a-f]{32}/g, (node) => names.node(node as NodeId))
+    .replace(/"operation":"[0-9a-f]{32}|[0-9a-f]{32}/g, (id) => (id.startsWith('"') ? id : names.node(id as NodeId)))
     .replace(/["\\]/g, "")
     .slice(0, 600);
 }

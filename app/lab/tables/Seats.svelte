@@ -23,7 +23,7 @@
   const scene = $derived(session.scene);
   const all = $derived(scene.nodes.map((node) => ({ node, view: scene.world.viewOf(node.id)?.tables })));
   const copies = $derived(all.flatMap(({ view }) => (view === undefined || view.role === "away" ? [] : [view])));
-  const newest = $derived(copies.toSorted((a, b) => b.term - a.term || b.lastIndex - a.lastIndex)[0]);
+  const newest = $derived([...copies].sort((a, b) => b.term - a.term || b.lastIndex - a.lastIndex)[0]);
   const rows = $derived(
     all.filter(({ node, view }) => (view !== undefined && view.role !== "away") || votesIn(newest, node) > 0),
   );

@@ -1,0 +1,77 @@
+/** Fails a build whose scripts or styles use something that a browser of `minimum-versions.ts` lacks. */
+
+import type { Plugin } from "vite";
+import { parse } from "../package/syntax.ts";
+import { compatData, lackingIn } from "./minimum-versions.ts";
+import { type Use, entry, scriptFeatures } from "./script-features.ts";
+
+/** Features that the code works without, each with the reason. */
+const OPTIONAL: Readonly<Record<string, string>> = {
+  "Symbol.asyncDispose": "It only names a method, which nothing calls in a browser without `await using`.",
+  "RegExp.escape": "Yjs's library lib0 has a fallback.",
+  ".createPolicy()": "Svelte calls it only where the browser has Trusted Types.",
+  "CSS color-mix": "It tints backgrounds in the lab, whose borders carry the same information.",
+  "CSS container": "It enlarges the labels of a narrow chart.",
+  "CSS container-type": "It enlarges the labels of a narrow chart.",
+  "CSS overscroll-behavior": "Without it the page scrolls on at the end of a panel.",
+  "CSS text-wrap": "It balances the lines of headings.",
+};
+
+/** `files` has the text of each built file by its name. Returns one line for each feature and file. */
+export function unsupportedIn(files: ReadonlyMap<string, string>): string[] {
+  const scripts = [...files].filter(([name]) => name.endsWith(".js")).map(([name, text]) => parse(name, text));
+  const usesIn = scriptFeatures(scripts);
+  const uses = [
+    ...scripts.map((script) => [script.path, usesIn(script)] as const),
+    ...[...files].filter(([name]) => name.endsWith(".css")).map(([name, text]) => [name, styleFeatures(text)] as const),
+  ];
+  const lines = uses.flatMap(([file, each]) =>
+    each.flatMap(([name, feature]) => {
+      const browser = Object.hasOwn(OPTIONAL, name) ? undefined : lackingIn(feature);
+      return browser === undefined ? [] : [`${file} uses ${name}, which ${browser} lacks`];
+    }),
+  );
+  return [...new Set(lines)];
+}
+
+export function demandSupported(files: ReadonlyMap<string, string>): void {
+  const lines = unsupportedIn(files);
+  if (lines.length === 0) return;
+  throw new Error(
+    `The build does not run in the oldest supported browsers:\n${lines.join("\n")}\n` +
+      "Use an older feature. If the code works without it, add it to OPTIONAL in tool/browsers/check.ts.",
+  );
+}
+
+/** Checks the output of a Vite build, and so also the packages that went into it. */
+export function supportedBrowsers(): Plugin {
+  return {
+    name: "supported-browsers",
+    apply: "build",
+    generateBundle: {
+      order: "post",
+      handler(_, bundle) {
+        const texts = Object.entries(bundle).map(
+          ([name, file]) => [name, file.type === "chunk" ? file.code : Buffer.from(file.source).toString()] as const,
+        );
+        demandSupported(new Map(texts));
+      },
+    },
+  };
+}
+
+/** At-rules, properties, pseudo-classes and functions of minified CSS. */
+function styleFeatures(text: string): Use[] {
+  const { css } = compatData();
+  const named = (pattern: RegExp, find: (name: string) => Use[1]): Use[] =>
+    [...text.matchAll(pattern)].map(([, name = ""]) => [`CSS ${name}`, find(name)]);
+  return [
+    ...named(/@([a-z-]+)/g, (name) => entry(css, "at-rules", name)),
+    ...named(/[{;]([a-z][a-z-]*):[^{};]*(?=[;}])/g, (name) =>
+      text.includes(`-webkit-${name}:`) ? undefined : entry(css, "properties", name),
+    ),
+    ...named(/:([a-z][a-z-]*)(?=[^{};]*\{)/g, (name) => entry(css, "selectors", name)),
+    ...named(/([a-z][a-z-]*)\(/g, (name) => entry(css, "types", name) ?? entry(css, "types", "color", name)),
+    ...named(/@media[^{]*([<>])/g, () => entry(css, "at-rules", "media", "range_syntax")),
+  ];
+}
