@@ -215,7 +215,7 @@ export type Note =
   | {
       readonly what: "reap-blocked";
       readonly by: NodeId;
-      readonly why: "unreachable" | "silent" | "not-quiet" | "older" | "unknown";
+      readonly why: "unreachable" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
     }
   | { readonly what: "table"; readonly change: GroupChange; readonly era: string; readonly term: number }
   | { readonly what: "storage-failed"; readonly reason: string }

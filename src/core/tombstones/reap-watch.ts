@@ -30,6 +30,8 @@ import type { Replica } from "../replica/replica.ts";
 
 const WATCHES_MAX = 64;
 const WATCH_MS = 30_000;
+/** Stands in a refusal for the name of a watch if this node has no `reapAfterMs`. Older builds ignore that name. */
+export const NOT_REAPING = "0000000000000000";
 
 export interface WatchActions {
   /** True if no work under way here has a record of the key in hand, and no hint of it is kept. */
@@ -99,7 +101,8 @@ export class ReapWatch {
     // key to any of them.
     const isAllOfThem = ring !== undefined && membersDigest(ring.view) === members;
     if (config.reapAfterMs === Number.POSITIVE_INFINITY || !isAllOfThem || !this.#hasRoom()) {
-      this.#node.answer(from, { kind: "reap-watch-reply", request, watch: "", quiet: [] }, this.#env.epochOf(from));
+      const watch = config.reapAfterMs === Number.POSITIVE_INFINITY ? NOT_REAPING : "";
+      this.#node.answer(from, { kind: "reap-watch-reply", request, watch, quiet: [] }, this.#env.epochOf(from));
       return;
     }
     const keys = records.map((record) => record.key);

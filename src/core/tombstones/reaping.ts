@@ -16,7 +16,7 @@ import { type Clock, type DvvSet, isDeleted, spareEntries } from "../replica/dvv
 import type { ScannedRecord } from "../protocol/effect.ts";
 import { keepMsOf } from "../backup/history-ledger.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import { presentMembers, memberOf, membersDigest } from "../membership/membership.ts";
+import { isKeeper, presentMembers, memberOf, membersDigest } from "../membership/membership.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type {
   ReapDrop,
@@ -28,6 +28,7 @@ import type {
 } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { reads } from "../protocol/protocol-versions.ts";
+import { NOT_REAPING } from "./reap-watch.ts";
 
 const CANDIDATES_MAX = 4_096;
 export const REAPED_RECORDS_MAX = 64;
@@ -46,11 +47,12 @@ const AGAIN_MS_MAX = 30_000;
  *   unreachable  it cannot be reached
  *   silent       it does not answer
  *   not-quiet    it has another record of a key, or work under way
+ *   not-reaping  it was started without `reapAfterMs`
  *   older        its build does not know reaping, or not all members may use that protocol version
  *                (`protocol-versions.ts`)
  *   unknown      it wrote a deleted value, and is not a known member
  */
-export type ReapObstacle = "unreachable" | "silent" | "not-quiet" | "older" | "unknown";
+export type ReapObstacle = "unreachable" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
 
 export interface ReapingActions {
   /** Sends a message to a member, which may be this node itself. */
@@ -118,6 +120,8 @@ export class Reaping {
   readonly #candidates = new Map<Key, Candidate>();
   readonly #blockedBy = new Map<NodeId, ReapObstacle>();
   #round: Round | undefined;
+  /** The one candidate for which this node is not first; see `#isInCharge`. */
+  #probe: Key | undefined;
 
   constructor(env: Environment, actions: ReapingActions) {
     this.#env = env;
@@ -129,16 +133,17 @@ export class Reaping {
   }
 
   get view(): ReapingView {
-    const tombstones = [...this.#candidates.values()].filter(({ isTombstone }) => isTombstone).length;
+    const own = [...this.#candidates].filter(([key]) => key !== this.#probe);
+    const tombstones = own.filter(([, { isTombstone }]) => isTombstone).length;
     return {
       tombstones,
-      longClocks: this.#candidates.size - tombstones,
+      longClocks: own.length - tombstones,
       blockedBy: [...this.#blockedBy].map(([node, why]) => ({ node, why })),
     };
   }
 
   get memory(): unknown {
-    return { candidates: this.#candidates, blockedBy: this.#blockedBy, round: this.#round };
+    return { candidates: this.#candidates, blockedBy: this.#blockedBy, round: this.#round, probe: this.#probe };
   }
 
   /** The scrub has read these records from this node's disk. */
@@ -146,7 +151,7 @@ export class Reaping {
     for (const { address, record } of entries) {
       const key = keyOfRecord(address);
       const toGo = typeof record === "string" ? [] : this.#toGo(key, record.set);
-      if (typeof record === "string" || toGo.length === 0 || !this.#isFirst(key)) {
+      if (typeof record === "string" || toGo.length === 0 || !this.#isInCharge(key)) {
         this.#candidates.delete(key);
         continue;
       }
@@ -176,6 +181,7 @@ export class Reaping {
   onWatchReply(from: NodeId, { request, watch, quiet }: ReapWatchReply): void {
     const round = this.#round;
     if (round?.request !== request || round.phase !== "watching" || !round.missing.has(from)) return;
+    if (watch === NOT_REAPING && quiet.length === 0) return this.#stop(from, "not-reaping");
     round.watches.set(from, watch);
     this.#answered(round, from, quiet);
     if (this.#round !== round || round.missing.size > 0) return;
@@ -238,7 +244,7 @@ export class Reaping {
         this.#again(candidate);
         continue;
       }
-      if (!this.#isFirst(key)) {
+      if (!this.#isInCharge(key)) {
         this.#candidates.delete(key);
         continue;
       }
@@ -319,8 +325,22 @@ export class Reaping {
     this.#env.note({ what: "reap-blocked", by, why });
   }
 
-  #isFirst(key: Key): boolean {
-    return this.#env.listOf(key)?.counted[0] === this.#env.self;
+  /**
+   * The first node that counts for a key reaps it. A server that keeps data is first for every key, so if it is down or
+   * has no `reapAfterMs`, nobody would begin a round and learn what stands in the way. The nodes that come right after
+   * such servers therefore take on one key each, as a probe.
+   */
+  #isInCharge(key: Key): boolean {
+    const { ring, self } = this.#env;
+    const counted = this.#env.listOf(key)?.counted ?? [];
+    const place = counted.indexOf(self);
+    if (place === 0 && key === this.#probe) this.#probe = undefined;
+    if (place <= 0 || ring === undefined) return place === 0;
+    if (this.#probe !== undefined && this.#probe !== key && this.#candidates.has(this.#probe)) return false;
+    const before = counted.slice(0, place).map((node) => memberOf(ring.view, node));
+    if (!before.every((member) => member !== undefined && isKeeper(member))) return false;
+    this.#probe = key;
+    return true;
   }
 
   #arm(): void {

@@ -1163,6 +1163,14 @@ export const mutants = mutantsIn<Mutant>({
         '    for (const node of members) this.#node.ask(node, { kind: "reap-drop", watch: "", ' +
         "records });\n    for (const node of members)\n      if (!this.#env.reads(",
     },
+    "only-the-server-tries-to-reap": {
+      trap: "Tombstones stay, and no node says why.",
+      bug: "Only the first node of a key begins a round, although that is the same server for every key.",
+      caughtBy: ["scenario"],
+      scenario: "tombstone-kept-by-the-server",
+      find: "if (place <= 0 || ring === undefined) return place === 0;",
+      replace: "if (place >= -1 || ring === undefined) return place === 0;",
+    },
     "reaps-what-strangers-wrote": {
       trap: "A deleted value returns.",
       bug: "A tombstone is reaped although it covers a write of a node that is not known yet and was not asked.",
