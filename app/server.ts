@@ -16,7 +16,7 @@ async function ask(path: string): Promise<string> {
   const timer = setTimeout(() => waiting.abort(), ANSWER_MS);
   try {
     const response = await fetch(path, { cache: "no-store", signal: waiting.signal });
-    return response.ok ? (await response.text()).trim() : "";
+    return response.ok || response.status === 503 ? (await response.text()).trim() : "";
   } catch {
     return "";
   } finally {
@@ -24,8 +24,9 @@ async function ask(path: string): Promise<string> {
   }
 }
 
+/** A server whose own node is in trouble still connects tabs. */
 export async function serverAnswers(): Promise<boolean> {
-  return (await ask("health")) === "ok";
+  return /^(ok$|(starting|waiting|full|failing|closed): the server)/.test(await ask("health"));
 }
 
 /**

@@ -1,10 +1,11 @@
 /** The certificate for HTTPS: checks a given one, or makes one that no authority has signed. */
 
 import { X509Certificate, createPrivateKey, generateKeyPairSync, randomBytes } from "node:crypto";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
+import { writePrivate } from "./private-files.ts";
 import { decodeText } from "./user-files.ts";
 
 /** A certificate, followed by its chain if it has one, and its private key. Both are PEM texts. */
@@ -85,7 +86,7 @@ export async function ownCertificate(dataFolder: string, addresses: readonly str
 }
 
 export function keepCertificate(dataFolder: string, { cert, key }: Certificate): Promise<void> {
-  return writeFile(join(dataFolder, FILE), cert + key, { mode: 0o600 });
+  return writePrivate(join(dataFolder, FILE), Buffer.from(cert + key));
 }
 
 export async function newCertificate(hosts: readonly string[], nowMs = Date.now()): Promise<Certificate> {

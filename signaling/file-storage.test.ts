@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import {
   appendFile,
   mkdir,
@@ -10,7 +10,6 @@ import {
   rm,
   rmdir,
   stat,
-  truncate,
   writeFile,
   type FileHandle,
 } from "node:fs/promises";
@@ -20,7 +19,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { StorageError } from "../src/base/errors.ts";
 import type { StorageWrite } from "../src/driver/ports.ts";
 import { describeStorageContract } from "../src/driver/storage-contract.ts";
-import { FileStorage } from "./file-storage.ts";
+import { FileStorage, type FileStorageOptions } from "./file-storage.ts";
+import { encodeEntry } from "./log-format.ts";
 
 describeStorageContract("a log file", {
   persistent: true,
@@ -46,9 +46,7 @@ afterEach(async () => {
 const put = (key: string, value: Uint8Array | string): StorageWrite[] => [
   { store: "records", key, value: typeof value === "string" ? new TextEncoder().encode(value) : value },
 ];
-async function opened(
-  options: { liveBytesMax?: number; onNotice?: (text: string) => void } = {},
-): Promise<FileStorage> {
+async function opened(options: Partial<FileStorageOptions> = {}): Promise<FileStorage> {
   const storage = new FileStorage({ folder, ...options });
   await storage.open();
   return storage;
@@ -56,6 +54,12 @@ async function opened(
 async function valueOf(storage: FileStorage, key: string): Promise<string | undefined> {
   const [value] = await storage.read([{ store: "records", key }]);
   return value === undefined ? undefined : new TextDecoder().decode(value);
+}
+/** The prototype of all file handles, so that a test can make one of its methods fail once. */
+async function handles(): Promise<FileHandle> {
+  const handle = await open(join(folder, "probe"), "w");
+  await handle.close();
+  return Object.getPrototypeOf(handle) as FileHandle;
 }
 /** Writes a log of three commits. Returns the size of the file after each. */
 async function threeCommits(): Promise<number[]> {
@@ -69,43 +73,68 @@ async function threeCommits(): Promise<number[]> {
   return ends;
 }
 
+/** The contents of the copies with this label. */
+async function copies(label: string): Promise<Buffer[]> {
+  const names = (await readdir(folder)).filter((name) => name.startsWith(`tabring.log.${label}-`));
+  return Promise.all(names.map((name) => readFile(join(folder, name))));
+}
+
 describe("FileStorage, the end of the log", () => {
   // Paper: E15.
   test("a log cut at any byte keeps its whole entries, and can be written again", async () => {
-    const [, second, third] = (await threeCommits()) as [number, number, number];
-    const whole = await readFile(log);
-    for (let size = second + 1; size < third; size++) {
-      await writeFile(log, whole.subarray(0, size));
+    await threeCommits();
+    const [whole, watermark] = [await readFile(log), await readFile(`${log}.end`)];
+    const interrupted = encodeEntry(5, put("d", "value of d"));
+    for (let size = 1; size < interrupted.length; size++) {
+      await writeFile(log, Buffer.concat([whole, interrupted.subarray(0, size)]));
+      await writeFile(`${log}.end`, watermark);
       const notices: string[] = [];
       const storage = await opened({ onNotice: (text) => notices.push(text) });
-      expect(notices.join()).toContain(`cut ${size - second} bytes`);
-      expect([await valueOf(storage, "b"), await valueOf(storage, "c")]).toEqual(["value of b", undefined]);
-      await storage.commit(put("c", "again"), "relaxed");
+      expect(notices).toEqual([expect.stringContaining(`Moved ${size} bytes of an interrupted write`)]);
+      expect(await copies("torn")).toContainEqual(Buffer.from(interrupted.subarray(0, size)));
+      expect([await valueOf(storage, "c"), await valueOf(storage, "d")]).toEqual(["value of c", undefined]);
+      await storage.commit(put("d", "again"), "relaxed");
       await storage.close();
       const next = await opened();
-      expect([await valueOf(next, "b"), await valueOf(next, "c")]).toEqual(["value of b", "again"]);
+      expect([await valueOf(next, "c"), await valueOf(next, "d")]).toEqual(["value of c", "again"]);
       await next.close();
     }
   });
 
-  test("space that was allocated but not written is cut off", async () => {
-    const [, , third] = (await threeCommits()) as [number, number, number];
-    await truncate(log, third + 5_000);
+  const entry = () => Buffer.from(encodeEntry(5, put("d", "x".repeat(2_000))));
+  test.each([
+    ["only zeros", () => Buffer.alloc(5_000)],
+    ["an unwritten sector", () => entry().fill(0, 512, 1_024)],
+    ["an unwritten header", () => entry().fill(0, 0, 512)],
+    [
+      "the image of a later entry in its value",
+      () => encodeEntry(5, put("d", Buffer.concat([entry(), entry()]))).slice(0, -1),
+    ],
+  ])("an unacknowledged tail with %s is cut off", async (_, tail) => {
+    const [, , third] = await threeCommits();
+    await appendFile(log, tail());
     const storage = await opened();
-    expect(await valueOf(storage, "c")).toBe("value of c");
-    expect(storage.sizes.logBytes).toBe(third);
+    expect([await valueOf(storage, "c"), await valueOf(storage, "d")]).toEqual(["value of c", undefined]);
     await storage.close();
     expect((await stat(log)).size).toBe(third);
+    expect(await copies("torn")).toEqual([Buffer.from(tail())]);
   });
 
-  test("a log cut off while it was created starts anew", async () => {
-    await writeFile(log, "TAB");
-    const storage = await opened();
-    await storage.commit(put("a", "1"), "relaxed");
-    await storage.close();
-    const next = await opened();
-    expect(await valueOf(next, "a")).toBe("1");
-    await next.close();
+  test.each([0, 9, 500])(
+    "a flip in byte %i of the last entry is corruption even if the watermark is behind",
+    async (at) => {
+      await threeCommits();
+      const flipped = entry();
+      flipped[at]! ^= 0x10;
+      await appendFile(log, flipped);
+      await expect(opened()).rejects.toThrow("is corrupt at byte");
+    },
+  );
+
+  test("an acknowledged entry that has turned into zeros is corruption", async () => {
+    const [, second] = await threeCommits();
+    await writeFile(log, (await readFile(log)).fill(0, second));
+    await expect(opened()).rejects.toThrow(`is corrupt at byte ${second}`);
   });
 });
 
@@ -118,9 +147,7 @@ describe("FileStorage, damage in the middle", () => {
       const damaged = Buffer.from(whole);
       damaged[at]! ^= 0x10;
       await writeFile(log, damaged);
-      await expect(opened()).rejects.toThrow(
-        new RegExp(`damaged at byte ${first}; the next whole entry is at byte ${second}`),
-      );
+      await expect(opened()).rejects.toThrow(`is corrupt at byte ${first} of ${whole.length}. Nothing was changed.`);
       expect((await readFile(log)).equals(damaged)).toBe(true);
     }
     await writeFile(log, whole);
@@ -154,7 +181,7 @@ describe("FileStorage, groups, limits and compaction", () => {
   });
 
   test("a full store refuses a write by name and still accepts what fits", async () => {
-    const storage = await opened({ liveBytesMax: 1_000 });
+    const storage = await opened({ dataBytesMax: 1_000 });
     await storage.commit(put("a", new Uint8Array(900)), "relaxed");
     await expect(storage.commit(put("b", new Uint8Array(900)), "relaxed")).rejects.toThrow(
       /full: the limit is 1000 bytes/,
@@ -162,8 +189,76 @@ describe("FileStorage, groups, limits and compaction", () => {
     await storage.commit([{ store: "records", key: "a", value: null }], "relaxed");
     await storage.commit(put("b", new Uint8Array(900)), "relaxed");
     await storage.close();
-    await expect(opened({ liveBytesMax: 500 })).rejects.toThrow(/more than the limit of 500 bytes/);
-    await (await opened()).close();
+    const smaller = await opened({ dataBytesMax: 500 });
+    expect(smaller.trouble).toBe("full");
+    await smaller.commit(put("b", new Uint8Array(100)), "relaxed");
+    expect(smaller.trouble).toBeUndefined();
+    await smaller.close();
+  });
+
+  test("commits that share a group are refused one by one", async () => {
+    const storage = await opened({ dataBytesMax: 1_000 });
+    const commits = [600, 600, 100].map((bytes, i) => storage.commit(put(`k${i}`, new Uint8Array(bytes)), "relaxed"));
+    expect((await Promise.allSettled(commits)).map(({ status }) => status)).toEqual([
+      "fulfilled",
+      "rejected",
+      "fulfilled",
+    ]);
+    await storage.close();
+  });
+
+  test("under constant overwriting the log stays within twice the data", async () => {
+    const storage = await opened();
+    const batch = (round: number) =>
+      Array.from({ length: 20 }, (_, i) =>
+        put(`k${(20 * round + i) % 1_000}`, new Uint8Array(4_000).fill(round)),
+      ).flat();
+    let largest = 0;
+    for (let round = 0; round < 250; round++) {
+      await storage.commit(batch(round), "relaxed");
+      largest = Math.max(largest, storage.sizes.logBytes / storage.sizes.liveBytes);
+    }
+    expect(largest).toBeLessThan(2);
+    await storage.close();
+    const next = await opened();
+    for (let round = 200; round < 250; round++)
+      for (const { key } of batch(round)) expect((await next.read([{ store: "records", key }]))[0]?.[0]).toBe(round);
+    await next.close();
+  });
+
+  test("commits are acknowledged while a compaction is stuck, and are part of the new log", async () => {
+    const storage = await opened();
+    for (const key of ["kept", "changed", "removed"]) await storage.commit(put(key, "old"), "strict");
+    const resumed = new EventEmitter();
+    const flush = vi
+      .spyOn(await handles(), "datasync")
+      .mockImplementationOnce(async () => void (await once(resumed, "go")));
+    const compacted = storage.compact();
+    await vi.waitUntil(() => flush.mock.calls.length > 0, { timeout: 60_000 });
+    await storage.commit([...put("changed", "new"), ...put("added", "new")], "strict");
+    await storage.commit([{ store: "records", key: "removed", value: null }], "strict");
+    expect(storage.counts.compactions).toBe(0);
+    resumed.emit("go");
+    await compacted;
+    expect(storage.counts.compactions).toBe(1);
+    await storage.close();
+    const next = await opened();
+    const values = await Promise.all(["kept", "changed", "removed", "added"].map((key) => valueOf(next, key)));
+    expect(values).toEqual(["old", "new", undefined, "new"]);
+    await next.close();
+  });
+
+  test.each(["a timer", "a restart"])("a deleted value leaves an idle log after %s", async (trigger) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    let storage = await opened();
+    await storage.commit(put("a", "my password"), "strict");
+    await storage.commit([{ store: "records", key: "a", value: null }], "strict");
+    expect(await readFile(log, "latin1")).toContain("my password");
+    if (trigger === "a timer") vi.runOnlyPendingTimers();
+    else storage = await storage.close().then(() => opened());
+    vi.useRealTimers();
+    await expect.poll(() => readFile(log, "latin1"), { timeout: 60_000 }).not.toContain("my password");
+    await storage.close();
   });
 
   test("compaction removes garbage and keeps all current data, also after a restart", async () => {
@@ -172,15 +267,14 @@ describe("FileStorage, groups, limits and compaction", () => {
       await storage.commit([...put("hot", new Uint8Array(100_000).fill(i)), ...put(`k${i}`, String(i))], "relaxed");
     }
     await storage.commit([{ store: "records", key: "k3", value: null }], "relaxed");
-    expect(storage.counts.compactions).toBeGreaterThan(0);
-    expect(storage.sizes.logBytes).toBeLessThan(5 * storage.sizes.liveBytes + 1_048_576 + 100_000);
+    await vi.waitUntil(() => storage.sizes.logBytes < 2 * storage.sizes.liveBytes, { timeout: 60_000 });
     expect((await stat(log)).size).toBe(storage.sizes.logBytes);
     await storage.close();
     const next = await opened();
     expect((await next.read([{ store: "records", key: "hot" }]))[0]).toEqual(new Uint8Array(100_000).fill(29));
     for (let i = 0; i < 30; i++) expect(await valueOf(next, `k${i}`)).toBe(i === 3 ? undefined : String(i));
     await next.close();
-    expect(await readdir(folder)).toEqual(["tabring.log"]);
+    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
   });
 
   test("after a crash during compaction the old log is used", async () => {
@@ -189,17 +283,11 @@ describe("FileStorage, groups, limits and compaction", () => {
     const storage = await opened();
     expect(await valueOf(storage, "c")).toBe("value of c");
     await storage.close();
-    expect(await readdir(folder)).toEqual(["tabring.log"]);
+    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
   });
 });
 
 describe("FileStorage, a disk that fails", () => {
-  /** The prototype of all file handles, so that a test can make one of its methods fail once. */
-  async function handles(): Promise<FileHandle> {
-    const handle = await open(join(folder, "probe"), "w");
-    await handle.close();
-    return Object.getPrototypeOf(handle) as FileHandle;
-  }
   const failure = (code: string) => Object.assign(new Error(`${code}: the disk is on fire`), { code });
 
   test("a write that fails half-way leaves no trace, and later ones succeed", async () => {
@@ -278,7 +366,7 @@ describe("FileStorage, a disk that fails", () => {
   });
 
   test.each([
-    ["ENOSPC", /cannot be used: the disk is full\. Nothing in it was changed\./],
+    ["ENOSPC", /cannot be used: the disk is full\. No data was lost\./],
     ["EDQUOT", /the disk is full/],
     ["EIO", /the disk is on fire/],
   ])("%s while the log is made: refused by name, and nothing half made is left", async (code, text) => {
@@ -307,13 +395,37 @@ describe("FileStorage, a disk that fails", () => {
     await storage.close();
   });
 
+  test("a disk that fills up during a compaction keeps the old log, and the unfinished one is removed", async () => {
+    await threeCommits();
+    const notices: string[] = [];
+    const storage = await opened({ onNotice: (text) => notices.push(text) });
+    const before = await readFile(log);
+    vi.spyOn(await handles(), "datasync").mockRejectedValueOnce(failure("ENOSPC"));
+    await storage.compact();
+    expect(notices).toEqual([expect.stringContaining("failed: the disk is full")]);
+    expect(await readFile(log)).toEqual(before);
+    expect(await readdir(folder)).not.toContain("tabring.log.next");
+    await storage.commit(put("d", "4"), "strict");
+    await storage.close();
+  });
+
+  test("a torn tail stays in the log if there is no room for its copy", async () => {
+    await threeCommits();
+    await appendFile(log, "TBR1");
+    const before = await readFile(log);
+    vi.spyOn(await handles(), "write").mockRejectedValue(failure("ENOSPC"));
+    await expect(opened()).rejects.toThrow("the disk is full");
+    expect(await readFile(log)).toEqual(before);
+    expect(await copies("torn")).toEqual([]);
+  });
+
   test("a failed compaction costs only disk space", async () => {
     const notices: string[] = [];
     const storage = await opened({ onNotice: (text) => notices.push(text) });
     await mkdir(join(folder, "tabring.log.next"));
     for (let i = 0; i < 16; i++) await storage.commit(put("hot", new Uint8Array(100_000).fill(i)), "relaxed");
     expect(storage.counts.compactions).toBe(0);
-    expect(notices.join()).toMatch(/compacting .* failed/);
+    expect(notices).toEqual([expect.stringMatching(/Compacting .* failed/)]);
     await rmdir(join(folder, "tabring.log.next"));
     await storage.close();
     const next = await opened();
@@ -340,7 +452,7 @@ describe("FileStorage, one server for each folder", () => {
       if (outcome.status === "rejected") expect(outcome.reason).toBeInstanceOf(StorageError);
     for (const storage of storages) await storage.close();
     await (await opened()).close();
-    expect(await readdir(folder)).toEqual(["tabring.log"]);
+    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
   });
 
   test("a lock holds while its process lives, but not for a later process with the same id", async () => {
@@ -370,7 +482,7 @@ describe("FileStorage, one server for each folder", () => {
     const outcomes = await Promise.allSettled(storages.map((storage) => storage.open()));
     expect(outcomes.filter(({ status }) => status === "fulfilled").length).toBe(1);
     for (const storage of storages) await storage.close();
-    expect(await readdir(folder)).toEqual(["tabring.log"]);
+    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
   });
 });
 

@@ -119,7 +119,7 @@ async function startOf(pid: number): Promise<string | undefined> {
 async function place(path: string, content: string, how: typeof link): Promise<boolean> {
   const draft = `${path}.${randomUUID()}`;
   try {
-    await writeFile(draft, content);
+    await writeFile(draft, content, { mode: 0o600 });
     await how(draft, path);
     return true;
   } catch (error) {

@@ -71,7 +71,13 @@ describe("a start that fails prints one line and exits with code 1", () => {
     expect(await refusal(await start())).toContain("is used by another server");
     expect((await fetch(`${address}health`)).status).toBe(200);
     await first.ended("SIGKILL");
-    expect(await readdir(data)).toEqual([".gitignore", "tabring.lock", "tabring.log"]);
+    expect(await readdir(data)).toEqual([
+      ".gitignore",
+      "tabring.identity",
+      "tabring.lock",
+      "tabring.log",
+      "tabring.log.end",
+    ]);
     await addressOf(await start());
   });
 
@@ -146,4 +152,16 @@ test("with --invite and --keep it becomes a full member of that cluster, and its
   } finally {
     await first.close();
   }
+});
+
+test("a damaged log stops the command, which names the flag that starts it with the same invite", async () => {
+  const secretOf = (child: ChildServer) => child.printed(/secret=([\w-]+)\n/);
+  const first = await start(["--keep"]);
+  const secret = await secretOf(first);
+  await first.ended("SIGKILL");
+  await writeFile(join(data, "tabring.log"), "");
+  const refused = await start(["--keep"]);
+  expect(await refused.ended()).toBe(1);
+  expect(refused.errors).toContain("--salvage");
+  expect(await secretOf(await start(["--keep", "--salvage"]))).toBe(secret);
 });

@@ -61,6 +61,7 @@ async function main(): Promise<void> {
     host,
     dataFolder: data,
     capacity: keep ? 1 : 0,
+    ...settings.node,
     invite,
     https,
     iceServers,

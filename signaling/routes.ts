@@ -5,6 +5,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isLoopback } from "../src/wire/signaling-news.ts";
+import { HEALTH_TEXTS, type Health } from "./health.ts";
 import { type Site, answerText, requestedPath, serveFallback, serveStatic } from "./static-files.ts";
 
 export interface Routes {
@@ -13,6 +14,7 @@ export interface Routes {
   readonly base: string;
   /** Where other devices reach the server now. */
   readonly network: () => readonly string[];
+  readonly health?: (() => Health) | undefined;
 }
 
 const FRESH = { "Cache-Control": "no-store" };
@@ -22,14 +24,14 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const { site, base, network } = routes;
   const { url = "/", method } = request;
   const path = requestedPath(url);
-  if (path === "/health") return answerText(response, 200, "ok", FRESH);
+  if (path === "/health") return answerHealth(routes, response);
   if (method !== "GET" && method !== "HEAD")
     return answerText(response, 405, "Only GET and HEAD are answered here.", { Allow: "GET, HEAD" });
   if (path === undefined) return answerText(response, 400, "This address does not parse.");
   const within = `${path}/`.startsWith(base) ? path.slice(base.length - 1) : path;
   if (site !== undefined)
     for (const each of new Set([path, within])) if (await serveStatic(site, each, request, response)) return;
-  if (path.endsWith("/health")) return answerText(response, 200, "ok", FRESH);
+  if (path.endsWith("/health")) return answerHealth(routes, response);
   if (path.endsWith("/addresses")) {
     const folder = within
       .split("/")
@@ -43,6 +45,11 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   if (repaired !== undefined) return answerText(response, 302, "This link was escaped.", { Location: repaired });
   if (site !== undefined && (await serveFallback(site, path, request, response))) return;
   answerText(response, 404, site === undefined ? "Only /health and /signal answer here." : "There is no such file.");
+}
+
+function answerHealth({ health }: Routes, response: ServerResponse): void {
+  const state = health?.() ?? "ok";
+  answerText(response, state === "ok" ? 200 : 503, HEALTH_TEXTS[state], FRESH);
 }
 
 /** The addresses in this computer's networks are nobody else's business. Others know one that works already. */

@@ -1,122 +1,108 @@
 /**
- * The server's identity between its starts: its node's key pair and its cluster's id and secret. It is in the same
- * storage as the node's data, so that both are lost together. A seed that lost its data but kept its id would be
- * another node under the same name.
+ * The server's identity: its node's key pair, and its cluster's id and secret. It has a file of its own, so that damage
+ * to the data cannot take the cluster with it. The log holds a second copy, which says whose data it is, replaces a
+ * lost file, and is where earlier releases look.
  */
 
-import { createHash, generateKeyPairSync, randomBytes } from "node:crypto";
-import { readdir, writeFile } from "node:fs/promises";
+import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";
+import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import * as v from "valibot";
 import type { Invite } from "../src/api.ts";
-import { StorageError } from "../src/base/errors.ts";
+import { crc32 } from "../src/base/crc32.ts";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
-import { STORE_NAMES } from "../src/driver/memory-storage.ts";
-import type { Storage, StorageWrite } from "../src/driver/ports.ts";
+import type { StorageWrite } from "../src/driver/ports.ts";
+import { IDENTITY_FILE, copyPathOf, unlessMissing, writePrivate } from "./private-files.ts";
 
-const KEY = "seed";
-const SERVERS_KEY = "seed-servers";
+/** Keys in the store `meta`. */
+export const IDENTITY_KEY = "seed";
+export const SERVERS_KEY = "seed-servers";
 
-const stored = v.strictObject({
+const identitySchema = v.strictObject({
   cluster: v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{1,64}$/)),
+  /** 32 bytes in base64url. */
   secret: v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{43}$/)),
   /** Ed25519, PKCS #8 and SPKI, base64. */
   privateKey: v.pipe(v.string(), v.base64()),
   publicKey: v.pipe(v.string(), v.base64()),
 });
+const fileSchema = v.object({ identity: identitySchema, checksum: v.number() });
 
-export interface SeedIdentity {
-  /** The first 128 bits of the SHA-256 of the raw public key, as in a tab. */
-  readonly node: NodeId;
-  readonly cluster: string;
-  /** 32 bytes in base64url. */
-  readonly secret: string;
-  /** The addresses of the cluster's other servers. Undefined if this server may found the cluster. */
-  readonly servers: readonly string[] | undefined;
-}
+export type SeedIdentity = v.InferOutput<typeof identitySchema>;
+type Cluster = Pick<Invite, "cluster" | "secret">;
 
-/**
- * Reads the identity from an open storage, or creates one and waits until it is durable. Throws StorageError if the
- * stored one is damaged, or belongs to another cluster than `invite`.
- */
-export async function seedIdentity(storage: Storage, invite?: Invite): Promise<SeedIdentity> {
-  const founds = invite?.found === true && invite.seeds.length === 0;
-  let identity = await read(storage, KEY, stored);
-  if (identity === undefined) {
-    identity = newIdentity(
-      invite ?? { cluster: randomBytes(8).toString("hex"), secret: randomBytes(32).toString("base64url") },
-    );
-    await storage.commit([entry(KEY, identity), ...(invite === undefined ? [] : [entry(SERVERS_KEY, [])])], "strict");
-  }
-  const { cluster, secret, publicKey } = identity;
-  if (invite !== undefined && (invite.cluster !== cluster || invite.secret !== secret))
-    throw new StorageError(
-      `The data folder belongs to the cluster ${cluster}, and the invite has another id or secret. Nothing was ` +
-        "changed. Choose another data folder, or leave the invite out.",
-    );
-  const servers = await read(storage, SERVERS_KEY, v.array(v.string()));
-  return {
-    node: idOf(Buffer.from(publicKey, "base64")),
-    cluster,
-    secret,
-    servers: founds && servers?.length === 0 ? undefined : servers,
-  };
-}
-
-export function rememberServers(storage: Storage, addresses: readonly string[]): Promise<void> {
-  return storage.commit([entry(SERVERS_KEY, addresses)], "strict");
-}
-
-/** Turns the closed storage of a node that has departed into that of a newcomer to the same cluster, in one commit. */
-export async function renewIdentity(storage: Storage): Promise<void> {
-  await storage.open();
-  try {
-    const { servers = [], ...cluster } = await seedIdentity(storage);
-    const writes: StorageWrite[] = [];
-    for (const store of STORE_NAMES) {
-      const all = await storage.scan(store, { after: "", before: "\uffff", countMax: Infinity, bytesMax: Infinity });
-      for (const [key] of all.entries) writes.push({ store, key, value: null });
-    }
-    await storage.commit([...writes, entry(KEY, newIdentity(cluster)), entry(SERVERS_KEY, servers)], "strict");
-  } finally {
-    await storage.close();
-  }
-}
-
-/** Keeps the secret out of the project's repository. Leaves a folder alone that has other files too. */
-export async function hideFromGit(folder: string): Promise<void> {
-  if (!(await readdir(folder)).every((name) => name.startsWith("tabring."))) return;
-  // A server must also start on a full disk.
-  await writeFile(join(folder, ".gitignore"), "tabring.*\n.gitignore\n").catch(() => undefined);
-}
-
-function newIdentity({ cluster, secret }: Pick<Invite, "cluster" | "secret">): v.InferOutput<typeof stored> {
+/** A new node of this cluster, or of a new one. */
+export function newIdentity(of?: Cluster): SeedIdentity {
   const pair = generateKeyPairSync("ed25519");
   return {
-    cluster,
-    secret,
+    cluster: of?.cluster ?? randomBytes(8).toString("hex"),
+    secret: of?.secret ?? randomBytes(32).toString("base64url"),
     privateKey: pair.privateKey.export({ type: "pkcs8", format: "der" }).toString("base64"),
     publicKey: pair.publicKey.export({ type: "spki", format: "der" }).toString("base64"),
   };
 }
 
-function entry(key: string, value: unknown): StorageWrite {
+/** The first 128 bits of the SHA-256 of the raw public key, as in a tab. SPKI puts a fixed header before that key. */
+export function nodeOf({ publicKey }: SeedIdentity): NodeId {
+  const raw = Buffer.from(publicKey, "base64").subarray(-32);
+  return createHash("sha256").update(raw).digest("hex").slice(0, 32) as NodeId;
+}
+
+export function isSameCluster(a: Cluster, b: Cluster): boolean {
+  return a.cluster === b.cluster && a.secret === b.secret;
+}
+
+export function metaWrite(key: typeof IDENTITY_KEY | typeof SERVERS_KEY, value: unknown): StorageWrite {
   return { store: "meta", key, value: new TextEncoder().encode(JSON.stringify(value)) };
 }
 
-async function read<Value>(storage: Storage, key: string, schema: v.GenericSchema<Value>): Promise<Value | undefined> {
-  const [bytes] = await storage.read([{ store: "meta", key }]);
+/** The identity in a value of the log. Undefined if it does not parse. */
+export function parseIdentity(bytes: Uint8Array | undefined): SeedIdentity | undefined {
+  return parse(bytes, identitySchema);
+}
+
+/** Whether the public key, and with it the node's id, belongs to the private key. */
+export function hasKeyPair(identity: SeedIdentity): boolean {
   try {
-    return bytes === undefined ? undefined : v.parse(schema, JSON.parse(new TextDecoder().decode(bytes)));
+    const key = createPrivateKey({ key: Buffer.from(identity.privateKey, "base64"), type: "pkcs8", format: "der" });
+    const publicKey = createPublicKey(key).export({ type: "spki", format: "der" }).toString("base64");
+    return publicKey === identity.publicKey;
   } catch {
-    throw new StorageError(
-      "The seed's identity in the data folder is damaged. Nothing was changed. Restore the folder from a copy, " +
-        "or move it away to start a new cluster.",
-    );
+    return false;
   }
 }
 
-/** SPKI puts a fixed header before the 32 raw bytes of an Ed25519 key. */
-function idOf(spki: Buffer): NodeId {
-  return createHash("sha256").update(spki.subarray(-32)).digest("hex").slice(0, 32) as NodeId;
+export function parseServers(bytes: Uint8Array | undefined): readonly string[] | undefined {
+  return parse(bytes, v.array(v.string()));
+}
+
+export async function readIdentityFile(folder: string): Promise<SeedIdentity | "missing" | "corrupt"> {
+  const bytes = await unlessMissing(readFile(join(folder, IDENTITY_FILE)));
+  if (bytes === undefined) return "missing";
+  const file = parse(bytes, fileSchema);
+  return file !== undefined && file.checksum === checksumOf(file.identity) ? file.identity : "corrupt";
+}
+
+/** Makes the file hold this identity. Returns the path to which a corrupt file was moved, if there was one. */
+export async function writeIdentityFile(folder: string, identity: SeedIdentity): Promise<string | undefined> {
+  const path = join(folder, IDENTITY_FILE);
+  const found = await readIdentityFile(folder);
+  if (typeof found === "object" && found.publicKey === identity.publicKey) return undefined;
+  const copy = found === "corrupt" ? await copyPathOf(path, "damaged") : undefined;
+  if (copy !== undefined) await rename(path, copy);
+  await writePrivate(path, Buffer.from(`${JSON.stringify({ identity, checksum: checksumOf(identity) }, null, 2)}\n`));
+  return copy;
+}
+
+function checksumOf({ cluster, secret, privateKey, publicKey }: SeedIdentity): number {
+  return crc32(Buffer.from([cluster, secret, privateKey, publicKey].join()));
+}
+
+/** The decoder drops a byte order mark, which an editor may have added. */
+function parse<Value>(bytes: Uint8Array | undefined, schema: v.GenericSchema<Value>): Value | undefined {
+  try {
+    return bytes === undefined ? undefined : v.parse(schema, JSON.parse(new TextDecoder().decode(bytes)));
+  } catch {
+    return undefined;
+  }
 }

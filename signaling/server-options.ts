@@ -4,7 +4,7 @@ import { existsSync, realpathSync, statSync } from "node:fs";
 import type { Server } from "node:http";
 import { Server as NetServer } from "node:net";
 import { resolve } from "node:path";
-import type { IceServers, Invite } from "../src/api.ts";
+import type { IceServers, Invite, OpenStoreOptions } from "../src/api.ts";
 import {
   FLAG,
   FUNCTION,
@@ -14,7 +14,9 @@ import {
   kind,
   takeOptions,
 } from "../src/driver/arguments.ts";
+import { defaultConfig, graceFault, parametersFault, parametersFrom } from "../src/core/protocol/config.ts";
 import { INVITE } from "../src/invite.ts";
+import { memberOptions } from "../src/driver/member-options.ts";
 import { iceOption } from "../src/driver/ice-option.ts";
 import { certificateFault, tidyPem } from "./certificate.ts";
 
@@ -48,6 +50,28 @@ export interface ServerOptions {
   /** From 1 on, the server is a full member and keeps data on its disk. With 0, the default, it leaves that to tabs. */
   readonly capacity?: number;
   /**
+   * The most bucket data that the server holds, in memory and on disk; 512 MiB by default. A full server refuses new
+   * values. Reads, deletes, tables and restarts still work.
+   */
+  readonly dataBytesMax?: number | undefined;
+  /**
+   * Starts even if the log in the data folder is corrupt, truncated or missing: keeps a copy of it, loads what is
+   * intact, and fetches the rest from other nodes. It has no effect on an intact folder. False by default.
+   */
+  readonly salvage?: boolean | undefined;
+  /** As for `openStore`: the parameters of a cluster that this server founds, or those that it expects if it joins. */
+  readonly quorum?: OpenStoreOptions["quorum"];
+  /** As for `openStore`. `rewind` needs the same value on every member, and the server is one. */
+  readonly history?: OpenStoreOptions["history"];
+  /** As for `openStore`. Tombstones are removed only if every member has this option, and the server is one. */
+  readonly reapAfterMs?: number | undefined;
+  /** As for `openStore`: removes a closed tab after this time. Set it alike for all members. */
+  readonly removeAfterMs?: number | undefined;
+  /** As for `openStore`: holds back the features of later protocol versions. */
+  readonly writesProtocol?: number | undefined;
+  /** As for `openStore`: the merges by name that `store` needs to read buckets with the policy `merge:NAME`. */
+  readonly merges?: OpenStoreOptions["merges"];
+  /**
    * Serves this cluster instead of a new one, and links to the servers in `seeds`. The data folder remembers both. With
    * `found: true` and no seeds, the server founds the cluster.
    */
@@ -66,6 +90,7 @@ const upTo = (most: number): Kind =>
     `a whole number from 0 to ${most}`,
     (given) => typeof given === "number" && Number.isInteger(given) && given >= 0 && given <= most,
   );
+const POSITIVE = kind("a whole number, 1 or more", (given) => Number.isSafeInteger(given) && Number(given) >= 1);
 const NAME = kind("text that is not empty", (given) => typeof given === "string" && given !== "");
 
 export const SERVER_OPTIONS: Kinds<ServerOptions> = {
@@ -81,6 +106,9 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   spa: FLAG,
   dataFolder: NAME,
   capacity: upTo(1_000),
+  dataBytesMax: POSITIVE,
+  salvage: FLAG,
+  ...memberOptions(NOTHING_STARTED),
   invite: INVITE,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
@@ -109,7 +137,15 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
     throw refusal("The server in `http` listens on no port", "Say with `address` where tabs reach it");
   if (staticFolder !== undefined && isFolder(dataFolder) && realpathSync(dataFolder) === realpathSync(staticFolder))
     throw refusal("The folder to serve is the data folder, which holds the secret", "Name two different folders");
+  checkMemberOptions(options);
   return { ...options, dataFolder };
+}
+
+/** Checks the ranges of the options that a server shares with tabs. @throws InvalidArgumentError */
+export function checkMemberOptions(options: ServerOptions): void {
+  const { quorum = {}, reapAfterMs = defaultConfig.reapAfterMs, removeAfterMs = defaultConfig.removeAfterMs } = options;
+  const fault = parametersFault(parametersFrom(quorum)) ?? graceFault({ reapAfterMs, removeAfterMs });
+  if (fault !== undefined) throw new InvalidArgumentError(`The options cannot be used: ${fault}. ${NOTHING_STARTED}`);
 }
 
 export function isFolder(path: unknown): boolean {

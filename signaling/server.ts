@@ -29,6 +29,7 @@ import {
 import { isLoopback } from "../src/wire/signaling-news.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import { type Certificate, namesOf } from "./certificate.ts";
+import type { Health } from "./health.ts";
 import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./listening.ts";
 import { defaultRoomLimits, type RoomLimits, Rooms, type RoomSend, type SocketId } from "./room.ts";
 import { type Routes, answer } from "./routes.ts";
@@ -101,6 +102,8 @@ export interface ServerOptions {
   readonly spa?: boolean;
   /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
   readonly relay?: boolean;
+  /** What `/health` reports; "ok" by default. */
+  readonly health?: () => Health;
   readonly limits?: Partial<ServerLimits>;
 }
 
@@ -158,7 +161,12 @@ async function startHttp(
   const { requestWithinMs } = limits;
   const { staticFolder: folder, dataFolder, spa = false } = options;
   const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder), spa };
-  const routes: Routes = { site, base: baseOf(options), network: () => addressesOf(http, options).network };
+  const routes: Routes = {
+    site,
+    health: options.health,
+    base: baseOf(options),
+    network: () => addressesOf(http, options).network,
+  };
   const http = createServer(
     { headersTimeout: requestWithinMs, requestTimeout: requestWithinMs, connectionsCheckingInterval: requestWithinMs },
     (request, response) => {

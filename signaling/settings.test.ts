@@ -15,6 +15,7 @@ test("without flags it uses port 8787, only this computer and the folder .tabrin
     data: ".tabring",
     staticFolder: undefined,
     keep: false,
+    node: {},
   });
 });
 
@@ -26,6 +27,7 @@ test("flags work in both forms, --port wins over PORT, and HOST is ignored", () 
     data: "elsewhere",
     staticFolder: here,
     keep: false,
+    node: {},
   });
   expect(settingsFrom(["--keep", "--port", "0"], {})).toMatchObject({ keep: true, port: 0 });
   expect(settingsFrom([], { PORT: "9000", HOST: "x86_64-linux-gnu" })).toMatchObject({
@@ -50,6 +52,13 @@ describe("an invalid setting is refused in two or three sentences", () => {
     [["--cert", "no.pem", "--key", "no.pem"], '--cert names "no.pem", but there is no such file.'],
     [["--ice", "turn:one.test"], "TURN needs a password"],
     [["--ice", fileURLToPath(import.meta.url)], "The file of --ice has no valid list."],
+    [["--data-limit", "2 gigs"], '--data-limit has the value "2 gigs". Nothing was started. Write a size'],
+    [["--data-limit", "1.5"], '--data-limit has the value "1.5"'],
+    [["--reap-after", "60"], "Write a time with one of the units"],
+    [["--remove-after=-5s"], '--remove-after has the value "-5s"'],
+    [["--history", "carts"], '--history has the item "carts". Nothing was started. Write it like carts=24h'],
+    [["--history", "carts=1h", "--history", "carts=2h"], '--history names "carts" twice'],
+    [["--quorum", "n=three"], "Write a whole number"],
     [["--data", ""], "--data has no value."],
     [["--port", "many"], 'The port is "many", but must be a number from 0 to 65535.'],
     [["--port", "65536"], 'The port is "65536"'],
@@ -79,4 +88,19 @@ test("--ice takes STUN addresses, or a file that is read again", async ({ onTest
   expect(await iceServersOf(iceServers!)).toEqual(list);
   writeFileSync(file, "[");
   await expect(iceServersOf(iceServers!)).rejects.toThrow("The file of --ice has no valid list");
+});
+
+test("the node's flags take units, and repeated lists add up", () => {
+  const args =
+    "--data-limit 1.5GiB --salvage --history carts=24h,notes=90s --history=drafts=7d --reap-after 500ms " +
+    "--remove-after 10m --quorum n=5,w=3 --writes-protocol 3";
+  expect(settingsFrom(args.split(" "), {}).node).toEqual({
+    dataBytesMax: 1_610_612_736,
+    salvage: true,
+    history: { carts: { keepMs: 86_400_000 }, notes: { keepMs: 90_000 }, drafts: { keepMs: 604_800_000 } },
+    reapAfterMs: 500,
+    removeAfterMs: 600_000,
+    quorum: { n: 5, w: 3 },
+    writesProtocol: 3,
+  });
 });

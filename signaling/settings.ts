@@ -10,6 +10,7 @@ import { parseInvite } from "../src/invite.ts";
 import { type Certificate, tidyPem } from "./certificate.ts";
 import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
 import { DEFAULT_HOST } from "./listening.ts";
+import { LIST_FLAGS, NODE_FLAGS, type NodeOptions, nodeOptionsOf } from "./node-flags.ts";
 import { DEFAULT_DATA_FOLDER, isFolder, publicAddressOf } from "./server-options.ts";
 import { readUserFile } from "./user-files.ts";
 
@@ -30,6 +31,7 @@ export interface Settings {
   readonly spa: true | undefined;
   /** Whether the server's node holds data. */
   readonly keep: boolean;
+  readonly node: NodeOptions;
   readonly invite: Invite | undefined;
   readonly address: string | undefined;
   /** With `true` the server makes a certificate. */
@@ -51,6 +53,7 @@ const FLAGS = {
   cert: ["FILE", "the certificate for HTTPS, as PEM"],
   key: ["FILE", "its private key, as PEM"],
   ice: ["SERVERS", "STUN and TURN servers for all tabs: stun:HOST,stun:HOST or a JSON file with a list"],
+  ...NODE_FLAGS,
   help: ["", "print this text"],
   version: ["", "print the version"],
 } as const;
@@ -62,7 +65,7 @@ export const HELP = [
   "",
   "Introduces the tabs and phones of a cluster to each other, and prints the invite link.",
   "",
-  ...ROWS.map(({ flag, meaning }) => `  ${flag.padEnd(18)}${meaning}`),
+  ...ROWS.map(({ flag, meaning }) => `  ${flag.padEnd(21)}${meaning}`),
 ].join("\n");
 
 /** @throws UsageError */
@@ -92,6 +95,7 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     staticFolder: given.static,
     spa: given.spa === undefined ? undefined : true,
     keep: given.keep === "",
+    node: nodeOptionsOf(given, (fault, advice) => new UsageError(fault, advice)),
     invite,
     address: given.address,
     https: certificateOf(given.cert, given.key) ?? (given.https === undefined ? undefined : true),
@@ -155,7 +159,7 @@ function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, s
         `${rawName} has no value`,
         `Write ${rawName} ${name === "host" ? "0.0.0.0 to let in everyone on this network" : wanted}`,
       );
-    values[name] = value;
+    values[name] = LIST_FLAGS.includes(name) && name in values ? `${values[name]},${value}` : value;
   }
   return values;
 }

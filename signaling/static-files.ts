@@ -10,7 +10,7 @@ import { sendFile } from "./send-file.ts";
 const NO_FILE: ReadonlySet<string> = new Set(["ELOOP", "ENAMETOOLONG", "ENOENT", "ENOTDIR"]);
 
 /** A path with a file of a data folder, of this server or of another. */
-export const DATA_FILE = /[/\\]tabring\.(log|lock|pem)\b/i;
+export const DATA_FILE = /[/\\]tabring\.(log|lock|pem|identity)\b/i;
 /** A path with a name such as `.env` or `.git`. */
 const HIDDEN = /(^|[/\\])\.(?!well-known[/\\])/;
 

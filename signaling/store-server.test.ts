@@ -7,10 +7,10 @@ import { text as textOf } from "node:stream/consumers";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { parseInvite } from "../src/invite.ts";
+import { renewIdentity } from "./data-folder.ts";
 import { FileStorage } from "./file-storage.ts";
 import { refreshIceServers } from "./ice-refresh.ts";
 import { inviteLines } from "./invite-lines.ts";
-import { renewIdentity } from "./seed-identity.ts";
 import { startServer as startSignaling } from "./server.ts";
 import { type ServerOptions, type TabringServer, startServer } from "./store-server.ts";
 
@@ -38,6 +38,11 @@ async function write(...paths: string[]): Promise<void> {
 test.each<[object, string]>([
   [{ port: "80" }, "`port`"],
   [{ capacity: 0.5 }, "`capacity`"],
+  [{ dataBytesMax: 0 }, "`dataBytesMax`"],
+  [{ history: { carts: 1_000 } }, "the history of carts"],
+  [{ quorum: { n: 2, w: 3 } }, "w is 3"],
+  [{ removeAfterMs: 10 }, "removeAfterMs is 10"],
+  [{ removeAfterMs: 60_000, reapAfterMs: 60_000 }, "exclude each other"],
   [{ static: "." }, "Did you mean `staticFolder`?"],
   [{ staticFolder: "no-such-folder" }, "a folder that exists"],
   [{ http: createServer() }, "that listens"],
@@ -84,7 +89,7 @@ test("a server keeps its tables with and without capacity, and a renewed identit
     return (await storage.scan("meta", range).finally(() => storage.close())).entries.length;
   };
   expect(await tableRows()).toBeGreaterThan(0);
-  await renewIdentity(disk());
+  await renewIdentity(join(folder, "data"));
   expect(await tableRows()).toBe(0);
 });
 
@@ -122,7 +127,7 @@ test("behind a proxy the invite names the public address", async () => {
 });
 
 test("data folders and hidden files inside the static folder are not served", async () => {
-  const files = ["data/copy.txt", "second/tabring.log", ".env", ".git/config"];
+  const files = ["data/copy.txt", "second/tabring.log", "second/tabring.identity", ".env", ".git/config"];
   await write(...files);
   const { address } = await start({ staticFolder: folder });
   await symlink(join(folder, "data"), join(folder, "link"));

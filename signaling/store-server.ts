@@ -5,18 +5,18 @@
 
 import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
-import { defaultParameters } from "../src/core/protocol/config.ts";
+import { parametersFrom } from "../src/core/protocol/config.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { keepCertificate, ownCertificate } from "./certificate.ts";
 import { ClusterRooms } from "./cluster-rooms.ts";
-import { FileStorage } from "./file-storage.ts";
+import { openDataFolder, rememberServers, renewIdentity } from "./data-folder.ts";
+import { type Health, healthOf } from "./health.ts";
 import { iceServersOf, refreshIceServers } from "./ice-refresh.ts";
 import { noticeKeeping } from "./keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./listening.ts";
 import { defaultRoomLimits } from "./room.ts";
-import { hideFromGit, rememberServers, renewIdentity, seedIdentity } from "./seed-identity.ts";
 import { SeedTransport } from "./seed-transport.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startServer as startSignaling } from "./server.ts";
@@ -45,6 +45,8 @@ export interface TabringServer {
   close(): Promise<void>;
 }
 
+const START_POLL_MS = 10;
+
 const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes));
 const clock: Clock = {
   now: () => performance.now(),
@@ -72,16 +74,14 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   const firstIceServers = await iceServersOf(iceServers);
   const made = own.https === true ? await ownCertificate(dataFolder, ownAddresses()) : undefined;
   const certificate = typeof own.https === "object" ? own.https : made;
-  const server = await startSignaling({ port: 8787, ...own, certificate });
-  const disk = () => new FileStorage({ folder: dataFolder, onNotice: notice });
-  const storage = disk();
-  let closeNode = () => storage.close();
+  let health = (): Health => "starting";
+  const server = await startSignaling({ port: 8787, ...own, health: () => health(), certificate });
+  let closeNode = () => Promise.resolve();
   let closed: Promise<void> | undefined;
   const close = () => (closed ??= closeNode().finally(() => server.close()));
   try {
-    await storage.open();
-    const { node, cluster, secret, servers } = await seedIdentity(storage, own.invite);
-    await hideFromGit(dataFolder);
+    const { storage, node, cluster, secret, servers } = await openDataFolder(own);
+    closeNode = () => storage.close();
     if (made !== undefined)
       await keepCertificate(dataFolder, made).catch((error: unknown) =>
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
@@ -119,21 +119,32 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       // The ring knows by this zone that the node is to have every key.
       zone: capacity > 0 ? `keeper:${node}` : "seed",
       capacity,
+      expects: own.quorum,
+      history: own.history,
+      reapAfterMs: own.reapAfterMs,
+      removeAfterMs: own.removeAfterMs,
+      writesProtocol: own.writesProtocol,
+      merges: own.merges,
       lightPeersMax: defaultRoomLimits.membersMax,
       discard: async () => {
-        const advice = await renewIdentity(disk()).then(() => "Start it again to join as a new one.", String);
+        const advice = await renewIdentity(dataFolder, notice).then(
+          () => "Start it again to join as a new one.",
+          String,
+        );
         notice(`This server is no longer a member, and has handed its data over. ${advice}`);
       },
       onClosed: stopRefresh,
     });
     closeNode = () => store.close();
+    health = () => healthOf(store.status.state, storage.trouble);
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
     if (capacity > 0) noticeKeeping(store, notice);
     // A node that knows its cluster ignores that it may found one.
-    await store.open(servers === undefined ? defaultParameters : undefined);
+    await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);
     const others = [...(servers ?? []), ...(own.invite?.seeds ?? [])].filter((at) => isServerAddress(at) && !isOwn(at));
     for (const other of others) rooms.visit(other);
     if (others.length > 0) await remember();
+    await leftStarting(store, () => storage.trouble === "failing");
     return {
       address: new URL(server.address),
       network: server.network.map((at) => new URL(at)),
@@ -147,4 +158,15 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     await Promise.allSettled([close()]);
     throw error;
   }
+}
+
+/** Resolves when the node has stored its start, or when its disk fails. Until then the node refuses requests. */
+function leftStarting(store: Store, isFailing: () => boolean): Promise<void> {
+  return new Promise((resolve) => {
+    const check = (): void => {
+      if (store.status.state === "starting" && !isFailing()) setTimeout(check, START_POLL_MS);
+      else resolve();
+    };
+    check();
+  });
 }

@@ -4,14 +4,22 @@ import type { Server } from "node:http";
 import { resolve, sep } from "node:path";
 import { unescape } from "node:querystring";
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
-import { InvalidArgumentError, takeOptions } from "../src/driver/arguments.ts";
+import { InvalidArgumentError, type Kinds, takeOptions } from "../src/driver/arguments.ts";
 import { inviteLines } from "./invite-lines.ts";
-import { DEFAULT_DATA_FOLDER, NOTHING_STARTED, SERVER_OPTIONS, type ServerOptions } from "./server-options.ts";
+import {
+  DEFAULT_DATA_FOLDER,
+  NOTHING_STARTED,
+  SERVER_OPTIONS,
+  type ServerOptions,
+  checkMemberOptions,
+} from "./server-options.ts";
 import { DATA_FILE, answerText } from "./static-files.ts";
 import { startServer } from "./store-server.ts";
 
-/** The options of the plugin. `dataFolder` is relative to Vite's root. */
-export type PluginOptions = Pick<ServerOptions, "dataFolder" | "capacity" | "iceServers">;
+const NOT_FOR_PLUGIN = ["port", "host", "http", "address", "https", "staticFolder", "invite", "onNotice"] as const;
+
+/** The options of `startServer` that Vite does not decide. `dataFolder` is relative to Vite's root. */
+export type PluginOptions = Omit<ServerOptions, (typeof NOT_FOR_PLUGIN)[number]>;
 
 /** Servers that are closing, by data folder. When Vite restarts, the next one needs the same folder. */
 const closing = new Map<string, Promise<void>>();
@@ -29,9 +37,11 @@ const closing = new Map<string, Promise<void>>();
  * ```
  */
 export default function tabring(options?: PluginOptions): Plugin {
-  const { dataFolder, capacity, iceServers } = SERVER_OPTIONS;
-  const kinds = { dataFolder, capacity, iceServers };
+  const kinds = Object.fromEntries(
+    Object.entries(SERVER_OPTIONS).filter(([name]) => !NOT_FOR_PLUGIN.some((other) => other === name)),
+  ) as Kinds<PluginOptions>;
   const own = takeOptions<PluginOptions>("the plugin tabring", options, kinds, NOTHING_STARTED, "refused");
+  checkMemberOptions(own);
   return {
     name: "tabring",
     apply: "serve",

@@ -192,7 +192,8 @@ export class GroupCommit implements Storage {
     const leaves: LeafChange[] = [];
     const writes: StorageWrite[] = [];
     let durability: Durability = "relaxed";
-    for (const commit of group) {
+    const refusals = this.#storage.refusals?.(group.map(({ items }) => items));
+    for (const commit of refusals ? group.filter((_, i) => !refusals[i]) : group) {
       for (const change of commit.leaves) leaves.push(change);
       for (const write of commit.items) writes.push(write);
       if (commit.durability === "strict") durability = "strict";
@@ -205,7 +206,7 @@ export class GroupCommit implements Storage {
     } catch (error) {
       failure = asError(error);
     }
-    for (const { ended } of group) ended(failure);
+    group.forEach(({ ended }, i) => ended(refusals?.[i] ?? failure));
   }
 
   async #read(group: readonly Read[]): Promise<void> {

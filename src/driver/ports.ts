@@ -64,6 +64,11 @@ export interface Storage {
    */
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void>;
   /**
+   * For a storage with a size limit: why it would refuse each of these commits, made in this order; undefined for one
+   * that fits. A caller that merges commits asks first, so that a delete does not fail together with a put.
+   */
+  refusals?(commits: readonly (readonly StorageWrite[])[]): readonly (Error | undefined)[] | undefined;
+  /**
    * Returns the entries with `after` < key < `before` in order, until `countMax` or `bytesMax` is reached, but at
    * least one if there is any.
    */

@@ -63,3 +63,6 @@ export function isOperationId(text: string): text is OperationId {
 export type Durability = "buffered" | "relaxed" | "strict";
 /** What a coordinator may ask for. soon: acknowledged as relaxed, and flushed within 100 ms (`shared-flush.ts`). */
 export type AskedDurability = Durability | "soon";
+
+/** The name of the watch in a `reap-watch-reply` of a node without `reapAfterMs`. Older builds ignore it. */
+export const NOT_REAPING = "0000000000000000";

@@ -13,7 +13,14 @@
  */
 
 import type { DvvSet } from "../replica/dvvset.ts";
-import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import {
+  type Epoch,
+  type Key,
+  type Millis,
+  NOT_REAPING,
+  type NodeId,
+  type RequestId,
+} from "../protocol/identifiers.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import { membersDigest } from "../membership/membership.ts";
 import { recordDigest } from "../repair/merkle-forest.ts";
@@ -30,8 +37,6 @@ import type { Replica } from "../replica/replica.ts";
 
 const WATCHES_MAX = 64;
 const WATCH_MS = 30_000;
-/** Stands in a refusal for the name of a watch if this node has no `reapAfterMs`. Older builds ignore that name. */
-export const NOT_REAPING = "0000000000000000";
 
 export interface WatchActions {
   /** True if no work under way here has a record of the key in hand, and no hint of it is kept. */

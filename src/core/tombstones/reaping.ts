@@ -15,7 +15,7 @@ import { keyOfRecord } from "../ring/address.ts";
 import { type Clock, type DvvSet, isDeleted, spareEntries } from "../replica/dvvset.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import { keepMsOf } from "../backup/history-ledger.ts";
-import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import { type Key, type Millis, NOT_REAPING, type NodeId, type RequestId } from "../protocol/identifiers.ts";
 import { isKeeper, presentMembers, memberOf, membersDigest } from "../membership/membership.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type {
@@ -28,7 +28,6 @@ import type {
 } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { reads } from "../protocol/protocol-versions.ts";
-import { NOT_REAPING } from "./reap-watch.ts";
 
 const CANDIDATES_MAX = 4_096;
 export const REAPED_RECORDS_MAX = 64;

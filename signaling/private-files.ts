@@ -1,0 +1,99 @@
+/** File operations for the data folder. Its files hold secrets or data, so only their owner may read them. */
+
+import { chmod, open, readdir, rename, rm, stat, type FileHandle } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { hasCode } from "./folder-lock.ts";
+
+export const PRIVATE_MODE = 0o600;
+export const LOG_FILE = "tabring.log";
+export const IDENTITY_FILE = "tabring.identity";
+
+const PRIVATE_NAME = /^tabring\.(log|identity|pem)\b/;
+
+/** Creates an empty file. An existing file is removed first, because it would keep its mode and its readers. */
+export async function createPrivate(path: string): Promise<FileHandle> {
+  await rm(path, { force: true });
+  return open(path, "wx+", PRIVATE_MODE);
+}
+
+/** Replaces the file atomically and durably. After a failure the previous file is unchanged. */
+export async function writePrivate(path: string, content: Uint8Array): Promise<void> {
+  const draft = `${path}.new`;
+  try {
+    const file = await createPrivate(draft);
+    try {
+      await writeAll(file, content, 0);
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
+    await rename(draft, path);
+  } catch (error) {
+    await rm(draft, { force: true }).catch(() => {});
+    throw error;
+  }
+  await syncFolder(dirname(path));
+}
+
+/** Restricts files that an earlier release created, or that were copied from a backup, to their owner. */
+export async function restrictFiles(folder: string, notice: (text: string) => void): Promise<void> {
+  if (process.platform === "win32") return;
+  for (const name of (await readdir(folder)).filter((each) => PRIVATE_NAME.test(each))) {
+    const path = join(folder, name);
+    try {
+      const status = await stat(path);
+      if (status.isFile() && (status.mode & 0o077) !== 0) await chmod(path, PRIVATE_MODE);
+    } catch (error) {
+      notice(`Other accounts may be able to read ${path}: setting its mode to 600 failed (${messageOf(error)}).`);
+    }
+  }
+}
+
+/** An unused name for a copy of `path`, such as `tabring.log.damaged-20260131T120000Z`. */
+export async function copyPathOf(path: string, label: "damaged" | "torn"): Promise<string> {
+  const first = `${path}.${label}-${new Date().toISOString().replaceAll(/[-:]|\.\d+/g, "")}`;
+  for (let count = 1; ; count++) {
+    const candidate = count === 1 ? first : `${first}-${count}`;
+    if ((await unlessMissing(stat(candidate))) === undefined) return candidate;
+  }
+}
+
+/** Resolves with undefined if the file does not exist. Any other failure is not mistaken for that. */
+export async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await operation;
+  } catch (error) {
+    if (hasCode(error, "ENOENT")) return undefined;
+    throw error;
+  }
+}
+
+export async function writeAll(file: FileHandle, bytes: Uint8Array, offset: number): Promise<void> {
+  for (let written = 0; written < bytes.length;) {
+    const { bytesWritten } = await file.write(bytes, written, bytes.length - written, offset + written);
+    written += bytesWritten;
+  }
+}
+
+/** Makes the name of a new or renamed file durable. Systems that cannot flush a folder do this by themselves. */
+export async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === "win32") return;
+  const handle = await open(folder, "r");
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+/** The cause of a failed file operation, for an operator. */
+export function causeOf(error: unknown): string {
+  if (hasCode(error, "ENOSPC", "EDQUOT")) return "the disk is full";
+  if (hasCode(error, "EACCES", "EPERM", "EROFS")) return "the disk is read-only, or this account may not write there";
+  if (hasCode(error, "EEXIST", "ENOTDIR")) return "a file is in its place";
+  return messageOf(error);
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
