@@ -67,6 +67,44 @@ test("a bucket of several pages is listed and watched in full", async () => {
   expect(events).toEqual(["update a", "update e", "remove b"]);
 });
 
+test("a mounted driver lists, limits the depth, clears and batches below its mount point", async () => {
+  const storage = createStorage().mount("shared", tabring({ store: cluster.stores[0]!, bucket: "mounted" }));
+  await storage.setItem("local", 0);
+  await storage.setItems(["shared:a", "shared:deep:b"].map((key) => ({ key, value: key })));
+  await storage.setItems([{ key: "shared:brief", value: 1, options: { ttl: 1 } }]);
+  await storage.setMeta("shared:a", { by: "ada" });
+  await cluster.pass(2_000);
+  expect(await storage.getKeys("shared", { maxDepth: 1 })).toEqual(["shared:a"]);
+  expect(await storage.getKeys("shared:deep")).toEqual(["shared:deep:b"]);
+  expect(await storage.getItems(["shared:a", "shared:brief"])).toMatchObject([{ value: "shared:a" }, { value: null }]);
+  expect(await storage.getMeta("shared:a", { nativeOnly: false })).toMatchObject({ by: "ada" });
+  await storage.removeItem("shared:a", { removeMeta: true });
+  expect(await storage.getMeta("shared:a")).toEqual({});
+  // The manual warns of this: unstorage does not tell a driver of a base below its mount point.
+  await storage.clear("shared:deep");
+  expect(await storage.getKeys("shared")).toEqual(["shared:deep:b"]);
+  await storage.clear("shared");
+  expect(await storage.getKeys()).toEqual(["local"]);
+});
+
+test("each call refuses an option that neither unstorage nor the driver knows, and changes nothing", async () => {
+  const [storage] = devices("unknown");
+  await storage.setItem("key", "kept");
+  for (const options of [{ expiresMs: 1_000 }, { TTL: 1 }, { r: 3 }])
+    for (const call of [
+      () => storage.setItem("key", "new", options),
+      () => storage.setItems([{ key: "key", value: "new", options }]),
+      () => storage.getItem("key", options),
+      () => storage.hasItem("key", options),
+      () => storage.getMeta("key", { ...options, nativeOnly: true }),
+      () => storage.removeItem("key", options),
+      () => storage.getKeys("", options),
+      () => storage.clear("", options),
+    ])
+      await expect(call()).rejects.toThrow(`has no option \`${Object.keys(options)[0]}\``);
+  expect(await storage.getItem("key")).toBe("kept");
+});
+
 test("wrong options are refused", async () => {
   for (const options of [undefined, {}, { store: "my-app" }, { store: cluster.stores[0], bucket: 1 }])
     expect(() => tabring(options as never)).toThrow(InvalidArgumentError);

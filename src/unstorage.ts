@@ -3,9 +3,16 @@
 import type { Driver } from "unstorage";
 import type { Store } from "./api.ts";
 import { NO_ADAPTER, adaptedBucket, allEntries, deleteAll, watchAll } from "./bindings/adapted-bucket.ts";
-import { ANY, TEXT, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { ANY, TEXT, kind, takeOptions } from "./driver/arguments.ts";
 
 const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given === "number" && given >= 0);
+
+/** The options of all calls. unstorage acts on all but `ttl` itself, and passes them from one call to another. */
+const CALL_OPTIONS = { ttl: SECONDS, maxDepth: ANY, nativeOnly: ANY, removeMeta: ANY, removeMata: ANY };
+
+function callOptions(call: string, given: unknown): { readonly ttl?: number } {
+  return takeOptions<{ readonly ttl?: number }>(call, given, CALL_OPTIONS, "Nothing was sent.", "refused");
+}
 
 export interface UnstorageOptions {
   readonly store: Store | Promise<Store>;
@@ -15,7 +22,8 @@ export interface UnstorageOptions {
 
 /**
  * A driver for unstorage. `watch` reports the changes of all devices, and `setItem` takes a `ttl` in seconds. `dispose`
- * leaves the store open. Throws an `InvalidArgumentError` if an option is not valid; its calls reject like a bucket's.
+ * leaves the store open. Throws an `InvalidArgumentError` if an option is not valid; its calls reject like a bucket's,
+ * and with that error for an unknown option.
  *
  * ```ts
  * import tabring from "tabring/unstorage";
@@ -29,25 +37,30 @@ export default function tabring(options: UnstorageOptions): Driver {
   const kinds = { store: ANY, bucket: TEXT };
   const taken = takeOptions<UnstorageOptions>("the unstorage driver", options, kinds, NO_ADAPTER, "refused");
   const bucket = adaptedBucket<string>(taken.store, taken.bucket ?? "unstorage");
-  const get = async (key: string) => (await bucket).get(key);
+  const bucketFor = (call: string, asked: unknown) => {
+    callOptions(call, asked);
+    return bucket;
+  };
+  const get = async (call: string, key: string, asked: unknown) => (await bucketFor(call, asked)).get(key);
   const watches = new Set<() => void>();
   return {
     name: "tabring",
     flags: { ttl: true },
     options: taken,
-    hasItem: async (key) => (await get(key)).value !== undefined,
-    getItem: async (key) => (await get(key)).value ?? null,
-    async getMeta(key) {
-      const { value, siblings } = await get(key);
+    hasItem: async (key, asked) => (await get("hasItem", key, asked)).value !== undefined,
+    getItem: async (key, asked) => (await get("getItem", key, asked)).value ?? null,
+    async getMeta(key, asked) {
+      const { value, siblings } = await get("getMeta", key, asked);
       return value === undefined ? null : { mtime: new Date(Math.max(...siblings.map(({ at }) => at))) };
     },
-    async setItem(key, value, asked?: { ttl?: unknown }) {
-      const ttl = takeArgument<number>("The option `ttl` of setItem", asked?.ttl ?? 0, SECONDS, "Nothing was sent.");
+    async setItem(key, value, asked) {
+      const { ttl = 0 } = callOptions("setItem", asked);
       await (await bucket).put(key, value, ttl === 0 ? {} : { expiresMs: ttl * 1_000 });
     },
-    removeItem: async (key) => void (await (await bucket).delete(key)),
-    getKeys: async (base?: string) => (await allEntries(await bucket, base ?? "")).map(({ key }) => key),
-    clear: async (base?: string) => deleteAll(await bucket, base ?? ""),
+    removeItem: async (key, asked) => void (await (await bucketFor("removeItem", asked)).delete(key)),
+    getKeys: async (base: string | undefined, asked) =>
+      (await allEntries(await bucketFor("getKeys", asked), base ?? "")).map(({ key }) => key),
+    clear: async (base: string | undefined, asked) => deleteAll(await bucketFor("clear", asked), base ?? ""),
     async watch(changed) {
       const { loaded, stop } = watchAll(await bucket, changed);
       watches.add(stop);
