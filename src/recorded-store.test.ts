@@ -171,6 +171,16 @@ test("an old cluster is upgraded in place, node by node, and its tables work thr
   expect(refusals).toEqual([]);
 });
 
+test.each([1, 3])("%i old nodes that all close at once have their tables when they open upgraded", async (size) => {
+  const { cluster, members, restart, addOne, leftAt } = await mixedCluster(...Array<Build>(size).fill("old"));
+  await addOne(1, operationOf(1));
+  await cluster.run(cluster.close());
+  for (const n of members) await restart(n, "new");
+  await addOne(size, operationOf(1));
+  await addOne(size);
+  for (const n of members) expect(await leftAt(n)).toBe(2);
+});
+
 test("an old tab that joins after today's nodes have created and used a table can use it too", async () => {
   const { cluster, add, addOne, leftAt, refusals } = await mixedCluster("new", "new");
   await addOne(2, operationOf(1));

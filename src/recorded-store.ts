@@ -2,7 +2,6 @@
 
 import type { ProtocolRange } from "./core/protocol/protocol-versions.ts";
 import type { MemoryTransport } from "./driver/memory-transport.ts";
-import type { openStore, parseInvite } from "./index.ts";
 import * as recorded from "./sim/older-builds/version-3.js";
 import type { TabringStore } from "./store.ts";
 
@@ -10,6 +9,4 @@ export const version3 = recorded as unknown as {
   readonly TabringStore: typeof TabringStore;
   readonly MemoryTransport: typeof MemoryTransport;
   readonly LINK_PROTOCOL: ProtocolRange;
-  readonly openStore: typeof openStore;
-  readonly parseInvite: typeof parseInvite;
 };
