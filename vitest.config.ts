@@ -2,11 +2,13 @@
 
 import { readFileSync, readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { fileURLToPath } from "node:url";
 import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { playwright } from "@vitest/browser-playwright";
 import { defineConfig } from "vitest/config";
 import type { BrowserConfigOptions } from "vitest/node";
 import { chromiumLaunch } from "./e2e/browser.ts";
+import { ENTRY_POINTS } from "./src/entry-points.ts";
 import { pageSnippets } from "./src/page-snippets.ts";
 
 // Otherwise Vite finds these packages in the first run on a fresh machine, and reloads the page under a test.
@@ -51,6 +53,13 @@ function pureTests(): string[] {
 
 const pure = pureTests();
 
+/** The examples import the package by its name. */
+const ownPackage = Object.entries(ENTRY_POINTS).map(([name, path]) => ({
+  find: new RegExp(`^${name}$`),
+  replacement: fileURLToPath(new URL(path, import.meta.url)),
+}));
+const react18 = [{ find: /^(react|react-dom)(\/.*)?$/, replacement: "$1-18$2" }];
+
 export default defineConfig({
   test: {
     // Long enough for property tests on a slow machine. A test that hangs still fails.
@@ -64,6 +73,7 @@ export default defineConfig({
       {
         extends: true,
         plugins: [svelte({ configFile: false }), pageSnippets("node")],
+        resolve: { alias: ownPackage },
         test: {
           name: "node",
           environment: "node",
@@ -83,6 +93,15 @@ export default defineConfig({
           include: ["{src,app}/**/*.browser.test.ts", "src/page-snippets-run.test.ts"],
           browser: chromium(),
         },
+      },
+      {
+        extends: true,
+        resolve: { alias: [...ownPackage, ...react18] },
+        optimizeDeps: {
+          entries: ["src/react.test.ts", "src/react.browser.test.ts"],
+          include: ["react/jsx-dev-runtime", "fast-check", "simple-peer/simplepeer.min.js"],
+        },
+        test: { name: "react-18", include: ["src/react.test.ts", "src/react.browser.test.ts"], browser: chromium() },
       },
       { extends: true, optimizeDeps, test: { name: "pure", include: pure, isolate: false, browser: chromium() } },
     ],

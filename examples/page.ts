@@ -25,11 +25,18 @@ export function showFooter(store: Store): () => void {
   return store.on("status", showState);
 }
 
-// Tabring's errors say what happened and what to do, so the page shows them as they are, until the next click.
-const alert = document.querySelector("[role=alert]")!;
-const show = (error: unknown) => (alert.textContent = error instanceof Error ? error.message : String(error));
-addEventListener("error", (event) => show(event.error ?? event.message));
-addEventListener("unhandledrejection", (event) => show(event.reason));
-addEventListener("click", () => show(""));
-// Browsers do not reload a page when somebody pastes an invite that differs only behind the "#".
-addEventListener("hashchange", () => location.reload());
+/** Tabring's errors say what happened and what to do, so the page shows them as they are, until the next click. */
+function showErrors(): void {
+  const alert = document.querySelector("[role=alert]")!;
+  const show = (error: unknown) => (alert.textContent = error instanceof Error ? error.message : String(error));
+  addEventListener("error", (event) => show(event.error ?? event.message));
+  addEventListener("unhandledrejection", (event) => show(event.reason));
+  addEventListener("click", () => show(""));
+}
+
+// A server that renders a component also imports this file, and has no page.
+if (typeof document !== "undefined") {
+  showErrors();
+  // Browsers do not reload a page when somebody pastes an invite that differs only behind the "#".
+  addEventListener("hashchange", () => location.reload());
+}

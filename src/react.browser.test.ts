@@ -1,9 +1,13 @@
-/** The hooks in StrictMode: on a cluster in memory, and the provider on a real store. */
+/**
+ * The hooks in StrictMode: on a cluster in memory, and the provider on a real store. `vitest.config.ts` runs this file
+ * with React 18 and with React 19.
+ */
 
-import { type ReactNode, StrictMode, createElement } from "react";
+import { Component, type ReactNode, StrictMode, Suspense, createElement, useState } from "react";
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
 import { expect, onTestFinished, test } from "vitest";
+import type { Store } from "./api.ts";
 import { NotReadyError, WrongSecretError } from "./base/errors.ts";
 import { add, counter } from "./crdt.ts";
 import { InvalidArgumentError } from "./driver/arguments.ts";
@@ -22,17 +26,24 @@ import { testCluster } from "./testing.ts";
 
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 60_000, interval: 10 });
 
+class Boundary extends Component<{ errors: unknown[]; children?: ReactNode }> {
+  override state = { hasFailed: false };
+  static getDerivedStateFromError = () => ({ hasFailed: true });
+  override componentDidCatch = (error: unknown) => void this.props.errors.push(error);
+  override render = () => (this.state.hasFailed ? null : this.props.children);
+}
+
 /** Draws a component that uses the hook, and records what each drawing got. */
 function mount<Result>(props: TabringProviderProps, hook: () => Result) {
   const element = document.createElement("div");
   const errors: unknown[] = [];
-  const root = createRoot(element, { onUncaughtError: (error) => errors.push(error) });
+  const root = createRoot(element);
   onTestFinished(() => root.unmount());
   const drawn: Result[] = [];
-  const Component = (): ReactNode => (drawn.push(hook()), "drawn");
+  const User = (): ReactNode => (drawn.push(hook()), "drawn");
   const draw = (now: TabringProviderProps & { key?: number } = props) => {
-    const provider = createElement(TabringProvider, now, createElement(Component));
-    flushSync(() => root.render(createElement(StrictMode, {}, provider)));
+    const provider = createElement(TabringProvider, now, createElement(User));
+    flushSync(() => root.render(createElement(StrictMode, {}, createElement(Boundary, { errors }, provider))));
   };
   draw();
   return { element, errors, root, drawn, draw, last: () => drawn.at(-1)! };
@@ -148,7 +159,52 @@ test("the provider keeps its node when mounted again, and saves edits before it 
   expect((await again.bucket("notes").get("today")).value).toBe("tea");
 });
 
+test("a sibling that suspends neither closes the store nor resets the children, and unmounting closes it", async () => {
+  const options = { ...newCluster(), seeds: [], found: true };
+  let waiting: Promise<void> | undefined;
+  let store: Store | undefined;
+  let mounts = 0;
+  const Sibling = (): ReactNode => {
+    // oxlint-disable-next-line typescript/only-throw-error -- React 18 has no other way to suspend.
+    if (waiting !== undefined) throw waiting;
+    return null;
+  };
+  const Child = (): ReactNode => {
+    store = useStore();
+    const [mount] = useState(() => ++mounts);
+    return createElement("p", {}, `${mount} ${useValue<string>("notes", "today")[0]}`);
+  };
+  const element = document.createElement("div");
+  const root = createRoot(element);
+  const draw = () => {
+    const provider = createElement(TabringProvider, { options }, createElement(Child));
+    flushSync(() => root.render(createElement(Suspense, { fallback: "…" }, provider, createElement(Sibling))));
+  };
+  const suspend = () => {
+    let resolve = (): void => undefined;
+    waiting = new Promise<void>((done) => (resolve = done));
+    draw();
+    expect(element.textContent).toContain("…");
+    return () => ((waiting = undefined), resolve());
+  };
+
+  suspend()();
+  await eventually(() => element.textContent).toBe("1 undefined");
+  const resume = suspend();
+  await store!.bucket("notes").put("today", "tea");
+  resume();
+  await eventually(() => element.textContent).toBe("1 tea");
+  suspend();
+  root.unmount();
+  await eventually(() => store!.status.state).toBe("closed");
+});
+
 test("a store that cannot open throws to the error boundary", async () => {
   const { errors } = mount({ options: { cluster: "app", secret: "short", seeds: [] } }, useStore);
   await eventually(() => errors[0]).toBeInstanceOf(WrongSecretError);
+});
+
+test("an unknown option of the store throws to the error boundary", async () => {
+  const { errors } = mount({ options: { cluster: "app", colour: "red" } as never }, useStore);
+  await eventually(() => String(errors[0])).toContain("has no option `colour`");
 });

@@ -1,10 +1,13 @@
-/** React on a server. `react.browser.test.ts` has the hooks in a page. */
+/** React on a server, in versions 18 and 19 (`vitest.config.ts`). `react.browser.test.ts` has the hooks in a page. */
 
-import { createElement } from "react";
+/// <reference types="vite/client" />
+
+import { createElement, version } from "react";
 import { renderToString } from "react-dom/server";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { App } from "../examples/form/App.tsx";
 import { InvalidArgumentError } from "./driver/arguments.ts";
-import { TabringProvider, useList, useLive, useStore, useValue } from "./react.ts";
+import { TabringProvider, useBucket, useList, useLive, useStatus, useStore, useValue } from "./react.ts";
 import { testCluster } from "./testing.ts";
 
 const using = (hook: () => unknown) => createElement(() => JSON.stringify(hook()));
@@ -12,6 +15,45 @@ const using = (hook: () => unknown) => createElement(() => JSON.stringify(hook()
 test("a server draws the fallback", () => {
   const app = createElement(TabringProvider, { options: { cluster: "app" }, fallback: "Opening" }, using(useStore));
   expect(renderToString(app)).toBe("Opening");
+});
+
+test("this run has the version of React that its project names", ({ task }) => {
+  expect(Number.parseInt(version)).toBe(task.file.projectName?.startsWith("react-18") === true ? 18 : 19);
+});
+
+test("a server renders the example of the manual, which has no fallback", () => {
+  expect(renderToString(createElement(App))).toBe("");
+});
+
+test("a server renders every hook with a store of its own, without warnings", async () => {
+  const cluster = await testCluster(1);
+  onTestFinished(() => cluster.close());
+  const store = cluster.stores[0]!;
+  const warn = vi.spyOn(console, "error");
+  let seen: unknown;
+  const Hooks = () => {
+    const [value, , state] = useValue("notes", "today");
+    const [list, live] = [useList("notes"), useLive(useBucket("notes").live("today"))];
+    seen = { value, state, list, live, node: useStatus().node, isOwn: useStore() === store };
+    return "drawn";
+  };
+  expect(renderToString(createElement(TabringProvider, { store }, createElement(Hooks)))).toBe("drawn");
+  expect(seen).toEqual({ state: "loading", list: [], node: store.status.node, isOwn: true });
+  expect(warn).not.toHaveBeenCalled();
+});
+
+test("unknown properties, options and arguments are refused by name", async () => {
+  const cluster = await testCluster(1);
+  onTestFinished(() => cluster.close());
+  const store = cluster.stores[0]!;
+  const provide = (props: object, hook: () => unknown = () => 1) =>
+    renderToString(createElement(TabringProvider, { store, ...props }, using(hook)));
+  expect(() => provide({ cluster: "app" })).toThrow("has no option `cluster`");
+  expect(() => provide({ fallBack: "…" })).toThrow("Did you mean `fallback`?");
+  expect(() => provide({ options: { cluster: "app" } })).toThrow("both `options` and `store`");
+  expect(provide({ "data-source-file": "App.tsx" })).toBe("1");
+  const withDefault = useValue as (...given: unknown[]) => unknown;
+  expect(() => provide({}, () => withDefault("notes", "today", "tea"))).toThrow("no third argument");
 });
 
 test("a missing provider and wrong arguments get named errors", async () => {

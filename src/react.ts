@@ -2,12 +2,14 @@
 
 "use client";
 
+import * as React from "react";
 import {
   type ReactNode,
   createContext,
   createElement,
   useContext,
   useEffect,
+  useInsertionEffect,
   useMemo,
   useState,
   useSyncExternalStore,
@@ -26,7 +28,7 @@ import type {
 } from "./api.ts";
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
 import { WeakValues } from "./buckets/weak-values.ts";
-import { InvalidArgumentError, OBJECT, TEXT, kind, takeArgument } from "./driver/arguments.ts";
+import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
 import { LiveSource, reportAside } from "./live.ts";
 import { openStore } from "./open-store.ts";
 
@@ -34,6 +36,14 @@ export type { Edit };
 
 /** A store outlives its provider by this long, so that a provider that is mounted again finds it open. */
 const LINGER_MS = 1_000;
+
+/**
+ * An effect that ends only when its component is unmounted. `<Activity>` also ends ordinary effects when it hides a
+ * tree, but the hidden children keep their state and are still rendered, so their store must stay open. It does not end
+ * insertion effects. Versions of React before `<Activity>` need an ordinary effect: they skip the cleanup of an
+ * insertion effect if its component is unmounted behind a Suspense fallback.
+ */
+const useEffectUntilUnmounted = "Activity" in React ? useInsertionEffect : useEffect;
 
 const NOTHING = "Nothing was changed.";
 const withFunction = (wanted: string, name: string) =>
@@ -62,11 +72,13 @@ interface Provided {
 const Context = createContext<Provided | undefined>(undefined);
 
 /**
- * Opens one store for the components inside, and closes it when they are gone and their edits are saved. StrictMode and
- * hot reload keep the store. Another `cluster`, `secret` or `light` opens another one; the other options are read when
- * it opens. With `store` in place of `options`, it provides that store and never closes it.
+ * Opens one store for the components inside, and closes it when they are gone and their edits are saved. StrictMode,
+ * hot reload, Suspense and a hidden `<Activity>` keep the store open. Another `cluster`, `secret` or `light` opens
+ * another one; the other options are read when it opens. With `store` in place of `options`, it provides that store and
+ * never closes it.
  *
- * Throws the errors of `openStore` to the nearest error boundary.
+ * Throws the errors of `openStore` to the nearest error boundary, and an `InvalidArgumentError` for an unknown
+ * property.
  *
  * ```ts
  * import { createElement } from "react";
@@ -75,9 +87,9 @@ const Context = createContext<Provided | undefined>(undefined);
  * const app = createElement(TabringProvider, { options: { cluster: "my-app" }, fallback: "Opening …" }, "Open");
  * ```
  */
-export function TabringProvider({ options, store, fallback = null, children }: TabringProviderProps): ReactNode {
-  if (store === undefined) takeArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
-  else takeArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
+export function TabringProvider(props: TabringProviderProps): ReactNode {
+  checkProps(props);
+  const { options, store, fallback = null, children } = props;
   const opened = useOpened(store === undefined ? options : undefined);
   const value = useMemo(() => store && provide(store), [store]) ?? opened;
   return value === undefined ? fallback : createElement(Context.Provider, { value }, children);
@@ -165,6 +177,11 @@ export function useValue<Value>(
   key: string,
 ): [value: Value | undefined, set: (edit: Edit<Value>) => Promise<BucketPutResult>, state: Live<Value>["state"]] {
   const { store, values, writes } = useProvided();
+  // The hook resembles `useState`, so callers expect it to take an initial value.
+  if (arguments[2] !== undefined)
+    throw new InvalidArgumentError(
+      `useValue has no third argument. ${NOTHING} For a default, write \`const [value = 0] = useValue(…)\`.`,
+    );
   // Buckets take a number as its digits. Without any key, `live` would be the whole list.
   if (typeof key !== "number") takeArgument("The key of useValue", key, TEXT, NOTHING);
   const edited = useMemo(
@@ -189,6 +206,19 @@ export function useList<Value>(bucket: string, options?: ListOptions): readonly 
   return useLive(useBucket<Value>(bucket).live(options));
 }
 
+function checkProps(props: TabringProviderProps): void {
+  // Build plugins of monitoring and design tools add `data-` attributes to every component.
+  const own = Object.fromEntries(Object.entries(props).filter(([name]) => !name.startsWith("data-")));
+  takeOptions("TabringProvider", own, { options: ANY, store: ANY, fallback: ANY, children: ANY }, NOTHING, "refused");
+  const { options, store } = own;
+  if (store === undefined) takeArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
+  else takeArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
+  if (store !== undefined && (options ?? undefined) !== undefined)
+    throw new InvalidArgumentError(
+      `TabringProvider has both \`options\` and \`store\`, but an open store takes no options. ${NOTHING} Remove one.`,
+    );
+}
+
 function useProvided(): Provided {
   const provided = useContext(Context);
   if (provided !== undefined) return provided;
@@ -203,7 +233,7 @@ function useOpened(options: OpenStoreOptions | LocalStoreOptions | undefined): P
   // A new object for each change of the name, so that a return to an earlier name never shows its closed store.
   const wanted = useMemo(() => ({ options }), [name]);
   const [outcome, setOutcome] = useState<{ wanted: object; provided?: Provided; error?: unknown }>();
-  useEffect(() => {
+  useEffectUntilUnmounted(() => {
     if (wanted.options === undefined) return undefined;
     let isMounted = true;
     const opening = openStore({ ...wanted.options, shared: true }).then(provide);

@@ -40,8 +40,10 @@ function Inspection({ id }: { id: string }) {
 }
 
 export function App() {
+  // A server that renders this component has no `location`, and the provider opens no store there.
+  const invite = typeof location === "undefined" ? undefined : parseInvite(location.href);
   return (
-    <TabringProvider options={parseInvite(location.href) ?? { cluster: "form" }}>
+    <TabringProvider options={invite ?? { cluster: "form" }}>
       <Inspection id="today" />
     </TabringProvider>
   );
