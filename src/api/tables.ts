@@ -3,6 +3,7 @@
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type {
   KeyPart,
+  KeyType,
   LeftItem,
   RecoveryPlan as RecoveryFacts,
   Seat,
@@ -10,8 +11,9 @@ import type {
   TableSettings,
   VoteCount,
 } from "../core/tables/table-request.ts";
+import type { NestedValues } from "./attribute-paths.ts";
 
-export type { KeyPart, LeftItem, Seat, TableReport, TableSettings, VoteCount };
+export type { KeyPart, KeyType, LeftItem, Seat, TableReport, TableSettings, VoteCount };
 
 /** Options of every request to a table. A name that a call does not know is refused. */
 export interface RequestOptions {
@@ -30,7 +32,7 @@ export interface ReadOptions extends RequestOptions {
 }
 
 export interface QueryOptions extends ReadOptions {
-  /** The lowest sort key, included. Numbers sort before texts. */
+  /** The lowest sort key, included. It must have the type of the table's sort keys. */
   readonly from?: KeyPart | undefined;
   /** The highest sort key, included. */
   readonly to?: KeyPart | undefined;
@@ -71,18 +73,26 @@ export interface AttributeCondition<Value> {
   readonly exists?: boolean;
 }
 
-/** The item is absent, is present, or has attributes with these values or tests. An absent item has no attributes. */
-export type Condition<Item> =
-  | "absent"
-  | "present"
-  | { readonly [Name in keyof Item]?: Item[Name] | AttributeCondition<Item[Name]> };
+/**
+ * The item is absent, is present, or has attributes with these values or tests. An absent item has no attributes. A
+ * name may be a path such as `"hold.by"` or `"seats[0]"`.
+ */
+export type Condition<Item> = "absent" | "present" | Tests<Item> | (Tests<Item> & Tests<NestedValues<Item>>);
 
-/** What `update` does to an item. It cannot change the attributes of the key. */
+type Tests<Values> = { readonly [Name in keyof Values]?: Values[Name] | AttributeCondition<Values[Name]> };
+type Amounts<Values> = { readonly [Name in keyof Values]?: number };
+
+/**
+ * What `update` does to an item. It cannot change the attributes of the key. A name may be a path such as `"hold.by"`
+ * or `"seats[0]"`, whose parent must exist. `'["a.b"]'` is the attribute that has a dot in its name.
+ */
 export interface Change<Item> {
-  readonly set?: Partial<Item> | undefined;
-  /** Adds to numbers; a missing one counts as 0. */
-  readonly add?: { readonly [Name in keyof Item]?: number } | undefined;
-  readonly remove?: readonly (Item extends unknown ? keyof Item & string : never)[] | undefined;
+  readonly set?: Partial<Item> | (Partial<Item> & Partial<NestedValues<Item>>) | undefined;
+  /** Adds to numbers, exactly in decimal; a missing one counts as 0. A sum that no number can hold is refused. */
+  readonly add?: Amounts<Item> | (Amounts<Item> & Amounts<NestedValues<Item>>) | undefined;
+  readonly remove?:
+    | readonly ((Item extends unknown ? keyof Item & string : never) | (keyof NestedValues<Item> & string))[]
+    | undefined;
 }
 
 export interface Got<Item> {

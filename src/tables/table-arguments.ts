@@ -6,7 +6,9 @@
 import type { ChangesOptions, QueryOptions, ReadOptions, RequestOptions, TransactOptions } from "../api.ts";
 import { utf8Length } from "../base/bytes.ts";
 import { ValueTooLargeError } from "../base/errors.ts";
+import { hasPath } from "../core/tables/request-protocol.ts";
 import {
+  ATTRIBUTES_MAX,
   type AttributeTest,
   ITEM_BYTES_MAX,
   ITEM_DEPTH_MAX,
@@ -122,6 +124,8 @@ export function settingsOf(given: unknown): TableSettings {
   const names = [settings.partition, settings.sort, settings.expires].filter((name) => name !== undefined);
   if (new Set(names).size < names.length)
     throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Give each setting its own.`);
+  if (settings.sort === undefined && settings.sortType !== undefined)
+    throw new InvalidArgumentError(`The settings have a \`sortType\`, but no \`sort\`. ${NOTHING} Name the sort key.`);
   return settings;
 }
 
@@ -169,10 +173,20 @@ function demandJson(what: string, value: unknown): asserts value is Json {
   visit(value);
 }
 
+/** Other nodes would drop a request with more, and the call would end in a timeout. */
+function demandFewAttributes(what: string, count: number): void {
+  if (count > ATTRIBUTES_MAX)
+    throw new InvalidArgumentError(
+      `${what} names ${count} attributes, over the limit of ${ATTRIBUTES_MAX}. ${NOTHING} ` +
+        "Read the item, and put it back with its `version`.",
+    );
+}
+
 function changeOf(given: unknown): ItemChange {
   const change = optionsOf("a change", takeArgument("The change of an update", given, RECORD, NOTHING), CHANGE);
   const { set = {}, add = {}, remove = [] } = change;
   itemOf("The `set` of an update", set);
+  demandFewAttributes("The `remove` of an update", remove.length);
   for (const [name, amount] of Object.entries(add))
     takeArgument(`The amount to add to \`${name}\``, amount, kind("a finite number", Number.isFinite), NOTHING);
   const names = new Set<string>();
@@ -189,9 +203,12 @@ function changeOf(given: unknown): ItemChange {
 function conditionOf(given: unknown): ItemWrite["condition"] {
   if (given === undefined || given === "absent" || given === "present") return given;
   takeArgument("The condition", given, { ...RECORD, wanted: '"absent", "present" or a plain object' }, NOTHING);
+  demandFewAttributes("The condition", Object.keys(given as object).length);
   return Object.entries(given as object).map(([attribute, wanted]): AttributeTest => {
     const what = `The condition on \`${attribute}\``;
-    const advice = "Use `is`, `not`, `atLeast`, `atMost` or `exists`; compare with an object by `{ is: … }`.";
+    const advice =
+      "Use `is`, `not`, `atLeast`, `atMost` or `exists`; compare with an object by `{ is: … }`, " +
+      'and test a nested attribute by its path, such as "hold.by".';
     const isTest = isPlain(wanted) && isJson(wanted);
     const tests = Object.entries(isTest ? wanted : { is: wanted as unknown });
     if (tests.length === 0) throw new InvalidArgumentError(`${what} is empty. ${NOTHING} ${advice}`);
@@ -204,7 +221,12 @@ function conditionOf(given: unknown): ItemWrite["condition"] {
       demandJson(what, value);
       takeArgument(`\`${name}\` in the condition on \`${attribute}\``, value, TESTS[name as "is"], NOTHING);
     }
-    return { attribute, ...Object.fromEntries(tests) };
+    const test: AttributeTest = { attribute, ...Object.fromEntries(tests) };
+    if (test.atLeast !== undefined && test.atMost !== undefined && typeof test.atLeast !== typeof test.atMost)
+      throw new InvalidArgumentError(
+        `${what} has a number and a string as bounds, so it can never hold. ${NOTHING} Give both the same type.`,
+      );
+    return test;
   });
 }
 
@@ -215,7 +237,7 @@ export function writeOf(
   change: unknown,
   { if: condition, version }: Conditions,
 ): ItemWrite {
-  return {
+  const write: ItemWrite = {
     table,
     kind,
     item: itemOf(kind === "put" ? "The item" : "The key", item),
@@ -223,6 +245,7 @@ export function writeOf(
     condition: conditionOf(condition),
     version: version === undefined ? undefined : takeArgument("The `version`", version, WHOLE, NOTHING),
   };
+  return hasPath(write) ? { ...write, knowsPaths: true } : write;
 }
 
 /** `owner` is what the tables of this store have as theirs. A table of another store may be of another cluster. */

@@ -112,7 +112,7 @@ test("a transaction writes all or nothing and names the write that was refused; 
 
 test("a query pages through one partition key in order, within bounds and in reverse", async () => {
   const cluster = await TableCluster.stocked(2);
-  await cluster.run(cluster.at(1).setTable("lines", { partition: "room", sort: "at" }));
+  await cluster.run(cluster.at(1).setTable("lines", { partition: "room", sort: "at", sortType: "mixed" }));
   const lines = cluster.at(2).table<Line>("lines");
   const sorted = [-1.5, 2, 10, "", "10", "2", "é"];
   const items = [...sorted.toReversed().map((at) => ({ room: "r", at })), { room: "r2", at: 3 }];

@@ -10,6 +10,8 @@ import type { KeyPart } from "./table-request.ts";
 /** The table of the tables' settings, and that of items left behind. No user's table can have these names. */
 export const SETTINGS = "";
 export const LEFT_BEHIND = "~";
+/** The table of declared key types, by table. Builds of protocol 3 copy its rows without reading them. */
+export const KEY_TYPES = "@";
 /** Sorts after every encoded part and every hash. */
 export const END = "t";
 
@@ -45,4 +47,10 @@ export function addressOf(table: string, [partition, sort]: readonly KeyPart[]):
 export function parseAddress(address: string): { table: string; key: KeyPart[] } {
   const [table = "", partition = "", sort = ""] = address.split("\0");
   return { table, key: [partition.slice(HASH_DIGITS), ...(sort === "" ? [] : [sort])].map(decodePart) };
+}
+
+/** The type of the partition key (place 0) or the sort key (place 1), without decoding the address. */
+export function typeIn(address: string, place: number): "number" | "string" {
+  const at = place === 0 ? address.indexOf("\0") + HASH_DIGITS : address.lastIndexOf("\0");
+  return address[at + 1] === "n" ? "number" : "string";
 }

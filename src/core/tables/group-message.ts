@@ -8,6 +8,7 @@ import { type Entry, INVALID, type LogPlace, type Outcome, type Page, type Row }
 import { ERA } from "./era.ts";
 import type { Seats } from "./seats.ts";
 import {
+  ATTRIBUTES_MAX,
   ITEM_DEPTH_MAX,
   type Item,
   type Json,
@@ -116,7 +117,6 @@ export type MessageOf<Type extends Body["type"]> = Extract<GroupMessage, { type:
 
 const TEXT_MAX = 2 ** 21;
 const LIST_MAX = 2 ** 16;
-const ATTRIBUTES_MAX = 1_024;
 
 const maybe = <T>(shape: Shape<T>): Shape<T | undefined> => or(undefined, shape);
 export const count = integer(0);
@@ -183,12 +183,13 @@ export const page: Shape<Page> = object({ rows, outcomes, entries });
 
 const attribute = text(1, 256);
 const keyType = oneOf("string", "number", "mixed");
+const keyTypeFields = { partitionType: maybe(keyType), sortType: maybe(keyType) };
+export const keyTypes = object(keyTypeFields);
 export const settings: Shape<TableSettings> = object({
   partition: attribute,
   sort: maybe(attribute),
   expires: maybe(attribute),
-  partitionType: maybe(keyType),
-  sortType: maybe(keyType),
+  ...keyTypeFields,
 });
 export const leftItem: Shape<LeftItem> = object({
   era,

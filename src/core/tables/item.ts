@@ -1,42 +1,34 @@
-/** Keys, conditions and changes of items: turns what a caller asks into the rows of an entry. */
+/** Finds the items that a request names, and turns its writes into the rows of an entry. */
 
 import { utf8Length } from "../../base/bytes.ts";
+import type { Millis } from "../protocol/identifiers.ts";
 import { SETTINGS, addressOf } from "./address.ts";
+import { childOf } from "./attribute-path.ts";
+import { holds } from "./condition.ts";
 import { type Row, rowWeight } from "./entry.ts";
+import { expiryOf } from "./expiry.ts";
 import * as shapes from "./group-message.ts";
+import { changed } from "./item-change.ts";
+import { KeyChecker, keyNames } from "./key-checker.ts";
+import { Refused, quoted } from "./refused.ts";
 import type { RowView } from "./row-view.ts";
 import {
-  type AttributeTest,
   ITEM_BYTES_MAX,
   type Item,
-  type ItemChange,
   type ItemWrite,
   type Json,
   type KeyPart,
   PAGE_BYTES_MAX,
   TABLE_KEY_BYTES_MAX,
-  type TableFailure,
   type TableSettings,
 } from "./table-request.ts";
 
-/** Ends the work on a request that cannot be served. */
-export class Refused extends Error {
-  readonly failure: TableFailure;
-  constructor(failure: TableFailure | string) {
-    super();
-    this.failure = typeof failure === "string" ? { code: "invalid", fault: failure } : failure;
-  }
-}
+export { Refused };
 
 export type RowAt = (address: string) => Row | undefined;
 
 export const settingsAddress = (table: string): string => addressOf(SETTINGS, [table]);
-/** Not `item[name]`, which finds "constructor" in every item. */
-const attributeOf = (item: Item | undefined, name: string): Json | undefined =>
-  item !== undefined && Object.hasOwn(item, name) ? item[name] : undefined;
-const keyNames = ({ partition, sort }: TableSettings): string[] =>
-  sort === undefined ? [partition] : [partition, sort];
-const quoted = (name: string): string => JSON.stringify(name);
+const itemIn = (row: Row): Item | undefined => (row[1] === null ? undefined : shapes.parsed(shapes.item, row[1]));
 
 /** Each request needs them. */
 const parsedSettings = new WeakMap<Row, TableSettings>();
@@ -52,15 +44,16 @@ export function settingsOf(table: string, rowAt: RowAt): TableSettings {
 export function checkedPart(name: string, part: Json | undefined): KeyPart {
   if (typeof part === "number" || (typeof part === "string" && !/[\0\p{Surrogate}]/u.test(part))) return part;
   const what = part === undefined ? "is missing" : "must be a number, or text without U+0000 and half characters";
-  throw new Refused(`The key attribute ${quoted(name)} ${what}`);
+  const hint = part === undefined && name.includes(".") ? ". A key is a top-level attribute, not a path" : "";
+  throw new Refused(`The key attribute ${quoted(name)} ${what}${hint}`);
 }
 
-export function addressIn(table: string, settings: TableSettings, item: Item): string {
-  const key = keyNames(settings).map((name) => checkedPart(name, attributeOf(item, name)));
+export function keyOf(settings: TableSettings, item: Item): KeyPart[] {
+  const key = keyNames(settings).map((name) => checkedPart(name, childOf(item, name)));
   const bytes = utf8Length(key.join(""));
   if (bytes > TABLE_KEY_BYTES_MAX)
     throw new Refused(`The key has ${bytes} bytes, over the limit of ${TABLE_KEY_BYTES_MAX}`);
-  return addressOf(table, key);
+  return key;
 }
 
 export function keyItem(settings: TableSettings, key: readonly KeyPart[]): Item {
@@ -72,27 +65,33 @@ export function decide(
   writes: readonly ItemWrite[],
   index: number,
   view: RowView,
-  _wall: number,
+  wall: Millis,
 ): { rows: Row[]; failed?: number } {
-  const rowAt: RowAt = (address) => view.at(address);
+  const checker = new KeyChecker(view);
   const targets = writes.map((write) => {
-    const settings = settingsOf(write.table, rowAt);
-    const address = addressIn(write.table, settings, write.item);
-    const row: Row = rowAt(address) ?? [address, null, 0, 0];
-    const needsItem = write.kind === "update" || write.condition !== undefined;
-    return { write, settings, row, item: needsItem ? shapes.parsed(shapes.item, row[1]) : undefined };
+    const settings = settingsOf(write.table, (address) => view.at(address));
+    const key = keyOf(settings, write.item);
+    const address = addressOf(write.table, key);
+    const stored = view.at(address);
+    if (stored === undefined) checker.demandKnownTypes(write.table, settings, key);
+    const row: Row = stored ?? [address, null, 0, 0];
+    return { write, settings, key, row };
   });
   if (new Set(targets.map(({ row }) => row[0])).size < targets.length)
     throw new Refused("The transaction names an item twice");
   const failed = targets.findIndex(
-    ({ write, row, item }) => (write.version ?? row[2]) !== row[2] || !holds(write, item),
+    ({ write, settings, row }) =>
+      (write.version ?? row[2]) !== row[2] || (write.condition !== undefined && !holds(settings, write, itemIn(row))),
   );
-  const rows = targets.map(({ write, settings, row, item }): Row => {
+  const rows = targets.map(({ write, settings, row }): Row => {
     if (failed >= 0 || write.kind === "check") return row;
     if (write.kind === "delete") return row[1] === null ? row : [row[0], null, index, 0];
-    const next = write.kind === "put" ? write.item : changed(settings, write.item, item, write.change ?? {});
-    return rowOf(row[0], settings, next, index);
+    const next = write.kind === "put" ? write.item : changed(settings, write, row[1]);
+    const expiresAt = settings.expires === undefined ? 0 : expiryOf(settings.expires, next, () => itemIn(row), wall);
+    return [row[0], textOf(next), index, expiresAt];
   });
+  for (const [i, { write, settings, key, row }] of targets.entries())
+    if (row[1] === null && rows[i]![1] !== null) checker.demandNewKey(write.table, settings, key, rows);
   demandPage(rows);
   return failed < 0 ? { rows } : { rows, failed };
 }
@@ -102,54 +101,9 @@ export function demandPage(rows: readonly (Row | undefined)[]): void {
     throw new Refused(`The items together exceed ${PAGE_BYTES_MAX} bytes`);
 }
 
-function rowOf(address: string, { expires }: TableSettings, item: Item, index: number): Row {
+function textOf(item: Item): string {
   const text = JSON.stringify(item);
   const bytes = utf8Length(text);
   if (bytes > ITEM_BYTES_MAX) throw new Refused(`The item has ${bytes} bytes, over the limit of ${ITEM_BYTES_MAX}`);
-  const at = expires === undefined ? null : (attributeOf(item, expires) ?? null);
-  if (at !== null && typeof at !== "number")
-    throw new Refused(`The attribute ${quoted(expires!)} must be a number: milliseconds since 1970`);
-  return [address, text, index, at === null ? 0 : Math.max(1, at)];
-}
-
-function changed(settings: TableSettings, key: Item, item: Item | undefined, change: ItemChange): Item {
-  const { set = {}, add = {}, remove = [] } = change;
-  const keys = keyNames(settings).map((name) => [name, attributeOf(key, name)!] as const);
-  const next = new Map<string, Json>([...keys, ...Object.entries(item ?? {}), ...Object.entries(set)]);
-  for (const [name, amount] of Object.entries(add)) {
-    const before = next.has(name) ? next.get(name) : 0;
-    if (typeof before !== "number" || !Number.isFinite(before + amount))
-      throw new Refused(`The attribute ${quoted(name)} is no number to which ${amount} can be added`);
-    next.set(name, before + amount);
-  }
-  for (const name of remove) next.delete(name);
-  for (const [name, value] of keys)
-    if (next.get(name) !== value) throw new Refused(`An update cannot change the key attribute ${quoted(name)}`);
-  return Object.fromEntries(next);
-}
-
-function holds({ condition }: ItemWrite, item: Item | undefined): boolean {
-  if (typeof condition === "string") return (condition === "present") === (item !== undefined);
-  return condition?.every((test) => passes(test, attributeOf(item, test.attribute))) ?? true;
-}
-
-function passes({ is, not, atLeast, atMost, exists }: AttributeTest, value: Json | undefined): boolean {
-  return (
-    (is === undefined || isEqual(value, is)) &&
-    (not === undefined || !isEqual(value, not)) &&
-    (atLeast === undefined || (typeof value === typeof atLeast && (value as KeyPart) >= atLeast)) &&
-    (atMost === undefined || (typeof value === typeof atMost && (value as KeyPart) <= atMost)) &&
-    (exists === undefined || exists === (value !== undefined))
-  );
-}
-
-/** The order of attributes does not matter. */
-function isEqual(a: Json | undefined, b: Json | undefined): boolean {
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
-  const entries = Object.entries(a);
-  return (
-    Array.isArray(a) === Array.isArray(b) &&
-    entries.length === Object.keys(b).length &&
-    entries.every(([name, value]) => isEqual(value, attributeOf(b as Item, name)))
-  );
+  return text;
 }

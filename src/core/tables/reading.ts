@@ -3,8 +3,11 @@
 import type { Millis } from "../protocol/identifiers.ts";
 import { END, LEFT_BEHIND, addressOf, encodePart, parseAddress, tablePrefix } from "./address.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
-import { type RowAt, Refused, addressIn, checkedPart, demandPage, keyItem, settingsOf } from "./item.ts";
+import { type RowAt, checkedPart, demandPage, keyItem, keyOf, settingsOf } from "./item.ts";
+import { KeyChecker } from "./key-checker.ts";
 import type { Log } from "./log.ts";
+import { Refused } from "./refused.ts";
+import { viewOf } from "./row-view.ts";
 import {
   type ItemChanged,
   PAGE_BYTES_MAX,
@@ -22,6 +25,7 @@ export type ReadAsk = AskOf<"get" | "query" | "left-behind" | "changes">;
 export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis): TableResult {
   const { rows } = log;
   const rowAt: RowAt = (address) => rows.get(address);
+  const checker = new KeyChecker(viewOf(rows));
   const isShown = (row: Row | undefined): boolean => row !== undefined && (row[3] === 0 || row[3] > clock);
   const page = (prefix: string, all: Iterable<Row>, limit: number, after: string | undefined): TableResult => {
     const taken: Row[] = [];
@@ -40,7 +44,13 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
   try {
     if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
     if (ask.kind === "get") {
-      const found = ask.keys.map(({ table, key }) => rowAt(addressIn(table, settingsOf(table, rowAt), key)));
+      const found = ask.keys.map(({ table, key: item }) => {
+        const settings = settingsOf(table, rowAt);
+        const key = keyOf(settings, item);
+        const row = rowAt(addressOf(table, key));
+        if (row === undefined) checker.demandKnownTypes(table, settings, key);
+        return row;
+      });
       demandPage(found);
       return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
     }
@@ -49,11 +59,13 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
       const prefix = tablePrefix(LEFT_BEHIND);
       return page(prefix, rows.between(prefix + (after ?? ""), prefix + END), PAGE_ITEMS_MAX, after);
     }
-    const { partition, sort } = settingsOf(ask.table, rowAt);
+    const settings = settingsOf(ask.table, rowAt);
+    const { partition, sort } = settings;
     if (sort === undefined && (ask.from ?? ask.to) !== undefined)
       throw new Refused("The table has no sort key, so a query takes neither `from` nor `to`");
     if (after !== undefined && !/^[ns]/.test(after)) throw new Refused("`after` is not the `next` of a query");
     const prefix = addressOf(ask.table, [checkedPart(partition, ask.partition)]);
+    for (const bound of [ask.from, ask.to]) checker.demandKnownTypes(ask.table, settings, [ask.partition, bound]);
     let first = ask.from === undefined ? "" : encodePart(ask.from);
     let last = ask.to === undefined ? END : encodePart(ask.to);
     if (after !== undefined && ask.isReverse && after < last) last = after;

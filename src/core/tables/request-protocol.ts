@@ -1,5 +1,6 @@
 /** Which protocol version a node must read to serve a request as its caller means it. */
 
+import { mayBePath } from "./attribute-path.ts";
 import type { ItemWrite, TableAsk } from "./table-request.ts";
 
 /**
@@ -11,9 +12,9 @@ export function protocolOf(ask: TableAsk): 3 | 4 {
   return ask.kind === "write" && ask.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;
 }
 
-function hasPath({ condition, change: { set = {}, add = {}, remove = [] } = {} }: ItemWrite): boolean {
+export function hasPath({ condition, change: { set = {}, add = {}, remove = [] } = {} }: ItemWrite): boolean {
   const tested = typeof condition === "object" ? condition.map(({ attribute }) => attribute) : [];
-  return [...tested, ...Object.keys(set), ...Object.keys(add), ...remove].some((name) => /[.[]/.test(name));
+  return [...tested, ...Object.keys(set), ...Object.keys(add), ...remove].some(mayBePath);
 }
 
 function hasInexactAmount({ change }: ItemWrite): boolean {

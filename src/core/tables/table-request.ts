@@ -13,6 +13,8 @@ export const TABLES_MAX = 64;
 /** As JSON in UTF-8. */
 export const ITEM_BYTES_MAX = 256 * 1_024;
 export const ITEM_DEPTH_MAX = 32;
+/** Of the tests of one condition, and of the names in one `remove`. */
+export const ATTRIBUTES_MAX = 1_024;
 /** The partition key and the sort key together. */
 export const TABLE_KEY_BYTES_MAX = 1_024;
 export const TRANSACTION_ITEMS_MAX = 32;
@@ -31,7 +33,7 @@ export interface TableSettings {
   readonly partition: string;
   /** The attribute that orders the items of a partition key, and is the second part of their key. */
   readonly sort?: string | undefined;
-  /** The attribute with the time, in milliseconds since 1970, at which an item is deleted. */
+  /** The attribute with the time, in milliseconds since 1970, at which an item is deleted. Seconds are refused. */
   readonly expires?: string | undefined;
   /** The type of the partition key. By default a key must have the type of the keys that the table holds. */
   readonly partitionType?: KeyType | undefined;
@@ -41,6 +43,7 @@ export interface TableSettings {
 
 /** Holds if all that is given holds. `atLeast` and `atMost` compare two numbers or two texts, and fail otherwise. */
 export interface AttributeTest {
+  /** A name or a path, as in a change. `attribute-path.ts` says how they are told apart. */
   readonly attribute: string;
   readonly is?: Json | undefined;
   readonly not?: Json | undefined;
@@ -51,7 +54,7 @@ export interface AttributeTest {
 
 export interface ItemChange {
   readonly set?: Item | undefined;
-  /** A missing attribute counts as 0. */
+  /** Exact in decimal. A missing attribute counts as 0. */
   readonly add?: Readonly<Record<string, number>> | undefined;
   readonly remove?: readonly string[] | undefined;
 }
@@ -68,7 +71,7 @@ export interface ItemWrite {
   /** The item must have this version; 0 if it must be absent. */
   readonly version?: number | undefined;
   /**
-   * Set by callers of protocol 4 on a change that has a path. Older callers know no paths, so for them a dotted name
+   * Set by callers of protocol 4 on a write that has a path. Older callers know no paths, so for them a dotted name
    * that leads into no object of the item still creates an attribute with that name.
    */
   readonly knowsPaths?: boolean | undefined;

@@ -7,6 +7,7 @@ import type {
   Item,
   ItemWrite,
   Json,
+  KeyType,
   LeftItem,
   RecoveryPlan,
   TableAsk,
@@ -129,14 +130,19 @@ export class ScenarioTables {
   }
 
   #define(node: NodeId, table: string, words: readonly string[]): void {
-    const { partition = "id", expires } = Object.fromEntries(words.map((word) => word.split("=") as [string, string]));
-    this.#settings.set(table, { partition, expires });
-    this.#ask(node, { kind: "define", table, settings: { partition, expires }, operation: this.#drawn.hex(16) }, words);
+    const {
+      partition = "id",
+      expires,
+      type,
+    } = Object.fromEntries(words.map((word) => word.split("=") as [string, string]));
+    const settings = { partition, expires, partitionType: type as KeyType | undefined };
+    this.#settings.set(table, settings);
+    this.#ask(node, { kind: "define", table, settings, operation: this.#drawn.hex(16) }, words);
   }
 
   #keyOf(path: string): { readonly table: string; readonly key: Item } {
     const [table = "", id = ""] = path.split("/");
-    return { table, key: { [this.#settings.get(table)!.partition]: id } };
+    return { table, key: { [this.#settings.get(table)!.partition]: id.startsWith("n:") ? Number(id.slice(2)) : id } };
   }
 
   #get(node: NodeId, path: string, words: readonly string[]): TableResult | undefined {
@@ -158,7 +164,7 @@ export class ScenarioTables {
     const at = words.includes("if") ? words.indexOf("if") : words.length;
     const [set, add]: [Record<string, Json>, Record<string, number>] = [{}, {}];
     for (const word of words.slice(0, at)) {
-      const [, name, sign, value = ""] = /^(\w+)([=+])(.+)$/.exec(word) ?? [];
+      const [, name, sign, value = ""] = /^([\w.]+)([=+])(.+)$/.exec(word) ?? [];
       if (name === undefined) throw new ScenarioError(`${word} is no attribute; by=ada and sold+1 are`);
       if (sign === "+") add[name] = Number(value);
       else set[name] = this.#valueOf(value);
@@ -177,6 +183,7 @@ export class ScenarioTables {
 
   #valueOf(word: string): Json {
     if (word === "large") return "x".repeat(LARGE_CHARACTERS);
+    if (word.startsWith("{")) return JSON.parse(word) as Json;
     if (word.startsWith("in:")) return WALL_START + Math.floor(this.#cluster.simulator.now) + duration(word.slice(3));
     return /^\d+$/.test(word) ? Number(word) : word;
   }

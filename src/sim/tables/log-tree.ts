@@ -5,7 +5,7 @@
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { LEFT_BEHIND, SETTINGS, parseAddress } from "../../core/tables/address.ts";
+import { KEY_TYPES, LEFT_BEHIND, SETTINGS, parseAddress } from "../../core/tables/address.ts";
 import type { Entry, LogPlace, Row } from "../../core/tables/entry.ts";
 import type { KnownSeats } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
@@ -127,7 +127,7 @@ function stateOf(rows: readonly Row[]): ModelState {
 
 function* itemsOf(rows: readonly Row[]): Generator<ModelItem> {
   for (const [address, text, version] of rows)
-    if (!address.startsWith(LEFT_BEHIND))
+    if (!address.startsWith(LEFT_BEHIND) && !address.startsWith(KEY_TYPES))
       yield { ...parseAddress(address), version, item: text === null ? undefined : (JSON.parse(text) as Item) };
 }
 

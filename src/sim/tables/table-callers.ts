@@ -19,7 +19,7 @@ export const SETTINGS: Readonly<Record<string, TableSettings>> = {
   chat: { partition: "room", sort: "at" },
   vouchers: { partition: "id", expires: "until" },
 };
-const SORT_KEYS = [-2.5, 0, 1, 10, "", "a", "b"];
+const SORT_KEYS = [-10, -2.5, 0, 0.5, 1, 2, 10];
 const LARGE = "x".repeat(100_000);
 /** Enough to cut the log twice. */
 const LARGE_ITEMS_MAX = 120;
@@ -190,7 +190,7 @@ export class TableCallers {
   }
 
   #chatKey(): Item {
-    return { room: this.#prng.pick(["a", 7])!, at: this.#prng.pick(SORT_KEYS)! };
+    return { room: this.#prng.pick(["a", "7"])!, at: this.#prng.pick(SORT_KEYS)! };
   }
 
   #drawRead(): TableAsk {
@@ -203,7 +203,7 @@ export class TableCallers {
       return { kind: "get", keys: keys.slice(0, prng.between(1, 3)), isEventual };
     }
     const [from, to] = [0, 1].map(() => (prng.chance(0.3) ? prng.pick(SORT_KEYS) : undefined));
-    const [partition, limit] = [prng.pick(["a", 7])!, prng.pick([2, 100])!];
+    const [partition, limit] = [prng.pick(["a", "7"])!, prng.pick([2, 100])!];
     return { kind: "query", table: "chat", partition, from, to, isReverse: prng.chance(0.5), limit, isEventual };
   }
 

@@ -120,7 +120,7 @@ function compare(a: KeyPart, b: KeyPart): number {
 function holds({ condition = [], version }: ItemWrite, found: ModelItem | undefined): boolean {
   if (version !== undefined && version !== (found?.version ?? 0)) return false;
   if (typeof condition === "string") return (condition === "present") === (found !== undefined);
-  return condition.every((test) => passes(test, found?.item?.[test.attribute]));
+  return condition.every((test) => passes(test, valueAt(found?.item, test.attribute)));
 }
 
 function passes({ is, not, atLeast, atMost, exists }: AttributeTest, value: Json | undefined): boolean {
@@ -134,8 +134,25 @@ function passes({ is, not, atLeast, atMost, exists }: AttributeTest, value: Json
   );
 }
 
+/** The model knows paths with dots only, and no attribute that has a dot in its name. */
+function valueAt(item: Item | undefined, path: string): Json | undefined {
+  return path.split(".").reduce<Json | undefined>((value, name) => (value as Item | null | undefined)?.[name], item);
+}
+
+/** A copy with this value at the path; undefined removes the attribute. */
+function withValue(item: Item, [name, ...rest]: readonly string[], value: Json | undefined): Item {
+  const { [name!]: child, ...others } = item;
+  if (rest.length > 0) return child === undefined ? item : { ...item, [name!]: withValue(child as Item, rest, value) };
+  return value === undefined ? others : { ...item, [name!]: value };
+}
+
 function updated(before: Item, { change: { set = {}, add = {}, remove = [] } = {} }: ItemWrite): Item {
-  const item: Record<string, Json> = { ...before, ...set };
-  for (const [name, amount] of Object.entries(add)) item[name] = Number(item[name] ?? 0) + amount;
-  return Object.fromEntries(Object.entries(item).filter(([name]) => !remove.includes(name)));
+  // Rounding gives the decimal sum for the amounts of the simulator, which have few digits.
+  const sum = (path: string): number => Number((Number(valueAt(before, path) ?? 0) + add[path]!).toFixed(6));
+  const values = [
+    ...Object.entries(set),
+    ...Object.keys(add).map((path) => [path, sum(path)] as const),
+    ...remove.map((path) => [path, undefined] as const),
+  ];
+  return values.reduce((item, [path, value]) => withValue(item, path.split("."), value), before);
 }

@@ -1,0 +1,131 @@
+/**
+ * Keeps the keys of a table to one type, so that seat 12 and seat "12" cannot both be sold.
+ *
+ * A table may declare the types. Without a declaration, a key must have a type that some item of the table has. That is
+ * derived from the rows, so it needs no migration, and tables in which an earlier build has mixed types stay readable.
+ * The first row decides the usual case; only a wrong type or a mixed table costs a scan of the table's addresses.
+ */
+
+import { KEY_TYPES, addressOf, parseAddress, tablePrefix, typeIn } from "./address.ts";
+import type { Row } from "./entry.ts";
+import * as shapes from "./group-message.ts";
+import { Refused, quoted } from "./refused.ts";
+import type { RowView } from "./row-view.ts";
+import type { KeyPart, KeyType, TableSettings } from "./table-request.ts";
+
+/** For the partition key and the sort key. */
+export type DeclaredTypes = readonly (KeyType | undefined)[];
+
+export const keyNames = ({ partition, sort }: TableSettings): string[] =>
+  sort === undefined ? [partition] : [partition, sort];
+
+/** A row of its own: a leader of protocol 3 compares the text of the settings' row with each `setTable`. */
+export const typesAddress = (table: string): string => addressOf(KEY_TYPES, [table]);
+
+export function declaredTypes(table: string, view: RowView): DeclaredTypes {
+  const text = view.at(typesAddress(table))?.[1];
+  const declared = text === undefined ? undefined : shapes.parsed(shapes.keyTypes, text);
+  return [declared?.partitionType, declared?.sortType];
+}
+
+/** The same value in the other type: "12" for 12, and 12 for "12". Undefined for a string that is not a number's. */
+export function twinOf(part: KeyPart): KeyPart | undefined {
+  if (typeof part === "number") return String(part);
+  return Number.isFinite(Number(part)) && String(Number(part)) === part ? Number(part) : undefined;
+}
+
+/** Checks the keys of one request. */
+export class KeyChecker {
+  readonly #view: RowView;
+  /** The type that each part of a table's key has been found to allow, so that a request scans once for each. */
+  readonly #allowed = new Set<string>();
+
+  constructor(view: RowView) {
+    this.#view = view;
+  }
+
+  /** For every key and bound of a request. An undefined part is skipped. */
+  demandKnownTypes(table: string, settings: TableSettings, key: readonly (KeyPart | undefined)[]): void {
+    const declared = declaredTypes(table, this.#view);
+    for (const [place, part] of key.entries()) {
+      if (part === undefined || fits(part, declared[place])) continue;
+      const name = `${table} ${place} ${typeof part}`;
+      if (this.#allowed.has(name)) continue;
+      // Even against a declaration, what is stored stays reachable: a leader of protocol 3 may have written it.
+      const held = this.#heldType(table, place, typeof part) ?? declared[place];
+      if (held !== undefined && held !== typeof part) throw wrongType(table, settings, place, part, held);
+      this.#allowed.add(name);
+    }
+  }
+
+  /** For an item that the request creates. `rows` are all that the request writes. */
+  demandNewKey(table: string, settings: TableSettings, key: readonly KeyPart[], rows: readonly Row[]): void {
+    const declared = declaredTypes(table, this.#view);
+    const prefix = tablePrefix(table);
+    for (const [place, part] of key.entries()) {
+      const type = declared[place];
+      if (type !== undefined && !fits(part, type)) throw wrongType(table, settings, place, part, type);
+      if (typeof part === "number" && Math.abs(part) > Number.MAX_SAFE_INTEGER)
+        throw new Refused(
+          `The key attribute ${quoted(keyNames(settings)[place]!)} is ${part}. Beyond Number.MAX_SAFE_INTEGER, ` +
+            "different integers round to the same key. Use strings for such keys",
+        );
+      // The first items of a table set its types, so they must agree with each other.
+      const isOther = ([address]: Row): boolean => address.startsWith(prefix) && typeIn(address, place) !== typeof part;
+      if (type === undefined && rows.some(isOther) && this.#heldType(table, place, typeof part) === undefined)
+        throw new Refused(
+          `The transaction has both a number and a string for the key attribute ${quoted(keyNames(settings)[place]!)}`,
+        );
+    }
+    // A table that holds both types accepts both, but not the same key twice.
+    const [partitions = [], sorts = [undefined]] = key.map((part, place) =>
+      declared[place] === "mixed" ? [part] : [part, twinOf(part) ?? part],
+    );
+    for (const twin of partitions.flatMap((partition) => sorts.map((sort) => [partition, sort].slice(0, key.length)))) {
+      if (twin.every((part, place) => part === key[place])) continue;
+      const address = addressOf(table, twin as KeyPart[]);
+      if (typeof (rows.find((row) => row[0] === address) ?? this.#view.at(address))?.[1] === "string")
+        throw new Refused(
+          `The key ${JSON.stringify(key)} differs only in type from the key ${JSON.stringify(twin)} of another item ` +
+            `in the table "${table}"`,
+        );
+    }
+  }
+
+  /** `wanted` if some item has that type, otherwise the type of all items; undefined if the table is empty. */
+  #heldType(table: string, place: number, wanted: string): string | undefined {
+    let held: string | undefined;
+    for (const [address] of this.#view.within(tablePrefix(table)))
+      if ((held = typeIn(address, place)) === wanted) break;
+    return held;
+  }
+}
+
+/** The types after a `setTable` with these settings. A call that declares none leaves them as they are. */
+export function mergedTypes(table: string, settings: TableSettings, view: RowView): DeclaredTypes {
+  const wanted = [settings.partitionType, settings.sortType];
+  return declaredTypes(table, view).map((before, place) => {
+    const type = wanted[place];
+    if (type === undefined || type === before) return before;
+    const name = quoted(keyNames(settings)[place]!);
+    if (before !== undefined)
+      throw new Refused(`The table "${table}" exists with the type "${before}" for its key attribute ${name}`);
+    if (type === "mixed") return type;
+    for (const [address] of view.within(tablePrefix(table)))
+      if (typeIn(address, place) !== type)
+        throw new Refused(
+          `The key attribute ${name} cannot be declared a ${type}, because the table "${table}" has an item with ` +
+            `the key ${JSON.stringify(parseAddress(address).key)}. Delete or rewrite such items first`,
+        );
+    return type;
+  });
+}
+
+const fits = (part: KeyPart, type: KeyType | undefined): boolean => type === "mixed" || type === typeof part;
+
+function wrongType(table: string, settings: TableSettings, place: number, part: KeyPart, type: string): Refused {
+  return new Refused(
+    `The key attribute ${quoted(keyNames(settings)[place]!)} has the type ${type} in the table "${table}", but the ` +
+      `request has the ${typeof part} ${quoted(part)}`,
+  );
+}
