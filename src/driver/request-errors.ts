@@ -4,6 +4,7 @@ import { unreachable } from "../base/assert.ts";
 import {
   InvalidBucketError,
   NotReadyError,
+  OperationReusedError,
   OverloadedError,
   QuorumError,
   StorageError,
@@ -59,6 +60,8 @@ export function requestError(
       return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);
     case "overloaded":
       return new OverloadedError();
+    case "operation-reused":
+      return new OperationReusedError(what.kind === "put" ? what.write.operation : "");
     case "storage":
       return new StorageError(what.kind === "get" ? NOT_READ : NOT_TAKEN);
     default:

@@ -249,7 +249,7 @@ const report: fc.Arbitrary<RequestReport> = record({
 });
 
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
-  record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage") }),
+  record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage", "operation-reused") }),
   record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096) }),
 );
 

@@ -248,13 +248,26 @@ const report = struct<RequestReport>({
   elapsedMs: millis("the time elapsed"),
 });
 
-const failure = variant<RequestFailure, "code">("code", "the code of a failure", {
-  quorum: {},
-  "too-many-siblings": { siblings },
-  "not-ready": {},
-  overloaded: {},
-  storage: {},
+const FAILURES = { quorum: {}, "too-many-siblings": { siblings }, "not-ready": {}, overloaded: {}, storage: {} };
+type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" }>;
+const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);
+const newerFailure = variant<RequestFailure, "code">("code", "the code of a failure", {
+  ...FAILURES,
+  "operation-reused": {},
 });
+
+/**
+ * Form 4 adds "operation-reused". An older peer gets "too-many-siblings" in its place: it is the only other failure
+ * that says that nothing was written and that is not retried at another coordinator.
+ */
+const failure: Field<RequestFailure> = {
+  write(encoder, value, form, whole) {
+    if (form >= 4) newerFailure.write(encoder, value, form, whole);
+    else if (value.code !== "operation-reused") olderFailure.write(encoder, value, form, whole);
+    else olderFailure.write(encoder, { code: "too-many-siblings", siblings: 1 }, form, whole);
+  },
+  read: (decoder, form, whole) => (form >= 4 ? newerFailure : olderFailure).read(decoder, form, whole),
+};
 
 export const coordinateReply = message<CoordinateReply>("coordinate-reply", {
   request,

@@ -51,7 +51,7 @@ export type Origin =
   | { readonly kind: "nobody" };
 
 /** "moved": this node no longer stores the key. */
-export type Refusal = "storage" | "too-many-siblings" | "hints-full" | "moved";
+export type Refusal = "storage" | "too-many-siblings" | "operation-reused" | "hints-full" | "moved";
 
 /** What the replica reports to the mechanism that asked. */
 export type Completion =

@@ -54,6 +54,12 @@ export function isOperationId(text: string): text is OperationId {
 }
 
 /**
+ * Ends the operation ids that this project generates for exactly one write. The store does not look for an earlier
+ * use of such an id, which saves a read.
+ */
+export const SINGLE_USE = "51e0c0de";
+
+/**
  * How durably a write is stored.
  *
  *   buffered  in the node's memory, and on its disk a little later: a crash of the tab may lose it

@@ -621,7 +621,8 @@ export type RequestFailure =
   | { readonly code: "too-many-siblings"; readonly siblings: number }
   | { readonly code: "not-ready" }
   | { readonly code: "overloaded" }
-  | { readonly code: "storage" };
+  | { readonly code: "storage" }
+  | { readonly code: "operation-reused" };
 
 /** In the order of their bytes. `tables/group-message.ts` explains them. */
 export const TABLE_TOPICS = [

@@ -51,7 +51,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "replica-get-reply": [1, 3],
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3],
-  "coordinate-reply": [1, 2, 3],
+  "coordinate-reply": [1, 2, 3, 4],
   "transfer-request": [1],
   "transfer-page": [1],
   "release-request": [1],

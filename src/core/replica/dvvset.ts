@@ -154,11 +154,18 @@ function hasDot(sibling: Sibling, dot: Dot): boolean {
 }
 
 /**
- * Joins two copies of one operation under the given dots. Honest nodes never send different copies; if they do
- * differ, every node chooses the same one.
+ * Joins two copies of one operation under the given dots. If they differ, every node chooses the same one. Their values
+ * differ if a retry has a later deadline, or if a client has reused the id: an overwritten value must not win then.
  */
 function withDots(a: Sibling, b: Sibling | undefined, dots: readonly Dot[]): Sibling {
-  const chosen = b !== undefined && (b.checksum - a.checksum || b.at - a.at) < 0 ? b : a;
+  const overwritten = (copy: Sibling) => Number(!dots.some((dot) => hasDot(copy, dot)));
+  const order =
+    b === undefined
+      ? 0
+      : b.checksum === a.checksum
+        ? b.at - a.at
+        : overwritten(b) - overwritten(a) || b.checksum - a.checksum;
+  const chosen = order < 0 ? b! : a;
   return chosen.dots.length === dots.length && chosen.dots.every((dot, i) => compareDots(dot, dots[i]!) === 0)
     ? chosen
     : { ...chosen, dots };

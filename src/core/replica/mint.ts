@@ -9,6 +9,7 @@
  * actorToContinue} decides this; if it finds no actor, the node draws a fresh one.
  */
 
+import { isSameValue } from "./deadline.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks, update } from "./dvvset.ts";
 import type { StoredRecord } from "../protocol/effect.ts";
 import type { Actor, Millis } from "../protocol/identifiers.ts";
@@ -21,6 +22,15 @@ export interface Minted {
   readonly dot: Dot;
   /** Where the last write wins: by how much a replaced version is dated later than the new one. */
   readonly aheadMs: Millis;
+}
+
+/**
+ * Whether the key has a different write under the same operation id. Taking the put for a retry would acknowledge it
+ * without storing it. A put with `siblingsMax` 0 stores no value of its own: it only has the present one replicated.
+ */
+export function reusesOperation(all: DvvSet, { operation, value, siblingsMax }: ClientWrite): boolean {
+  const earlier = all.siblings.find((sibling) => sibling.operation === operation);
+  return earlier !== undefined && siblingsMax !== 0 && !isSameValue(earlier.value, value);
 }
 
 /**

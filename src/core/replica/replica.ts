@@ -26,7 +26,7 @@ import { CLOCK_ENTRIES_WARN, SIBLINGS_WARN } from "../protocol/identifiers.ts";
 import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import { isGone, memberOf } from "../membership/membership.ts";
 import type { ClientWrite, PutPurpose } from "../protocol/message.ts";
-import { actorToContinue, earlierMint, mint } from "./mint.ts";
+import { actorToContinue, earlierMint, mint, reusesOperation } from "./mint.ts";
 import type { Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
 import { BUFFER_MS, WriteBuffer } from "./write-buffer.ts";
@@ -520,6 +520,10 @@ export class Replica {
     }
     const before = at(state, place);
     const all = known(state);
+    if (reusesOperation(all, write)) {
+      this.#refuse(state.key, origin, "operation-reused");
+      return;
+    }
     const earlier = earlierMint(all, write);
     if (earlier !== undefined) {
       this.#env.complete({ kind: "minted", origin, key: state.key, set: all, dot: earlier.dot });

@@ -235,7 +235,9 @@ export class PutCoordinator {
           const failure: RequestFailure =
             completion.refusal === "too-many-siblings"
               ? { code: "too-many-siblings", siblings: completion.siblings }
-              : { code: completion.refusal === "moved" ? "not-ready" : "storage" };
+              : completion.refusal === "operation-reused"
+                ? { code: "operation-reused" }
+                : { code: completion.refusal === "moved" ? "not-ready" : "storage" };
           this.#fail(put, failure);
         } else this.#judge(put);
         break;

@@ -138,7 +138,8 @@ export class StatisticsRecorder {
     const operations = kind === "get" ? this.#gets : this.#puts;
     const minute = this.#minutes.at(this.#env.now);
     minute.requests++;
-    if (result.outcome === "failed") {
+    // A reused operation id is the caller's mistake, to which the cluster has given its answer.
+    if (result.outcome === "failed" && result.failure.code !== "operation-reused") {
       operations.failed[result.failure.code]++;
       if (result.failure.code === "too-many-siblings") minute.answered++;
       return operations;

@@ -150,7 +150,9 @@ export class StatisticsChecker {
     const asked = book.open.get(request);
     if (asked === undefined) return;
     book.open.delete(request);
-    const failure = result.outcome === "failed" ? result.failure.code : undefined;
+    const code = result.outcome === "failed" ? result.failure.code : undefined;
+    // The statistics count the refusal of a reused operation id as an answer.
+    const failure = code === "operation-reused" ? undefined : code;
     const atOnce = (event.kind === "client-get" || event.kind === "client-put") && event.request === request;
     const turnedAway = atOnce && (failure === "not-ready" || failure === "overloaded");
     book.told.push({

@@ -167,6 +167,14 @@ export const mutants = mutantsIn<Mutant>({
       find: "return own === undefined || !isGone(own);",
       replace: "return own === undefined || own.incarnation > 0;",
     },
+    "reused-operation-taken-for-retry": {
+      trap: "A write is acknowledged and stored nowhere.",
+      bug: "A put counts as a retry if the key has its operation id, whatever its value.",
+      caughtBy: ["scenario"],
+      scenario: "operation-reused",
+      find: "if (reusesOperation(all, write)) {",
+      replace: "if (reusesOperation(EMPTY, write)) {",
+    },
     "limit-of-siblings-blocks-repair": {
       trap: "Replicas never agree on a key with many siblings.",
       bug: "The limit for siblings also applies to records from peers.",

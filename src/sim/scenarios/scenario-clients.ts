@@ -166,7 +166,7 @@ export class ScenarioClients {
       history.byId.get(operation) ??
       this.#cluster.history.put(key, { operation, value, context: base?.context ?? [], seen: base?.seen });
     const write = {
-      value: put.value,
+      value,
       context: put.context,
       operation,
       at: this.#world.wallAt(node) + (this.#clocks.get(node) ?? 0),
