@@ -24,10 +24,12 @@ import {
   MILLIS,
   SIGNAL,
   TEXT,
+  isPlain,
   kind,
   oneOf,
   takeArgument,
   takeOptions,
+  warnIgnored,
 } from "./driver/arguments.ts";
 import { exactJson } from "./json.ts";
 
@@ -49,8 +51,49 @@ const REQUEST: Kinds<RequestOptions> = {
   expiresMs: kind(MILLIS.wanted, (given) => typeof given === "number" && given >= 0),
 };
 
-export function requestOptions(call: string, given: unknown): RequestOptions {
-  return takeOptions(call, given, REQUEST);
+/** Callers may pass the whole result of a read or a write as the options of the next write, for its `context`. */
+const REQUEST_OR_RESULT = {
+  ...REQUEST,
+  ...{ value: ANY, values: ANY, siblings: ANY, clock: ANY, expiresAt: ANY, report: ANY, reached: ANY, created: ANY },
+};
+
+/** For each call, an option of other requests that callers might expect to have an effect in it. */
+const WITHOUT_EFFECT = {
+  get: "expiresMs",
+  watch: "expiresMs",
+  put: undefined,
+  delete: "expiresMs",
+  create: "context",
+  update: "context",
+} as const;
+export type RequestCall = keyof typeof WITHOUT_EFFECT;
+
+/**
+ * Names by which other stores make a write conditional or let it expire. A write that went on without them would
+ * overwrite what it was meant to spare, or stay for ever.
+ */
+function isConditionOrExpiry(name: string): boolean {
+  return (
+    /^(if|unless|onlyif|cas|nx|xx|ex|px)$|^(condition|expect|expir|maxage|dryrun)|ttl$|^ttl/i.test(name) ||
+    /^if[A-Z]/.test(name)
+  );
+}
+
+/**
+ * For calls that an unknown option could turn into something else: a list with other entries, a restore that was meant
+ * as a dry run. They refuse all names but these, which callers share among calls and which only get a warning.
+ */
+export function isNotShared(name: string): boolean {
+  return !/^([pd]?[rw]|timeoutMs|partTimeoutMs|signal|onProgress|force|incomplete|existing|deleted|into)$/.test(name);
+}
+
+export function requestOptions(call: RequestCall, given: unknown): RequestOptions {
+  const kinds = isPlain(given) && "report" in given && "context" in given ? REQUEST_OR_RESULT : REQUEST;
+  const isRead = call === "get" || call === "watch";
+  const options = takeOptions<RequestOptions>(call, given, kinds, undefined, isRead ? "warned" : isConditionOrExpiry);
+  const idle = WITHOUT_EFFECT[call];
+  if (idle !== undefined && options[idle] !== undefined) warnIgnored(call, idle);
+  return options;
 }
 
 const GATHERING = { w: ANY, partTimeoutMs: MILLIS, signal: SIGNAL, onProgress: FUNCTION };
@@ -89,12 +132,17 @@ const BUCKET: Kinds<BucketOptions<unknown>> = {
 const STRICT = { conflicts: "throw", overwrites: "nothing", offline: "fail", keys: "exact" } as const;
 const FRIENDLY = { conflicts: "newest", overwrites: "seen", offline: "keep", keys: "composed" } as const;
 
-type ChosenOptions<Value> = BucketOptions<Value> & Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>>;
+export type ChosenOptions<Value> = BucketOptions<Value> &
+  Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>> & {
+    /** Whether a delete without a context reads the key first. Only an explicit `overwrites: "nothing"` prevents it. */
+    readonly deletesAll: boolean;
+  };
 
 export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
-  const options = takeOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET);
+  const options = takeOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isConditionOrExpiry);
   const { codec } = options;
-  return codec === undefined ? { codec: exactJson(), ...FRIENDLY, ...options } : { ...STRICT, ...options, codec };
+  const deletesAll = options.overwrites !== "nothing";
+  return { ...(codec === undefined ? FRIENDLY : STRICT), ...options, codec: codec ?? exactJson(), deletesAll };
 }
 
 /** The node checks the numbers and the policy. */
@@ -120,14 +168,18 @@ const LIST_MAX = 10_000;
 const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
   prefix: TEXT,
   after: TEXT,
+  reverse: FLAG,
   limit: kind(`a whole number from 1 to ${LIST_MAX}`, (given) => {
     return typeof given === "number" && Number.isInteger(given) && given >= 1 && given <= LIST_MAX;
   }),
   signal: SIGNAL,
 };
 
-export function listOptions(call: string, given: unknown): ListOptions & { readonly signal?: AbortSignal } {
-  return { limit: LIST_MAX, ...takeOptions(call, given, LIST, "Nothing is listed.") };
+export function listOptions(call: "list" | "live", given: unknown): ListOptions & { readonly signal?: AbortSignal } {
+  const options = takeOptions(call, given, LIST, "Nothing is listed.", isNotShared);
+  if (call === "live" && options.signal !== undefined)
+    warnIgnored(call, "signal", "Call the function that `subscribe` returns to stop.");
+  return { limit: LIST_MAX, ...options };
 }
 
 const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {

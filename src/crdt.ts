@@ -6,7 +6,8 @@
 import type { BucketOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import { TabringError } from "./base/errors.ts";
-import { InvalidArgumentError, kind, takeArgument } from "./driver/arguments.ts";
+import { InvalidArgumentError, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
+import { CHANGE_INTENT } from "./extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
 import { OwnActors } from "./reconcile/own-actors.ts";
@@ -106,6 +107,7 @@ const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8
  * ```
  */
 export function counter(): BucketOptions<Counter> {
+  takeNoOptions("counter", arguments[0]);
   return optionsOf(COUNTERS);
 }
 
@@ -121,7 +123,7 @@ export function counter(): BucketOptions<Counter> {
  */
 export function add(by: number): (count: Counter | undefined) => Counter {
   takeArgument("The argument of add", by, WHOLE, `${NOTHING} Count fractions in a smaller unit, such as cents.`);
-  return changeOf(COUNTERS, (shares) => {
+  return changeOf(COUNTERS, ["add", by], (shares) => {
     const next = counters.added(shares, by, actors);
     if (next !== undefined) return next;
     throw new InvalidArgumentError(`Adding ${by} makes the counter too large to be exact. ${NOTHING} Use a new key.`);
@@ -141,6 +143,7 @@ export function add(by: number): (count: Counter | undefined) => Counter {
  * ```
  */
 export function setOf<Item extends string | number>(): BucketOptions<ReadonlySet<Item>> {
+  takeNoOptions("setOf", arguments[0]);
   return optionsOf(SETS) as unknown as BucketOptions<ReadonlySet<Item>>;
 }
 
@@ -156,7 +159,7 @@ export function setOf<Item extends string | number>(): BucketOptions<ReadonlySet
  */
 export function including<Item extends string | number>(...items: Item[]): SetChange<Item> {
   for (const item of items) takeArgument("An argument of including", item, ITEM, NOTHING);
-  return changeOf(SETS, (set) => sets.included(set, items, actors)) as SetChange<Item>;
+  return changeOf(SETS, ["including", ...items], (set) => sets.included(set, items, actors)) as SetChange<Item>;
 }
 
 /**
@@ -171,7 +174,7 @@ export function including<Item extends string | number>(...items: Item[]): SetCh
  */
 export function excluding<Item extends string | number>(...items: Item[]): SetChange<Item> {
   for (const item of items) takeArgument("An argument of excluding", item, ITEM, NOTHING);
-  return changeOf(SETS, (set) => sets.excluded(set, items)) as SetChange<Item>;
+  return changeOf(SETS, ["excluding", ...items], (set) => sets.excluded(set, items)) as SetChange<Item>;
 }
 
 function optionsOf<Value extends object, History>(type: Mergeable<Value, History>): BucketOptions<Value> {
@@ -193,8 +196,15 @@ function optionsOf<Value extends object, History>(type: Mergeable<Value, History
   };
 }
 
-function changeOf<Value extends object, History>(type: Mergeable<Value, History>, change: (old: History) => History) {
-  return (value: Value | undefined) => valueOf(type, change(value === undefined ? type.empty : historyOf(type, value)));
+/** `intent` says what the change does, so that `update` can tell a retry from another change with the same id. */
+function changeOf<Value extends object, History>(
+  type: Mergeable<Value, History>,
+  intent: readonly sets.SetItem[],
+  change: (old: History) => History,
+) {
+  const apply = (value: Value | undefined) =>
+    valueOf(type, change(value === undefined ? type.empty : historyOf(type, value)));
+  return Object.assign(apply, { [CHANGE_INTENT]: intent });
 }
 
 function valueOf<Value extends object, History>(type: Mergeable<Value, History>, history: History): Value {

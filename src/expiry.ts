@@ -1,49 +1,36 @@
-/**
- * Values that expire. The deadline is stored behind the value, so nodes, archives and older builds carry it without
- * knowing of it. It consists of JSON's four kinds of white space: an older build still reads a JSON value.
- *
- * Format: the value, MARK, then the deadline in milliseconds since 1970 as DIGITS digits of base 4.
- */
+/** Values that expire, as readers see them. `core/replica/deadline.ts` has the stored format. */
 
-import { bytesEqual } from "./base/bytes.ts";
+import type { ReadSibling } from "./api.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
+import { NEVER, deadlineOf, withDeadline, withoutDeadline } from "./core/replica/deadline.ts";
 import type { Sibling } from "./core/replica/dvvset.ts";
 
-const SPACES = [0x20, 0x09, 0x0a, 0x0d];
-const spaces = (digits: string): Uint8Array => Uint8Array.from(digits, (digit) => SPACES[Number(digit)]!);
-const MARK = spaces("3120331021301132030121330210312213003213");
-const DIGITS = 24;
-const TRAILER_BYTES = MARK.length + DIGITS;
-const NEVER = 4 ** DIGITS - 1;
+export { deadlineOf, withDeadline };
 
-/** The bytes to store. A value that happens to end like a deadline gets a real one that never comes. */
-export function withDeadline(value: Uint8Array, deadline: Millis | undefined): Uint8Array {
-  if (deadline === undefined && deadlineOf(value) === undefined) return value;
-  const digits = Math.min(Math.ceil(deadline ?? NEVER), NEVER).toString(4);
-  const stored = new Uint8Array(value.length + TRAILER_BYTES);
-  stored.set(value);
-  stored.set(MARK, value.length);
-  stored.set(spaces(digits.padStart(DIGITS, "0")), value.length + MARK.length);
-  return stored;
+/** To spread into a result: `expiresAt`, or nothing for a value that never expires. */
+export function expiring(deadline: Millis | undefined): { readonly expiresAt?: Millis } {
+  return deadline === undefined || deadline >= NEVER ? {} : { expiresAt: Math.ceil(deadline) };
 }
 
-export function deadlineOf(stored: Uint8Array | null): Millis | undefined {
-  if (stored === null || stored.at(-TRAILER_BYTES) !== MARK[0]) return undefined;
-  if (!bytesEqual(stored.subarray(-TRAILER_BYTES, -DIGITS), MARK)) return undefined;
-  const digits = Array.from(stored.subarray(-DIGITS), (byte) => SPACES.indexOf(byte));
-  return digits.includes(-1) ? undefined : Number.parseInt(digits.join(""), 4);
+/** The time when the last of these versions expires; nothing if one of them never does, or if there are none. */
+export function expiryOf(versions: readonly Pick<ReadSibling, "expiresAt">[]): { readonly expiresAt?: Millis } {
+  return versions.length === 0 ? {} : expiring(Math.max(...versions.map(({ expiresAt }) => expiresAt ?? NEVER)));
 }
 
-/** A stored version as callers see it at this time: without its deadline, or as a tombstone once that has passed. */
-export function readableAt(wall: Millis, sibling: Sibling): Sibling {
+/** A stored version as callers see it at this time: its deadline apart from its value, or a tombstone after it. */
+export function readableAt(wall: Millis, sibling: Sibling): ReadSibling {
   const deadline = deadlineOf(sibling.value);
   if (deadline === undefined) return sibling;
-  if (deadline <= wall) return { ...sibling, value: null, checksum: 0 };
-  return { ...sibling, value: sibling.value!.slice(0, -TRAILER_BYTES) };
+  if (deadline <= wall) return { ...sibling, value: null, checksum: 0, expiresAt: deadline };
+  return { ...sibling, value: withoutDeadline(sibling.value!).slice(), ...expiring(deadline) };
+}
+
+/** Whether a stored version is a value that has not expired. */
+export function isLiveAt(wall: Millis, { value }: Sibling): boolean {
+  return value !== null && (deadlineOf(value) ?? Infinity) > wall;
 }
 
 /** Whether the key has values, and all of them have expired. */
 export function hasExpired(wall: Millis, siblings: readonly Sibling[]): boolean {
-  const values = siblings.filter(({ value }) => value !== null);
-  return values.length > 0 && values.every(({ value }) => (deadlineOf(value) ?? Infinity) <= wall);
+  return siblings.some(({ value }) => value !== null) && !siblings.some((sibling) => isLiveAt(wall, sibling));
 }

@@ -9,6 +9,9 @@ import { InvalidArgumentError, wordsFor } from "./driver/invalid-argument.ts";
 /** Registered, because the store may come from another bundle than the entry point. */
 export const EXTENSION_HOST = Symbol.for("tabring.extension-host");
 
+/** The property by which a change for `update` says what it does, as a list of texts and numbers. */
+export const CHANGE_INTENT = Symbol.for("tabring.change-intent");
+
 export interface ExtensionHost {
   now(): Millis;
   after(ms: Millis, callback: () => void): () => void;

@@ -4,7 +4,7 @@
  */
 
 import type { Codec } from "./api.ts";
-import { InvalidArgumentError, wordsFor } from "./driver/invalid-argument.ts";
+import { InvalidArgumentError, takeNoOptions, wordsFor } from "./driver/invalid-argument.ts";
 
 /**
  * Stores values as JSON text in UTF-8. Decoding throws a SyntaxError if the bytes are not valid JSON. Encoding
@@ -15,6 +15,7 @@ import { InvalidArgumentError, wordsFor } from "./driver/invalid-argument.ts";
  * ```
  */
 export function json<Value>(): Codec<Value> {
+  takeNoOptions("json", arguments[0]);
   return { encode: (value) => encode(value), decode: (bytes) => decode(bytes) as Value };
 }
 

@@ -5,7 +5,7 @@
  */
 
 import type { Live } from "./api.ts";
-import { FUNCTION, takeArgument } from "./driver/arguments.ts";
+import { FUNCTION, takeArgument, takeNoOptions } from "./driver/arguments.ts";
 import { callAside } from "./driver/request-errors.ts";
 
 /** Reports an error that no caller waits for, as the platform reports the error of an event listener. */
@@ -45,14 +45,15 @@ export class LiveSource<Value> implements Live<Value> {
   }
 
   /** Bound, because frameworks call it alone. */
-  readonly subscribe = (listener: (value: Value) => void): (() => void) => {
+  readonly subscribe = (listener: (value: Value) => void, options?: unknown): (() => void) => {
+    takeNoOptions("subscribe", options);
     takeArgument("The listener of subscribe", listener, FUNCTION, "No listener was added.");
     return this.#add(listener, () => undefined);
   };
 
-  /** Tells all listeners if the value or the state is another one. */
-  set(value: Value, state: Live<Value>["state"] = "live"): void {
-    this.#isUntold ||= !Object.is(value, this.#current) || state !== this.#state;
+  /** Tells all listeners if the value or the state is another one, or if something else about it `hasChanged`. */
+  set(value: Value, state: Live<Value>["state"] = "live", hasChanged = false): void {
+    this.#isUntold ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;
     this.#current = value;
     this.#state = state;
     if (!this.#isRefreshing) this.#tell();

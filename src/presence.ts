@@ -9,7 +9,7 @@
 import type { Channel, Live, Store } from "./api.ts";
 import { CHANNEL_BYTES_MAX } from "./base/limits.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
-import { isPlain, kind, takeArgument } from "./driver/arguments.ts";
+import { isPlain, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
 import { type ExtensionHost, extensionHost } from "./extension-host.ts";
 import { exactJson } from "./json.ts";
 import { LiveSource } from "./live.ts";
@@ -84,6 +84,7 @@ interface Told {
  * ```
  */
 export function presence<State extends object>(store: Store, state: State, room = ""): Presence<State> {
+  takeNoOptions("presence", arguments[3]);
   const host = extensionHost(store, "presence");
   return new Room(store, host, copyOf(state), takeArgument("The room", room, ROOM, NOTHING));
 }

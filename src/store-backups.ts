@@ -1,7 +1,7 @@
 /** The calls for export, restore and rewind. They check the arguments; `archive.ts` and `rewind.ts` do the work. */
 
 import type { RewindOptions, Store } from "./api.ts";
-import { EXPORT, RESTORE, REWIND, STOPPABLE } from "./call-options.ts";
+import { EXPORT, RESTORE, REWIND, STOPPABLE, isNotShared } from "./call-options.ts";
 import { NUMBER, TEXT, takeArgument, takeOptions } from "./driver/arguments.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum } from "./driver/request.ts";
@@ -16,7 +16,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
     const nothing = "Nothing was changed.";
-    const options = takeOptions<RewindOptions>(call, given, REWIND, nothing);
+    const options = takeOptions<RewindOptions>(call, given, REWIND, nothing, isNotShared);
     checkQuorum("w", options.w, host.n());
     host.demandOpen();
     const moment = at instanceof Date ? at.getTime() : at;
@@ -28,7 +28,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
   };
   return {
     export(given) {
-      const options = takeOptions("export", given, EXPORT, "Nothing was exported.");
+      const options = takeOptions("export", given, EXPORT, "Nothing was exported.", isNotShared);
       checkQuorum("w", options.w, host.n());
       host.demandOpen();
       return (async function* () {
@@ -40,7 +40,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
       return (await archives()).verifyArchive(source, signal);
     },
     async restore(source, given) {
-      const options = takeOptions("restore", given, RESTORE, "Nothing was restored.");
+      const options = takeOptions("restore", given, RESTORE, "Nothing was restored.", isNotShared);
       checkQuorum("w", options.w, host.n());
       host.demandOpen();
       return (await archives()).restoreArchive(host, source, options);

@@ -10,7 +10,7 @@ import { CHANNEL_BYTES_MAX } from "./base/limits.ts";
 import { TokenBucket } from "./base/token-bucket.ts";
 import type { Note } from "./core/protocol/effect.ts";
 import { MEMBERS_MAX, type NodeId } from "./core/protocol/identifiers.ts";
-import { FUNCTION, kind, takeArgument } from "./driver/arguments.ts";
+import { FUNCTION, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
 import type { ExtensionHost } from "./extension-host.ts";
 import { exactJson } from "./json.ts";
 import { Listeners } from "./listeners.ts";
@@ -79,7 +79,8 @@ export class StoreChannels {
           );
         this.#host.driver().post({ channel, text, to });
       },
-      on: (listener) => {
+      on: (listener, options?: unknown) => {
+        takeNoOptions("the `on` of a channel", options);
         takeArgument("The listener of a channel", listener, FUNCTION, "No listener was added.");
         return this.#messages.add(
           channel,

@@ -8,7 +8,7 @@ import { plainCopy } from "./base/plain-copy.ts";
 import { TabringError } from "./base/errors.ts";
 import type { Millis, NodeId } from "./core/protocol/identifiers.ts";
 import type { Message } from "./core/protocol/message.ts";
-import { FLAG, OBJECT, TEXT, TEXTS, oneOf, takeArgument } from "./driver/arguments.ts";
+import { FLAG, OBJECT, TEXT, TEXTS, oneOf, takeArgument, warnIgnored } from "./driver/arguments.ts";
 import { FaultyStorage } from "./driver/faulty-storage.ts";
 import { CAUGHT_MAX, FaultyTransport } from "./driver/faulty-transport.ts";
 import type { FreezableInput } from "./driver/freezable-input.ts";
@@ -97,7 +97,13 @@ export class StoreFaults implements FaultControls {
   }
 
   catchNext(fault: MessageFault): void {
-    const { to, kind, how, byMs } = takeArgument<MessageFault>("The fault of a message", fault, OBJECT, UNCHANGED);
+    const { to, kind, how, byMs, ...others } = takeArgument<MessageFault>(
+      "The fault of a message",
+      fault,
+      OBJECT,
+      UNCHANGED,
+    );
+    for (const option of Object.keys(others)) warnIgnored("catchNext", option);
     takeArgument("The node that the message goes to", to, TEXT, UNCHANGED);
     takeArgument("The kind of the message", kind, TEXT, UNCHANGED);
     takeArgument("What becomes of the message", how, HOW, UNCHANGED);

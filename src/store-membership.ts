@@ -2,7 +2,7 @@
 
 import type { MembershipPlan, OperatorChange } from "./api.ts";
 import { plainCopy } from "./base/plain-copy.ts";
-import { FORCING, TIMED, operatorChange } from "./call-options.ts";
+import { FORCING, TIMED, isNotShared, operatorChange } from "./call-options.ts";
 import type { MembershipChange } from "./core/membership/membership-change.ts";
 import { NEWCOMER } from "./core/membership/membership-plan.ts";
 import { parametersFrom } from "./core/protocol/config.ts";
@@ -40,7 +40,7 @@ export class StoreMembership {
   async commit(plan: MembershipPlan, options?: { force?: boolean }): Promise<OperatorChange["kind"]> {
     const { planned, swaps } = takeArgument<MembershipPlan>("The plan to commit", plan, OBJECT, NOTHING_CHANGED);
     const change = operatorChange(plan.change);
-    const { force = false } = takeOptions("commit", options, FORCING, NOTHING_CHANGED);
+    const { force = false } = takeOptions("commit", options, FORCING, NOTHING_CHANGED, isNotShared);
     this.#host.demandOpen();
     if (change.kind === "join") throw new MembershipChangeError({ code: "unknown-node", node: NEWCOMER });
     await this.#change(
@@ -55,7 +55,7 @@ export class StoreMembership {
 
   async remove(node: string, options?: { force?: boolean }): Promise<void> {
     const change = operatorChange({ kind: "remove", node });
-    const { force = false } = takeOptions("remove", options, FORCING, NOTHING_CHANGED);
+    const { force = false } = takeOptions("remove", options, FORCING, NOTHING_CHANGED, isNotShared);
     this.#host.demandOpen();
     await this.#change(nodeChange(change as OperatorChange & { kind: "remove" }, undefined, force));
   }

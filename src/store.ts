@@ -34,24 +34,24 @@ import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
 import { makeBucket } from "./buckets/bucket.ts";
 import { bucketHost } from "./buckets/bucket-host.ts";
-import type { WriteTerms } from "./buckets/kept-requests.ts";
-import { CANARY, CLUSTER_STATISTICS, EVENT, SETTINGS, STOPPABLE, requestOptions } from "./call-options.ts";
+import type { WriteOptions, WriteTerms } from "./buckets/kept-requests.ts";
+import { CANARY, CLUSTER_STATISTICS, EVENT, SETTINGS, STOPPABLE, isNotShared, requestOptions } from "./call-options.ts";
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, RunningCanary, canaryFault, clientKey } from "./canary.ts";
 import { type BucketEntry, MERGE_MARK } from "./core/membership/buckets.ts";
 import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
-import type { NodeId, OperationId } from "./core/protocol/identifiers.ts";
+import type { Key, NodeId, OperationId } from "./core/protocol/identifiers.ts";
 import type { Dot, Sibling } from "./core/replica/dvvset.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
 import { Ring } from "./core/ring/ring.ts";
 import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/statistics/statistics.ts";
-import { FUNCTION, OBJECT, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { FUNCTION, OBJECT, takeArgument, takeNoOptions, takeOptions } from "./driver/arguments.ts";
 import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
-import { readableAt, withDeadline } from "./expiry.ts";
+import { expiryOf, readableAt, withDeadline } from "./expiry.ts";
 import { EXTENSION_HOST } from "./extension-host.ts";
 import { Founding } from "./founding.ts";
 import { Listeners } from "./listeners.ts";
@@ -122,7 +122,10 @@ export class TabringStore implements Store {
   readonly #buckets = bucketHost(
     this,
     this.#host,
-    (key, value, options, terms) => this.#put(key, value, options, clientKey, terms),
+    {
+      get: (key, options) => this.#get(clientKey(key), options),
+      put: (key, value, options, terms) => this.#put(clientKey(key), value, options, terms),
+    },
     this.#over.signal,
   );
   /** A bucket without options is one object, and so are its live values: pages ask for them while they draw. */
@@ -137,47 +140,43 @@ export class TabringStore implements Store {
     return plainCopy(this.#parts.invite ?? { cluster: this.#parts.cluster, secret: "", seeds: [] });
   }
 
-  get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult> {
-    return this.#get(key, options);
+  async get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult> {
+    return this.#get(clientKey(key), requestOptions("get", options));
   }
 
-  async #get(key: string | Uint8Array, given?: GetOptions, parse = clientKey): Promise<GetResult> {
-    const parsed = parse(key);
-    const options = requestOptions("get", given);
+  async #get(key: Key, options: GetOptions): Promise<GetResult> {
     const quorum = {
       r: checkQuorum("r", options.r, this.#n()),
       pr: checkQuorum("pr", options.pr, this.#n()),
     };
     this.#demandOpen();
-    const { set, first, report } = await this.#driver.get(parsed, quorum, options.timeoutMs, options.signal);
-    const context = encodeContext({ key: parsed, clock: set.clock, first });
-    if (set.siblings.length > 1) this.#listeners.tell("siblings", { key: parsed, siblings: set.siblings.length });
-    this.#buckets.expired.onRead(parsed, set);
+    const { set, first, report } = await this.#driver.get(key, quorum, options.timeoutMs, options.signal);
+    const context = encodeContext({ key, clock: set.clock, first });
+    if (set.siblings.length > 1) this.#listeners.tell("siblings", { key, siblings: set.siblings.length });
+    this.#buckets.expired.onRead(key, set);
     // The node keeps using its record, so the caller gets a copy.
     const wall = this.#host.wall();
     const siblings = set.siblings.map((sibling) => readableAt(wall, copyOfSibling(sibling)));
     const clock = set.clock.map(copyOfDot);
-    const values = siblings.map(({ value }) => value).filter((value) => value !== null);
-    return { values, siblings, clock, context, report };
+    const live = siblings.filter(({ value }) => value !== null);
+    return { values: live.map(({ value }) => value!), siblings, clock, context, report, ...expiryOf(live) };
   }
 
   async put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult> {
-    return this.#put(key, takeValue(value), options);
+    const bytes = takeValue(value);
+    return this.#put(clientKey(key), bytes, { ...requestOptions("put", options), isCallersId: true });
   }
 
-  delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult> {
-    return this.#put(key, null, options);
+  async delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult> {
+    return this.#put(clientKey(key), null, { ...requestOptions("delete", options), isCallersId: true });
   }
 
   async #put(
-    key: string | Uint8Array,
+    key: Key,
     value: Uint8Array | null,
-    given?: PutOptions,
-    parse = clientKey,
-    terms: WriteTerms = { at: this.#host.wall() },
+    options: WriteOptions,
+    { at, siblingsMax }: WriteTerms = { at: this.#host.wall() },
   ): Promise<PutResult> {
-    const parsed = parse(key);
-    const options = requestOptions(value === null ? "delete" : "put", given);
     const w = checkQuorum("w", options.w, this.#n());
     const pw = checkQuorum("pw", options.pw, this.#n());
     const dw = checkQuorum("dw", options.dw, this.#n());
@@ -185,28 +184,20 @@ export class TabringStore implements Store {
       options.operation === undefined
         ? (toHex(this.#parts.random(16)) as OperationId)
         : parseOperation(options.operation);
-    const context = options.context === undefined ? undefined : decodeContext(parsed, options.context);
-    const deadline = options.expiresMs === undefined ? undefined : terms.at + options.expiresMs;
-    const stored = value && withDeadline(value, deadline);
+    const context = options.context === undefined ? undefined : decodeContext(key, options.context);
+    const deadline = options.expiresMs === undefined ? options.deadline : at + options.expiresMs;
+    const bytes = value && withDeadline(value, deadline);
+    const stored = bytes === value ? value : takeValue(bytes);
+    const { policy, timeoutMs, signal } = options;
+    const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };
     this.#demandOpen();
-    const { clock, siblings, report } = await this.#driver.put(
-      parsed,
-      {
-        value: stored === value ? value : takeValue(stored),
-        context: context?.clock ?? [],
-        operation,
-        at: terms.at,
-        siblingsMax: terms.siblingsMax,
-        w,
-        pw,
-        dw,
-        policy: options.policy,
-      },
-      context?.first,
-      options.timeoutMs,
-      options.signal,
+    const mayBeReused = options.operation !== undefined && options.isCallersId === true;
+    const { clock, siblings, report } = await this.#buckets.operations.send(
+      { key, write, prefer: context?.first, timeoutMs, signal },
+      mayBeReused,
+      (put) => this.#driver.put(key, write, put.prefer, put.timeoutMs, signal),
     );
-    return { context: encodeContext({ key: parsed, clock, first: report.coordinator }), siblings, report };
+    return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
   }
 
   bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
@@ -216,6 +207,7 @@ export class TabringStore implements Store {
   }
 
   channel<Message>(name: string): Channel<Message> {
+    takeNoOptions("channel", arguments[1]);
     return this.#channels.open(name);
   }
 
@@ -292,7 +284,7 @@ export class TabringStore implements Store {
   };
 
   async leave(options?: { signal?: AbortSignal }): Promise<void> {
-    const { signal } = takeOptions("leave", options, STOPPABLE, NOTHING_CHANGED);
+    const { signal } = takeOptions("leave", options, STOPPABLE, NOTHING_CHANGED, isNotShared);
     this.#demandOpen();
     signal?.throwIfAborted();
     await this.#membership.leave();
@@ -341,11 +333,11 @@ export class TabringStore implements Store {
     if (fault !== undefined) throw new InvalidClusterOptionsError(`${fault}. No canary was started.`);
     this.#demandOpen();
     if (this.#canary?.isStopped === false) return this.#canary;
-    const key = `${CANARY_BUCKET}/${this.#parts.node}`;
+    const key = parseKey(`${CANARY_BUCKET}/${this.#parts.node}`);
     this.#canary = new RunningCanary(
       {
-        get: () => this.#get(key, undefined, parseKey),
-        put: (value, context) => this.#put(key, value, { context }, parseKey),
+        get: () => this.#get(key, {}),
+        put: (value, context) => this.#put(key, value, { context }),
         answers: () => this.#driver.view !== undefined,
         clock: this.#parts.clock,
       },

@@ -8,6 +8,7 @@
  */
 
 import type { Context, GetResult, Live, Store } from "../../src/api.ts";
+import { SINGLE_USE } from "../../src/core/protocol/identifiers.ts";
 import { compareStrategies, type Comparison } from "../../src/reconcile/cart-comparison.ts";
 import { defaultCartStrategy, QUANTITY_MAX, type CartStrategy } from "../../src/reconcile/cart-names.ts";
 import {
@@ -200,7 +201,7 @@ export class CartState {
 
   async #change(cart: Cart, notice: Notice | undefined, bought: Change["bought"] = []): Promise<void> {
     try {
-      const version = { operation: randomHex(16), dots: [], atMs: Date.now(), bytes: encodeCart(cart) };
+      const version = { operation: randomHex(12) + SINGLE_USE, dots: [], atMs: Date.now(), bytes: encodeCart(cart) };
       const saving = this.#save(version, this.#context, bought);
       this.#show([{ ...version, cart, fault: undefined }]);
       this.notice = notice;

@@ -1,7 +1,7 @@
 /** Buckets: keys under one name, with one type of value and their own defaults. */
 
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
-import type { Entry, ListOptions, Live } from "./live.ts";
+import type { Entry, ListOptions, Live, LiveValue } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
 
 export type { BucketEntry, BucketPolicy };
@@ -41,10 +41,12 @@ export interface BucketOptions<Value> {
    */
   readonly conflicts?: "throw" | "newest";
   /**
-   * What a put or a delete without a `context` replaces.
+   * What a put without a `context` replaces.
    * - nothing: it stands beside what is there.
    * - seen: what this store has read, shown or written of the key. If that is nothing, it reads first. What nobody here
    *   has seen is never replaced.
+   *
+   * A delete without a `context` reads the key and removes all that it finds, unless you pass "nothing" yourself.
    */
   readonly overwrites?: "nothing" | "seen";
   /**
@@ -140,7 +142,8 @@ export interface Bucket<Value> {
    */
   put(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Deletes a key. Rejects like `put`.
+   * Deletes a key: all values that a read finds now or, with a `context`, those that its read has seen. Rejects like
+   * `get` and `put`.
    *
    * ```ts
    * await notes.delete("yesterday");
@@ -148,8 +151,9 @@ export interface Bucket<Value> {
    */
   delete(key: string, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Writes a first value, unless the key has one or was deleted; then `created` is false. All tabs may do so as they
-   * open: equal values count once, and any other write is shown before them. Rejects like `put`.
+   * Writes a first value, unless the key has one or was deleted; then `created` is false. A key that has expired
+   * can be created again. All tabs may call it as they open: equal values count once, and any other write is shown
+   * before them. Rejects like `put`.
    *
    * ```ts
    * await notes.create("welcome", "Tap here to write");
@@ -160,7 +164,8 @@ export interface Bucket<Value> {
    * Reads the value, passes it to `change` (undefined if there is none) and writes the result with the context of the
    * read. Changes of one key run one after another in all tabs of a browser. If another device wrote in between, and
    * `conflicts` is "newest", the change is made again on what it wrote. To count on many devices at once, use a
-   * counter. Rejects like `get` and `put`, and with what `change` throws.
+   * counter. The value keeps its deadline unless you pass `expiresMs`. Rejects like `get` and `put`, and with what
+   * `change` throws.
    *
    * ```ts
    * await store.bucket<number>("visits").update("today", (visits = 0) => visits + 1);
@@ -188,7 +193,7 @@ export interface Bucket<Value> {
    * notes.live("today").subscribe((text) => (document.title = text ?? "nothing yet"));
    * ```
    */
-  live(key: string): Live<Value | undefined>;
+  live(key: string): LiveValue<Value>;
   /**
    * All keys, or those that the options name, kept up to date and sorted by key. A value that cannot be decoded or
    * merged is left out, and its error is reported like an error of an event listener.

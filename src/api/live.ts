@@ -21,6 +21,12 @@ export interface Live<Value> extends AsyncIterable<Value> {
   readonly subscribe: (listener: (value: Value) => void) => () => void;
 }
 
+/** The value of one key, kept up to date; undefined while it has none. */
+export interface LiveValue<Value> extends Live<Value | undefined> {
+  /** When `current` expires, in milliseconds since 1970. Listeners are also called when only the deadline changes. */
+  readonly expiresAt: number | undefined;
+}
+
 /** One key of a bucket, in a list. */
 export interface Entry<Value> {
   readonly key: string;
@@ -29,13 +35,17 @@ export interface Entry<Value> {
   readonly at: number;
   /** Concurrent writes have left other values beside it; `get` returns them all. */
   readonly conflict: boolean;
+  /** When the value expires, in milliseconds since 1970; absent if it never does. */
+  readonly expiresAt?: number;
 }
 
 export interface ListOptions {
   /** Only keys that begin with this text. */
   readonly prefix?: string;
-  /** Only keys after this one, in the order of their code units: the last key of the page before. */
+  /** Only keys that follow this one in the order of the list: the last key of the page before. */
   readonly after?: string;
+  /** Lists the keys in descending order of their code units. By default the order is ascending. */
+  readonly reverse?: boolean;
   /** At most this many; 10,000 by default, which is also the most. */
   readonly limit?: number;
 }

@@ -51,23 +51,36 @@ export interface PutOptions {
   readonly signal?: AbortSignal;
   /**
    * Identifies this write: 32 hexadecimal digits, random by default. Retry a write with the same id, and the retry does
-   * not create a sibling.
+   * not create a sibling. A different write of the same key with this id rejects with an `OperationReusedError`. To
+   * find such a write, the store reads the key before it first uses the id.
    */
   readonly operation?: string;
   /**
-   * Reads leave the value out after so many milliseconds, by the wall clock of the reader, and then delete it. It holds
-   * for this write alone: the next one names its own time, or never expires.
+   * Reads leave the value out after so many milliseconds, by the wall clock of the reader, and then delete it. `update`
+   * keeps the key's deadline unless it is given this option; `Infinity` removes it. Any other write without the option
+   * never expires.
    */
   readonly expiresMs?: number;
   /** What becomes of concurrent writes. Defaults to the bucket's setting, otherwise to "siblings". */
   readonly policy?: "siblings" | "last-write-wins";
 }
 
+/** A version of a key as a read returns it. An expired version has the value null, like a delete. */
+export interface ReadSibling extends Sibling {
+  /** When the version expires or has expired, in milliseconds since 1970; absent if it never does. */
+  readonly expiresAt?: number;
+}
+
 export interface GetResult {
   /** The current values. Empty when the key was not found or is deleted; more than one when writes were concurrent. */
   readonly values: readonly Uint8Array[];
   /** The current versions with their dots and times, deleted ones included. */
-  readonly siblings: readonly Sibling[];
+  readonly siblings: readonly ReadSibling[];
+  /**
+   * When the value expires, in milliseconds since 1970; absent if there is none or it never does. Of several values,
+   * the last deadline counts, unless a bucket shows only the newest value.
+   */
+  readonly expiresAt?: number;
   /**
    * The version vector of the key: every dot that it has ever had. A dot that the vector covers and no sibling carries
    * belongs to an overwritten version.

@@ -10,6 +10,7 @@ import type { StoreHost } from "../store-parts.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-keys.ts";
 import type { RequestHost } from "./kept-requests.ts";
+import { OperationUses } from "./operation-uses.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { UnspreadWrites } from "./unspread-writes.ts";
 import type { MergeRules } from "./versions.ts";
@@ -22,6 +23,7 @@ export interface BucketHost extends RequestHost, MergeRules {
   readonly unspread: UnspreadWrites;
   readonly followed: FollowedPrefixes;
   readonly expired: ExpiredKeys;
+  readonly operations: OperationUses;
   /** How many copies a write asks for, however few nodes there are. */
   writersOf(key: Key, w: number | undefined): number;
   firstOwner(key: Key): NodeId;
@@ -30,6 +32,8 @@ export interface BucketHost extends RequestHost, MergeRules {
   below(bound: number): number;
   /** Runs `work` when all earlier work of this store on the key has ended, whether it succeeded or not. */
   inTurn<Result>(key: Key, work: () => Promise<Result>): Promise<Result>;
+  /** Whether work of `inTurn` on the key is under way. */
+  hasTurns(key: Key): boolean;
   /** Runs `work` while no other tab of this browser runs work on the key. */
   inTurnOfTabs<Result>(key: Key, work: () => Promise<Result>): Promise<Result>;
   /** Throws unless the store is open. */
@@ -37,13 +41,13 @@ export interface BucketHost extends RequestHost, MergeRules {
 }
 
 export function bucketHost(
-  store: Pick<Store, "get" | "preferenceList">,
+  store: Pick<Store, "preferenceList">,
   { parts, driver, wall, random, demandOpen }: StoreHost,
-  put: RequestHost["put"],
+  { get, put }: Pick<RequestHost, "get" | "put">,
   closed: AbortSignal,
 ): BucketHost {
   const requests: RequestHost = {
-    get: (key, options) => store.get(key, options),
+    get,
     put,
     self: () => parts().node,
     now: () => parts().clock.now(),
@@ -53,9 +57,17 @@ export function bucketHost(
   };
   const expired = new ExpiredKeys(requests);
   const turns = new Map<Key, Promise<unknown>>();
+  const firstOwner = (key: Key): NodeId =>
+    store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node;
   return {
     ...requests,
     demandOpen,
+    firstOwner,
+    operations: new OperationUses({
+      now: () => requests.now(),
+      firstOwner,
+      read: (key, timeoutMs, signal) => driver().get(key, undefined, timeoutMs, signal),
+    }),
     expired,
     seen: new SeenVersions(),
     // Any key's preference list names all nodes that store data.
@@ -71,8 +83,6 @@ export function bucketHost(
       const { view } = driver();
       return view === undefined ? (w ?? 1) : writersOf(view, key, w);
     },
-    firstOwner: (key) =>
-      store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node,
     newOperation: () => toHex(parts().random(16)),
     below: (bound) => random().below(bound),
     async inTurn(key, work) {
@@ -84,6 +94,7 @@ export function bucketHost(
         if (turns.get(key) === turn) turns.delete(key);
       }
     },
+    hasTurns: (key) => turns.has(key),
     inTurnOfTabs: (key, work) => parts().inTurnOfTabs?.(`tabring/${parts().cluster}/update/${key}`, work) ?? work(),
     policyOf: (bucket) => bucketNamed(driver().view?.buckets ?? [], bucket)?.properties.policy,
     mergeNamed(merge) {

@@ -1,9 +1,11 @@
 /** Lists and live values of one bucket, made of the keys that its store follows (`followed-keys.ts`). */
 
-import type { BucketOptions, Entry, ListOptions, Live } from "../api.ts";
+import type { BucketOptions, Entry, ListOptions, Live, LiveValue } from "../api.ts";
 import { IncompleteListError } from "../base/errors.ts";
 import { listOptions } from "../call-options.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
+import { takeNoOptions } from "../driver/arguments.ts";
+import { expiring } from "../expiry.ts";
 import { LiveSource, reportAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { FollowedKeys, Shown } from "./followed-keys.ts";
@@ -51,27 +53,33 @@ export class BucketLists<Value> {
     }
   }
 
-  live(given: unknown): Live<unknown> {
+  live(given: unknown, further: unknown): Live<unknown> {
+    // `keys.map(bucket.live)` passes a number here, which is not taken for options.
+    takeNoOptions("live", further);
     if (typeof given === "string" || typeof given === "number")
       return this.#live.of(`key ${given}`, () => this.#liveValue(given));
     const options = listOptions("live", given);
-    const { prefix = "", after, limit } = options;
-    return this.#live.of(JSON.stringify([prefix, after, limit]), () => this.#liveList(options));
+    const { prefix = "", after, limit, reverse = false } = options;
+    return this.#live.of(JSON.stringify([prefix, after, limit, reverse]), () => this.#liveList(options));
   }
 
-  #liveValue(given: string | number): Live<Value | undefined> {
+  #liveValue(given: string | number): LiveValue<Value> {
     const forms = formsOf(this.#name, given, this.#options.keys);
+    let entry: Entry<Value> | undefined;
     const source: LiveSource<Value | undefined> = new LiveSource<Value | undefined>(undefined, "loading", () => {
       const show = (): void => {
-        const shown = key.shown();
-        source.set(shown && this.#liveEntry(shown)?.value, key.state());
+        const [shown, before] = [key.shown(), entry];
+        entry = shown && this.#liveEntry(shown);
+        source.set(entry?.value, key.state(), entry?.expiresAt !== before?.expiresAt);
         if (this.#host.closed.aborted) source.end();
       };
       const key = this.#host.followed.watchKey(forms, () => source.refresh(show));
       show();
       return key.stop;
     });
-    return source;
+    // Reading `current` brings `entry` up to date.
+    const get = () => (source.current === undefined ? undefined : entry?.expiresAt);
+    return Object.defineProperty(source, "expiresAt", { get }) as typeof source & LiveValue<Value>;
   }
 
   #liveList(options: ListOptions): Live<readonly Entry<Value>[]> {
@@ -107,10 +115,11 @@ export class BucketLists<Value> {
   }
 
   /** Those of the addresses that the list is about, in order. */
-  #wanted(addresses: Iterable<Key>, { prefix = "", after }: ListOptions): Key[] {
+  #wanted(addresses: Iterable<Key>, { prefix = "", after, reverse }: ListOptions): Key[] {
     const { all } = formsOf(this.#name, prefix, this.#options.keys);
-    const last = after === undefined ? "" : `${this.#name}/${after}`;
-    return [...addresses].filter((key) => key > last && all.some((form) => key.startsWith(form))).sort();
+    const isAfter = (key: Key) => after === undefined || precedes(`${this.#name}/${after}`, key, reverse);
+    const wanted = [...addresses].filter((key) => isAfter(key) && all.some((form) => key.startsWith(form))).sort();
+    return reverse === true ? wanted.reverse() : wanted;
   }
 
   #page(keys: FollowedKeys, options: ListOptions, entryOf: (shown: Shown) => Entry<Value> | undefined): Entry<Value>[] {
@@ -132,12 +141,12 @@ export class BucketLists<Value> {
     keys: FollowedKeys,
     options: ListOptions,
   ): Entry<Value>[] | undefined {
-    const { limit = Infinity } = options;
+    const { limit = Infinity, reverse } = options;
     const entries: Entry<Value>[] = [];
     let at = 0;
     for (const address of this.#wanted(changed, options)) {
       const key = address.slice(this.#name.length + 1);
-      while (at < before.length && before[at]!.key < key) entries.push(before[at++]!);
+      while (at < before.length && precedes(before[at]!.key, key, reverse)) entries.push(before[at++]!);
       // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
       if (entries.length >= limit) break;
       const shown = keys.shown.get(address);
@@ -164,10 +173,20 @@ export class BucketLists<Value> {
 
   /** Undefined if the key is deleted. */
   #read({ address, versions, clock }: Shown): Entry<Value> | undefined {
-    const { values, value } = this.#versions.read(address, versions);
+    const { values, value, expiresAt } = this.#versions.read(address, versions);
     if (this.#options.overwrites === "seen" && clock.length > 0) this.#host.seen.add(address, clock);
     if (value === undefined) return undefined;
     const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
-    return { key: address.slice(this.#name.length + 1), value, at, conflict: values.length > 1 };
+    return {
+      key: address.slice(this.#name.length + 1),
+      value,
+      at,
+      conflict: values.length > 1,
+      ...expiring(expiresAt),
+    };
   }
+}
+
+function precedes(a: string, b: string, reverse: boolean | undefined): boolean {
+  return reverse === true ? a > b : a < b;
 }

@@ -4,28 +4,21 @@
  */
 
 import type { Bucket, BucketOptions, BucketPutResult, Context, GetOptions, GetResult, PutOptions } from "../api.ts";
-import { toHex } from "../base/bytes.ts";
-import { QuorumError, TooManySiblingsError } from "../base/errors.ts";
-import { md5Of } from "../base/md5.ts";
-import { type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
-import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import { type Clock, descends } from "../core/replica/dvvset.ts";
+import { OperationReusedError, QuorumError, TooManySiblingsError } from "../base/errors.ts";
+import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { type Clock, descends, joinClocks } from "../core/replica/dvvset.ts";
 import { FUNCTION, TEXT, takeArgument } from "../driver/arguments.ts";
-import { parseOperation, takeValue } from "../driver/request.ts";
+import { takeValue } from "../driver/request.ts";
+import { expiring } from "../expiry.ts";
 import { decodeContext, encodeContext } from "../wire/context.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
-import { type Kept, keptGet, keptPut, pause } from "./kept-requests.ts";
+import { type Kept, keptGet, keptPut } from "./kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
-import { VersionReader, commonOperation, halfId } from "./versions.ts";
+import { type BucketSteps, type Write, create, update } from "./read-modify-write.ts";
+import { VersionReader } from "./versions.ts";
 import { watchKey } from "./watch.ts";
-
-/** How often a change is tried while other devices write in between. The last try may leave a conflict. */
-const CHANGES_MAX = 30;
-/** Devices wait for a random time before they try again: up to this long, times the number of tries. */
-const CHANGE_AGAIN_MS: Millis = 25;
-
-type Write = PutOptions & { readonly operation: string };
 
 /** See `Store.bucket`. */
 export function makeBucket<Value>(
@@ -35,7 +28,18 @@ export function makeBucket<Value>(
 ): Bucket<Value> {
   takeArgument("The bucket's name", name, TEXT, "Nothing was sent.");
   const options = bucketOptions(given);
-  const { codec, reconcile: _, conflicts: __, overwrites, offline, keys, r, pr, ...writeDefaults } = options;
+  const {
+    codec,
+    reconcile: _,
+    conflicts: __,
+    overwrites,
+    deletesAll,
+    offline,
+    keys,
+    r,
+    pr,
+    ...writeDefaults
+  } = options;
   const readDefaults = { ...(r !== undefined && { r }), ...(pr !== undefined && { pr }) };
   const versions = new VersionReader(host, name, options);
   const lists = new BucketLists(host, name, options, versions);
@@ -49,7 +53,8 @@ export function makeBucket<Value>(
   };
 
   const read = async (address: Key, asked: GetOptions) => {
-    const got = await look(address, asked);
+    // The bucket's deadline is that of the value that it shows, not that of all siblings.
+    const { expiresAt: _all, ...got } = await look(address, asked);
     if (overwrites === "seen") host.seen.add(address, clockOf(address, got.context));
     return { ...got, ...versions.read(address, got.siblings) };
   };
@@ -79,11 +84,32 @@ export function makeBucket<Value>(
     return encodeContext({ key: address, clock: host.seen.of(address)?.clock ?? [], first: host.self() });
   };
 
+  /**
+   * What a delete without a context replaces: all that a read finds now. A tombstone beside a value that this store has
+   * not seen would delete nothing for readers that merge values, or whose clocks date the value later.
+   */
+  const deleteContext = async (address: Key, asked: Write): Promise<Context> => {
+    // A retry must not remove what others have written since its first attempt.
+    const firstAttempt = host.operations.contextOf(address, asked.operation);
+    const got = firstAttempt === undefined ? await lookBeforeDelete(address, asked) : undefined;
+    const clock = firstAttempt ?? joinClocks(got?.clock ?? [], host.seen.of(address)?.clock ?? []);
+    return encodeContext({ key: address, clock, first: host.self() });
+  };
+
+  /** One replica is enough for this read: the quorum of the write decides whether the delete succeeds. */
+  const lookBeforeDelete = (address: Key, asked: GetOptions): Promise<GetResult | undefined> =>
+    lookBeforeWrite(address, asked).catch((error: unknown) => {
+      if (!(error instanceof QuorumError)) throw error;
+      // Under last-write-wins a delete needs no context.
+      return versions.lastWriteWins ? undefined : look(address, { ...asked, r: 1, pr: 0 });
+    });
+
   const write = async (address: Key, value: Uint8Array | null, asked: Write, siblingsMax?: number) => {
     const all = { ...writeDefaults, ...asked };
     const before = clockOf(address, all.context);
     const terms = { at: host.wall(), siblingsMax };
     let clock = before;
+    let isOwn = true;
     try {
       const result =
         offline === "keep"
@@ -94,8 +120,12 @@ export function makeBucket<Value>(
       const reached = result.reached && result.report.answered.length >= w;
       if (offline === "keep") host.unspread.set(address, reached ? undefined : { options: { ...all, w }, clock });
       return { ...result, reached };
+    } catch (error) {
+      // The version with this id is then another write, which this store has not seen.
+      isOwn = !(error instanceof OperationReusedError);
+      throw error;
     } finally {
-      if (overwrites === "seen") host.seen.add(address, clock, descends(before, clock) ? [all.operation] : []);
+      if (overwrites === "seen" && isOwn) host.seen.add(address, clock, descends(before, clock) ? [all.operation] : []);
     }
   };
 
@@ -113,10 +143,12 @@ export function makeBucket<Value>(
   const showing = async <Result extends BucketPutResult | undefined>(
     address: Key,
     value: Uint8Array | null,
-    { operation }: Write,
+    { operation, expiresMs, deadline }: Write,
     work: () => Promise<Result>,
   ): Promise<Result> => {
-    const ended = host.followed.writes(address, { value, operation, at: host.wall() });
+    const at = host.wall();
+    const expiry = expiring(expiresMs === undefined ? deadline : at + expiresMs);
+    const ended = host.followed.writes(address, { value, operation, at, ...expiry });
     let result: Result | undefined;
     try {
       return (result = await work());
@@ -126,12 +158,13 @@ export function makeBucket<Value>(
   };
 
   const put = (forms: KeyForms, value: Uint8Array | null, given: PutOptions): Promise<BucketPutResult> => {
-    const asked = { operation: host.newOperation(), ...given };
+    const asked = { operation: host.newOperation(), isCallersId: given.operation !== undefined, ...given };
     // The caller may change these bytes while the write waits for its turn.
     if (asked.context instanceof Uint8Array) asked.context = new Uint8Array(asked.context);
     const writeTo = async (address: Key) => {
-      if (asked.context !== undefined || overwrites === "nothing") return write(address, value, asked);
-      return write(address, value, { ...asked, context: await seenContext(address, asked) });
+      const findContext = value === null && deletesAll ? deleteContext : overwrites === "seen" && seenContext;
+      if (asked.context !== undefined || findContext === false) return write(address, value, asked);
+      return write(address, value, { ...asked, context: await findContext(address, asked) });
     };
     const { all, fresh } = forms;
     if (all.length > 1 && !isKnown(all[0]!))
@@ -140,43 +173,14 @@ export function makeBucket<Value>(
         return showing(address, value, asked, () => writeTo(address));
       });
     const work = () => writeTo(all[0]!);
-    return showing(all[0]!, value, asked, overwrites === "seen" ? () => host.inTurn(fresh, work) : work);
+    if (overwrites === "seen" || (value === null && deletesAll))
+      return showing(all[0]!, value, asked, () => host.inTurn(fresh, work));
+    // Other puts run side by side. But one that overtook a delete which is still reading would be removed by it.
+    const afterTurns = () => host.inTurn(fresh, () => Promise.resolve()).then(work);
+    return showing(all[0]!, value, asked, host.hasTurns(fresh) ? afterTurns : work);
   };
 
-  const update = async (address: Key, change: (value: Value | undefined) => Value, given: RequestOptions) => {
-    // A caller's retry may write other bytes than its first attempt, and two values must never share an operation id.
-    const family = given.operation === undefined ? undefined : halfId(parseOperation(given.operation));
-    for (let tries = 1; ; tries++) {
-      const got = await read(address, given);
-      const made = family === undefined ? undefined : got.siblings.find((one) => one.operation.startsWith(family));
-      if (made !== undefined) {
-        const result = await write(address, made.value, { ...given, operation: made.operation, context: undefined });
-        return { value: versions.read(address, [made]).value!, result };
-      }
-      const value = change(got.value);
-      const bytes = encode(value);
-      const operation = family === undefined ? host.newOperation() : family + halfId(got.clock, toHex(md5Of(bytes)));
-      const asked = { ...given, operation, context: got.context };
-      const make = versions.showsNewest && tries < CHANGES_MAX ? writeFirst : write;
-      const result = await showing(address, bytes, asked, () => make(address, bytes, asked));
-      if (result !== undefined) return { value, result };
-      await pause(host, host.below(tries * CHANGE_AGAIN_MS));
-    }
-  };
-
-  const create = async (address: Key, value: Uint8Array, given: RequestOptions) => {
-    let got = await look(address, given);
-    if (got.siblings.length === 0) {
-      const operation = commonOperation(address, toHex(md5Of(value)));
-      // Under last-write-wins it would replace what was written since the read.
-      const asked = { ...given, context: got.context, operation, policy: "siblings" } as const;
-      const result = await showing(address, value, asked, () => writeFirst(address, value, asked));
-      if (result !== undefined) return { ...result, created: true };
-      got = await look(address, given);
-    }
-    const { siblings, context, report, reached } = got;
-    return { context, siblings: siblings.length, report, reached, created: false };
-  };
+  const steps: BucketSteps<Value> = { host, versions, encode, look, read, write, writeFirst, showing };
 
   const get = async (forms: KeyForms, asked: GetOptions) =>
     read(forms.all.length === 1 ? forms.fresh : await addressOf(forms, asked, look), asked);
@@ -192,16 +196,16 @@ export function makeBucket<Value>(
     delete: async (key, given) => put(formsOf(name, key, keys), null, optionsOf("delete", given)),
     async create(key, value, given) {
       const [forms, bytes, asked] = [formsOf(name, key, keys), encode(value), optionsOf("create", given)];
-      return host.inTurn(forms.fresh, async () => create(await addressOf(forms, asked), bytes, asked));
+      return host.inTurn(forms.fresh, async () => create(steps, await addressOf(forms, asked), bytes, asked));
     },
     async update(key, change, given) {
       const [forms, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
       takeArgument("The change of update", change, FUNCTION, "Nothing was sent.");
-      const work = async () => update(await addressOf(forms, asked), change, asked);
+      const work = async () => update(steps, await addressOf(forms, asked), change, asked);
       return host.inTurn(forms.fresh, () => host.inTurnOfTabs(forms.fresh, work));
     },
     list: (given) => lists.list(given),
-    live: ((given) => lists.live(given)) as Bucket<Value>["live"],
+    live: ((given: unknown, further: unknown) => lists.live(given, further)) as Bucket<Value>["live"],
     async *watch(key, given) {
       const [forms, asked] = [formsOf(name, key, keys), optionsOf("watch", given)];
       yield* watchKey(host, forms, asked, () => get(forms, asked));
@@ -214,6 +218,6 @@ function clockOf(address: Key, context: Context | undefined): Clock {
 }
 
 /** `keys.map(bucket.get)` passes the index as the second argument. Treat it as no options. */
-function optionsOf(call: string, given: unknown): RequestOptions {
+function optionsOf(call: RequestCall, given: unknown): RequestOptions {
   return requestOptions(call, typeof given === "number" ? undefined : given);
 }

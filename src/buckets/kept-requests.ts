@@ -24,10 +24,19 @@ export interface WriteTerms {
   readonly siblingsMax?: number | undefined;
 }
 
+/** The checked options of a write, with what the store itself adds to them. */
+export interface WriteOptions extends PutOptions {
+  /** The time when the value expires, in place of `expiresMs`. */
+  readonly deadline?: Millis | undefined;
+  /** The caller has chosen `operation`, so it may have been used for a different write. */
+  readonly isCallersId?: boolean;
+}
+
+/** Its requests take options that are checked already. */
 export interface RequestHost {
   get(key: string, options: GetOptions): Promise<GetResult>;
   /** `value` is null for a delete. The store keeps these very bytes. */
-  put(key: string, value: Uint8Array | null, options: PutOptions, terms: WriteTerms): Promise<PutResult>;
+  put(key: string, value: Uint8Array | null, options: WriteOptions, terms: WriteTerms): Promise<PutResult>;
   self(): NodeId;
   now(): Millis;
   /** The wall clock, which dates writes. */
@@ -66,7 +75,7 @@ export function keptPut(
   host: RequestHost,
   key: Key,
   value: Uint8Array | null,
-  options: PutOptions,
+  options: WriteOptions,
   terms: WriteTerms,
 ): Promise<Kept<PutResult>> {
   return kept(host, options, async (timeoutMs, missed) => {

@@ -4,9 +4,9 @@
  * quorums and operation ids.
  */
 
-import { InvalidArgumentError, wordsFor } from "./invalid-argument.ts";
+import { InvalidArgumentError, takeNoOptions, warnIgnored, wordsFor } from "./invalid-argument.ts";
 
-export { InvalidArgumentError, wordsFor };
+export { InvalidArgumentError, takeNoOptions, warnIgnored, wordsFor };
 
 export interface Kind {
   readonly wanted: string;
@@ -75,16 +75,16 @@ export function takeArgument<Own>(what: string, given: unknown, kind: Kind, noth
 }
 
 /**
- * Returns the options of a call as a plain object of the store's own. Callers pass one object to several calls, or
- * pass the result of a read to the next write. So unknown names are ignored, unless they look like a misspelt
- * option. `others: "refused"` refuses all unknown names, for calls whose options last.
+ * Returns the options of a call as a plain object of the store's own. An unknown name is never ignored silently. If it
+ * looks like a misspelt option, it is refused. Otherwise `others` decides: the call is refused, or it goes on with a
+ * warning, because callers pass one object to several calls. A function says which names are refused.
  */
 export function takeOptions<Options extends object>(
   call: string,
   given: unknown,
   kinds: Kinds<Options>,
   nothing = "Nothing was sent.",
-  others: "refused" | "passed-over" = "passed-over",
+  others: "refused" | "warned" | ((name: string) => boolean) = "warned",
 ): Options {
   const taken: Record<string, unknown> = {};
   if (given === undefined || given === null) return taken as Options;
@@ -101,9 +101,10 @@ export function takeOptions<Options extends object>(
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(kinds, name) || (given[name] ?? undefined) === undefined) continue;
     const meant = closestTo(name, Object.keys(kinds));
-    if (meant === undefined && others === "passed-over") continue;
     const advice = meant === undefined ? `It has ${listOf(kinds)}.` : `Did you mean \`${meant}\`?`;
-    throw new InvalidArgumentError(`${call} has no option \`${name}\`. ${nothing} ${advice}`);
+    if (meant !== undefined || (typeof others === "function" ? others(name) : others === "refused"))
+      throw new InvalidArgumentError(`${call} has no option \`${name}\`. ${nothing} ${advice}`);
+    warnIgnored(call, name, advice);
   }
   return taken as Options;
 }

@@ -12,7 +12,7 @@ import type { Bucket, BucketPutResult, Context, Entry, Store } from "../api.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import { TabringError } from "../base/errors.ts";
 import { pause } from "../buckets/kept-requests.ts";
-import type { Millis } from "../core/protocol/identifiers.ts";
+import { type Millis, SINGLE_USE } from "../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../extension-host.ts";
 import { reportAside } from "../live.ts";
 
@@ -138,7 +138,7 @@ export class StoredDocument {
     const results: BucketPutResult[] = [];
     for (let part = 0; part < parts; part++) {
       const bytes = update.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
-      const options = { context, operation: this.#host.randomHex(16) };
+      const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
       results.push(await this.#insist(() => this.#bucket.put(`${this.#prefix}${id}/${part}/${parts}`, bytes, options)));
     }
     return { ...results[0]!, reached: results.every(({ reached }) => reached) };
