@@ -359,14 +359,15 @@ export interface Store extends AsyncDisposable {
   verifyArchive(source: ArchiveSource, options?: { signal?: AbortSignal }): Promise<ArchiveManifestInfo>;
   /**
    * Checks a whole archive and then writes its values with ordinary puts, into this or another cluster, under the same
-   * keys or in another bucket. Siblings are restored as siblings, with their original times. A deletion is restored
-   * only where it replaces something.
+   * keys or in another bucket. Siblings are restored as siblings, with their original times. Deleted keys come back,
+   * and keys that have another value keep it; `deleted` and `existing` change that. The report names the keys
+   * that were skipped, and why.
    *
    * Throws an `ArchiveError` before it writes anything, or the error of a put. Then run it again: a second run
    * completes the first and repeats nothing.
    *
    * ```ts
-   * const { written } = await store.restore(archive, { existing: "keep" });
+   * const { broughtBack, skipped } = await store.restore(archive);
    * ```
    */
   restore(source: ArchiveSource, options?: RestoreOptions): Promise<RestoreReport>;

@@ -139,8 +139,8 @@ test("in its own cluster an archive brings back replaced versions only with `rep
   await change("carts/4", "reconciled");
   await change("carts/3", "back again");
   for (const existing of ["keep", "beside"] as const) {
-    const report = await here.clock.during(store!.restore(archive, { existing }));
-    expect(report).toMatchObject({ written: 0, unchanged: 31 });
+    const report = await here.clock.during(store!.restore(archive, { existing, deleted: "keep" }));
+    expect(report).toMatchObject({ written: 0, unchanged: 27, kept: 4, keptBecause: { changed: 3, deleted: 1 } });
   }
   const replaced = await here.clock.during(store!.restore(archive, { existing: "replace" }));
   expect(replaced).toMatchObject({ written: 4, unchanged: 27 });

@@ -7,13 +7,15 @@
  *
  * A restore checks the whole archive and then writes it with ordinary puts, so it can be undone like any write.
  * The operation id of a put is made of archive, key and version, so a second run repeats nothing.
+ * `restored-key.ts` decides what becomes of each key.
  *
- * Limits: an export keeps PARTS_AHEAD parts in memory, with one page each; a restore keeps one partition.
+ * Limits: an export keeps PARTS_AHEAD parts in memory, with one page each; a restore keeps one partition, and
+ * names SKIPPED_MAX skipped keys.
  */
 
-import { bytesEqual, toHex } from "./base/bytes.ts";
+import { toHex } from "./base/bytes.ts";
 import { PartitionReader } from "./core/backup/partition-reader.ts";
-import { type DvvSet, type Sibling, covers, sync } from "./core/replica/dvvset.ts";
+import { type DvvSet, type Sibling, sync } from "./core/replica/dvvset.ts";
 import { CANARY_BUCKET, clientKey } from "./canary.ts";
 import {
   ArchiveError,
@@ -25,11 +27,19 @@ import {
 } from "./base/errors.ts";
 import type { Gathering } from "./core/backup/partition-read.ts";
 import type { Key, OperationId, Partition } from "./core/protocol/identifiers.ts";
-import type { ArchiveManifestInfo, ArchiveSource, ExportOptions, RestoreOptions, RestoreReport } from "./api.ts";
+import type {
+  ArchiveManifestInfo,
+  ArchiveSource,
+  ExportOptions,
+  RestoreOptions,
+  RestoreReport,
+  SkippedKey,
+} from "./api.ts";
 import { PROTOCOL_VERSION } from "./core/protocol/protocol-versions.ts";
 import { InvalidArgumentError, wordsFor } from "./driver/arguments.ts";
 import { isBytes } from "./driver/request.ts";
 import { callAside } from "./driver/request-errors.ts";
+import { planRestore } from "./restored-key.ts";
 import type { StoreHost } from "./store-parts.ts";
 import {
   type ArchivePiece,
@@ -40,6 +50,7 @@ import {
 } from "./wire/archive.ts";
 
 const PARTS_AHEAD = 4;
+const SKIPPED_MAX = 10_000;
 export const PART_TIMEOUT_MS = 30_000;
 export const WRITES_AT_ONCE = 16;
 /** How much of an archive in memory is copied at a time. */
@@ -186,7 +197,7 @@ export async function restoreArchive(
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   const verified = await verifyArchive(source, options.signal);
-  const { counts, restore } = restorerOf(host, verified, options);
+  const { counts, skipped, restore } = restorerOf(host, verified, options);
   const rename = renamer(options);
   // All entries of a key lie in one part. Merge them first: a later page may replace a version of an earlier one.
   let partition: Partition | undefined;
@@ -212,7 +223,7 @@ export async function restoreArchive(
     throw error instanceof ArchiveError ? new ChangedArchiveError(counts.written) : error;
   }
   await flush();
-  return { ...counts, archive: verified };
+  return { ...counts, skipped, archive: verified };
 }
 
 /**
@@ -253,57 +264,33 @@ function renamer({ bucket, into }: RestoreOptions): (key: Key) => string | undef
 
 /** Restores single records, and counts what becomes of them. */
 function restorerOf(host: StoreHost, archive: ArchiveManifestInfo, options: RestoreOptions) {
-  const { signal, existing = "keep", w } = options;
-  const counts = { keys: 0, written: 0, unchanged: 0, kept: 0, versions: 0 };
-  const count = (outcome: "written" | "unchanged" | "kept"): void => {
-    counts.keys++;
-    counts[outcome]++;
-    callAside(() => options.onProgress?.({ ...counts, of: archive.records }));
-  };
-  const restore = async (key: Key, target: Key, set: DvvSet): Promise<void> => {
-    const { set: there, first } = await host.driver().get(target, undefined, undefined, signal);
-    // A clock has a meaning only for its own key and its own cluster.
-    const knows = archive.cluster === host.parts().cluster && target === key && existing !== "replace";
-    // If the archive's clocks are valid here, a version keeps its operation id. Otherwise it gets a new one, which is
-    // the same in every run.
-    const operationOf = ({ operation }: Sibling): OperationId =>
-      knows ? operation : (restoredOperation(archive.id, target, operation) as OperationId);
-    // Write a deletion only if it replaces something.
-    const versions = set.siblings.filter(
-      ({ value }) => value !== null || ((knows || existing === "replace") && there.siblings.length > 0),
-    );
-    const own = new Map(versions.map((sibling) => [operationOf(sibling), sibling]));
-    const present = there.siblings.filter(({ operation }) => own.has(operation));
-    const missing = [...own].filter(
-      ([operation, { dots }]) =>
-        !present.some((sibling) => sibling.operation === operation) &&
-        !(knows && dots.every((dot) => covers(there.clock, dot))),
-    );
-    const foreign = there.siblings.length > present.length;
-    if (missing.length === 0 || (existing === "replace" && sameLiveValues(there, set))) return count("unchanged");
-    if (existing === "keep" && foreign) return count("kept");
-    // Versions that an earlier run has restored stay beside the ones that this run adds.
-    const replaced = present.length > 0 ? [] : there.clock;
-    const context = knows ? set.clock : existing === "replace" ? replaced : [];
-    for (const [operation, { value, at }] of missing) {
-      host.demandOpen();
-      await host.driver().put(target, { value, context, operation, at, w }, first, undefined, signal);
-      counts.versions++;
+  const { signal, w } = options;
+  const keptBecause = { changed: 0, deleted: 0, expired: 0 };
+  const counts = { keys: 0, written: 0, broughtBack: 0, unchanged: 0, kept: 0, keptBecause, versions: 0 };
+  const skipped: SkippedKey[] = [];
+  const restore = async (key: Key, target: Key, archived: DvvSet): Promise<void> => {
+    const { set: present, first } = await host.driver().get(target, undefined, undefined, signal);
+    const isSameKey = archive.cluster === host.parts().cluster && target === key;
+    const restoredId = ({ operation }: Sibling) => restoredOperation(archive.id, target, operation);
+    const plan = planRestore({ ...options, archived, present, wall: host.wall(), isSameKey, restoredId });
+    if ("versions" in plan) {
+      // All of them have the same context, so that none of them replaces another.
+      for (const { value, operation, at } of plan.versions) {
+        host.demandOpen();
+        const write = { value, context: plan.context, operation: operation as OperationId, at, w };
+        await host.driver().put(target, write, first, undefined, signal);
+        counts.versions++;
+      }
+      counts.written++;
+      if (plan.outcome === "brought-back") counts.broughtBack++;
+    } else if (plan.outcome === "unchanged") counts.unchanged++;
+    else {
+      counts.kept++;
+      keptBecause[plan.outcome]++;
+      if (skipped.length < SKIPPED_MAX) skipped.push({ key: target, reason: plan.outcome });
     }
-    count("written");
+    counts.keys++;
+    callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...keptBecause }, of: archive.records }));
   };
-  return { counts, restore };
-}
-
-/** Whether both records have the same values, in any order. */
-export function sameLiveValues(a: DvvSet, b: DvvSet): boolean {
-  const live = ({ siblings }: DvvSet) => siblings.flatMap(({ value }) => (value === null ? [] : [value]));
-  const left = live(b);
-  const mine = live(a);
-  if (mine.length !== left.length) return false;
-  return mine.every((value) => {
-    const at = left.findIndex((other) => bytesEqual(value, other));
-    if (at >= 0) left.splice(at, 1);
-    return at >= 0;
-  });
+  return { counts, skipped, restore };
 }

@@ -103,6 +103,7 @@ export const RESTORE: Kinds<RestoreOptions> = {
   bucket: TEXT,
   into: TEXT,
   existing: oneOf("keep", "beside", "replace"),
+  deleted: oneOf("restore", "keep"),
   w: ANY,
   signal: SIGNAL,
   onProgress: FUNCTION,

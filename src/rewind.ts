@@ -8,8 +8,9 @@
  * Limits: one partition of the bucket and its history in memory, and WRITES_AT_ONCE keys written at a time.
  */
 
-import { PART_TIMEOUT_MS, WRITES_AT_ONCE, atOnce, sameLiveValues } from "./archive.ts";
+import { PART_TIMEOUT_MS, WRITES_AT_ONCE, atOnce } from "./archive.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "./api.ts";
+import { compareAge, isExpiry } from "./buckets/versions.ts";
 import { PartitionReader } from "./core/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "./core/replica/dvvset.ts";
 import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "./base/errors.ts";
@@ -17,6 +18,8 @@ import { toHex } from "./base/bytes.ts";
 import type { Key, Millis, OperationId, Partition } from "./core/protocol/identifiers.ts";
 import { stateAt } from "./core/backup/point-in-time.ts";
 import { callAside } from "./driver/request-errors.ts";
+import { hasExpired, isLiveAt, readableAt } from "./expiry.ts";
+import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";
 import type { StoreHost } from "./store-parts.ts";
 
 interface Look {
@@ -38,14 +41,16 @@ export async function previewRewind(
   options: RewindOptions,
 ): Promise<RewindPreview> {
   const counts = { keys: 0, changed: 0, deleted: 0, broughtBack: 0, unchanged: 0, coveredFrom: 0 };
+  let expired = 0;
   for await (const { looks, coveredFrom } of looksOf(host, bucket, at, options)) {
     counts.coveredFrom = Math.max(counts.coveredFrom, coveredFrom);
     for (const look of looks) {
       counts.keys++;
-      counts[changeOf(look)]++;
+      counts[changeOf(host.wall(), look)]++;
+      if (hasExpiredSince(at, host.wall(), look.then)) expired++;
     }
   }
-  return counts;
+  return expired === 0 ? counts : { ...counts, expired };
 }
 
 export async function rewind(
@@ -67,23 +72,35 @@ export async function rewind(
   return { ...preview, written };
 }
 
-function changeOf({ then, now }: Look): "changed" | "deleted" | "broughtBack" | "unchanged" {
-  if (sameLiveValues(then, now)) return "unchanged";
-  const isLive = ({ siblings }: DvvSet) => siblings.some(({ value }) => value !== null);
-  return !isLive(then) ? "deleted" : isLive(now) ? "changed" : "broughtBack";
+function changeOf(wall: Millis, { then, now }: Look): "changed" | "deleted" | "broughtBack" | "unchanged" {
+  if (readsTheSame(wall, then, now)) return "unchanged";
+  if (liveValues(wall, then).length === 0) return "deleted";
+  return readsAsDeleted(wall, now) ? "broughtBack" : "changed";
+}
+
+/** The tombstone of an expired value has the time of that value, so it may be what the history has for the moment. */
+function hasExpiredSince(moment: Millis, wall: Millis, { siblings }: DvvSet): boolean {
+  if (hasExpired(moment, siblings)) return false;
+  return (
+    hasExpired(wall, siblings) || (siblings.length > 0 && siblings.every((one) => isExpiry(readableAt(wall, one))))
+  );
 }
 
 /** Reads the key again, because it may have been written since the first look. Returns whether it wrote something. */
 async function bringBack(host: StoreHost, { key, then }: Look, signal: AbortSignal | undefined): Promise<boolean> {
   const { set, first } = await host.driver().get(key, undefined, undefined, signal);
-  if (sameLiveValues(then, set)) return false;
-  const live = then.siblings.flatMap(({ value }) => (value === null ? [] : [value]));
+  const wall = host.wall();
+  if (readsTheSame(wall, then, set)) return false;
+  // A plain bucket shows the newest version. So versions keep their order, and a delete that hid them is written too.
+  const live = [...then.siblings].sort(compareAge).filter((sibling) => isLiveAt(wall, sibling));
+  const values = [...live.map(({ value }) => value), ...(readsAsDeleted(wall, then) ? [null] : [])];
+  let at = -Infinity;
   // All of them have the context of the same read, so that none of them replaces another.
-  for (const value of live.length === 0 ? [null] : live) {
+  for (const value of values) {
     host.demandOpen();
     const operation = toHex(host.parts().random(16)) as OperationId;
-    const write = { value, context: set.clock, operation, at: host.wall(), w: undefined };
-    await host.driver().put(key, write, first, undefined, signal);
+    at = Math.max(host.wall(), at + 1);
+    await host.driver().put(key, { value, context: set.clock, operation, at, w: undefined }, first, undefined, signal);
   }
   return true;
 }

@@ -66,10 +66,30 @@ export interface RestoreOptions {
    * Values that an earlier restore of the same archive has written do not count as present.
    */
   readonly existing?: "keep" | "beside" | "replace";
+  /**
+   * What to do when the archive has a value for a key that has been deleted, or whose later value has expired.
+   * - restore (the default): bring the archived value back.
+   * - keep: leave the key deleted. That needs its tombstone, which `reapAfterMs` removes in time.
+   */
+  readonly deleted?: "restore" | "keep";
   /** Number of nodes that must store each write; see `PutOptions.w`. */
   readonly w?: number;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: RestoreCounts & { readonly of: number }) => void;
+}
+
+/**
+ * Why a restore has left a key as it is, although the archive has something else.
+ * - changed: the key has another value. `existing: "replace"` restores it.
+ * - deleted: the key has been deleted, and the option `deleted` is "keep".
+ * - expired: the deadline of the archived value has passed.
+ */
+export type SkipReason = "changed" | "deleted" | "expired";
+
+export interface SkippedKey {
+  /** With the name of its bucket, after `into` is applied. */
+  readonly key: string;
+  readonly reason: SkipReason;
 }
 
 export interface RestoreCounts {
@@ -77,15 +97,21 @@ export interface RestoreCounts {
   readonly keys: number;
   /** Keys for which something was written. */
   readonly written: number;
-  /** Keys that already had everything. */
+  /** Those of the written keys that had been deleted. */
+  readonly broughtBack: number;
+  /** Keys that already had what the archive has. */
   readonly unchanged: number;
-  /** Keys that had other values and were left as they are. */
+  /** Keys that differ from the archive and were left as they are. */
   readonly kept: number;
+  /** The kept keys, counted by reason. */
+  readonly keptBecause: Readonly<Record<SkipReason, number>>;
   /** Versions written. */
   readonly versions: number;
 }
 
 export interface RestoreReport extends RestoreCounts {
+  /** The kept keys with their reasons; the first 10,000 if there are more. */
+  readonly skipped: readonly SkippedKey[];
   readonly archive: ArchiveManifestInfo;
 }
 
@@ -100,6 +126,11 @@ export interface RewindPreview {
   readonly broughtBack: number;
   /** Keys that would stay as they are. */
   readonly unchanged: number;
+  /**
+   * Keys whose value of that moment has expired, so that it does not come back; absent if there are none. They are
+   * among `deleted` or `unchanged`.
+   */
+  readonly expired?: number;
   /**
    * The earliest moment that the bucket can be rewound to, in milliseconds since 1970. 0: as far back as the bucket
    * exists.
