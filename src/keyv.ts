@@ -17,8 +17,9 @@ export interface KeyvOptions {
 }
 
 /**
- * A storage adapter for Keyv 5 and 6, with `ttl`, namespaces and `iterator`. Make one for each Keyv. `disconnect` leaves
- * the store open. Throws an `InvalidArgumentError` if an argument is not valid; its calls reject like a bucket's.
+ * A storage adapter for Keyv 5 and 6, with `ttl`, namespaces and `iterator`. Make one for each Keyv. `disconnect`
+ * leaves the store open. Throws an `InvalidArgumentError` if an argument is not valid; its calls reject like a
+ * bucket's.
  *
  * ```ts
  * import { Keyv } from "keyv";
