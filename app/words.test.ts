@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { QuorumError, StorageError, WrongSecretError } from "../src/base/errors.ts";
+import { QuorumError, StorageError, RtcRefusedError, WrongSecretError } from "../src/base/errors.ts";
 import { refusalWords } from "./components/status-words.ts";
 import { count, errorCode, errorWords, listed, openingWords, versionName } from "./words.ts";
 
@@ -38,4 +38,9 @@ test("a stranger with a wrong secret and a wrong link of one’s own have differ
   const error = new WrongSecretError("…");
   expect(errorWords(error)).not.toBe(refusalWords(error));
   expect(refusalWords(error)).toContain("turned away");
+});
+
+test("a refusal by the browser or its disk is not blamed on another tab", () => {
+  expect(refusalWords(new RtcRefusedError("stun:one.test", "SyntaxError"))).toContain("stun:one.test");
+  expect(refusalWords(new StorageError("…"))).not.toContain("Another tab");
 });

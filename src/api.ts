@@ -416,9 +416,9 @@ export interface Store extends AsyncDisposable {
   ): () => void;
   /**
    * Resolves when this node is a member and another member answers it. If none answers within some seconds, it resolves
-   * too. Rejects if the cluster refuses this node, for instance because of a wrong secret, and no other member accepts
-   * it. Rejects with a `NobodyThereError` if this node has found no member after 15 seconds. It goes on looking, and
-   * you may call `ready` again.
+   * too. Rejects with a `ParametersDifferError` if the cluster has other parameters, and with a `WrongSecretError` if
+   * the server's node or all members that are there have refused the secret. Rejects with a `NobodyThereError` if no
+   * member has answered after 15 seconds. The node goes on looking, and you may call `ready` again.
    *
    * ```ts
    * await store.ready().catch((error: Error) => (document.body.textContent = error.message));

@@ -13,16 +13,19 @@ import type { StoreParts, StoreTransport } from "./store-parts.ts";
 
 const id = (n: number) => n.toString(16).padStart(32, "0") as NodeId;
 const SECRET = new Uint8Array(32);
+const OTHER_SECRET = new Uint8Array(32).fill(1);
 
 let clock = new LeapingClock();
 let hub = new MemoryHub();
 /** The nodes in the room at the server. */
 let room: NodeId[] = [];
 let serverIsUp = true;
+/** The server's own node, if it has one. */
+let seedNode: NodeId | undefined;
 const open: TabringStore[] = [];
 afterEach(async () => {
   await Promise.all(open.splice(0).map((store) => store.close()));
-  [clock, hub, room, serverIsUp] = [new LeapingClock(), new MemoryHub(), [], true];
+  [clock, hub, room, serverIsUp, seedNode] = [new LeapingClock(), new MemoryHub(), [], true, undefined];
 });
 
 class RoomTransport extends MemoryTransport implements StoreTransport {
@@ -38,6 +41,9 @@ class RoomTransport extends MemoryTransport implements StoreTransport {
   }
   get present(): NodeId[] {
     return serverIsUp ? room.filter((node) => node !== this.#self) : [];
+  }
+  get seedNode(): NodeId | undefined {
+    return seedNode === this.#self ? undefined : seedNode;
   }
   setCut(): void {}
   setServerCut(): void {}
@@ -160,6 +166,16 @@ describe("a tab that is told to found", () => {
     expect(other.store.status.members).toBe(1);
   });
 
+  test("does not found beside a cluster with other parameters after a stranger has come too", async () => {
+    await tab(1).opened;
+    const other = tab(2, { expects: { n: 5 } });
+    await clock.pass(500);
+    const stranger = tab(3, {}, { secret: OTHER_SECRET });
+    await clock.during(stranger.opened.then(() => stranger.store.ready()));
+    await clock.pass(60_000);
+    await expect(clock.during(other.store.ready())).rejects.toMatchObject({ code: "parameters-differ" });
+  });
+
   test("does not found when it was closed while it looked", async () => {
     serverIsUp = false;
     const { store, opened } = tab(1);
@@ -168,5 +184,68 @@ describe("a tab that is told to found", () => {
     await clock.during(opened);
     await clock.pass(10_000);
     expect(store.status).toMatchObject({ state: "closed", members: 0 });
+  });
+});
+
+describe("a newcomer that a node with another secret has refused", () => {
+  /** Node 1 is a member whose link to the newcomer 3 does not come up. Node 2 has another secret, and dials both. */
+  async function besideSlowMember(parts: Partial<StoreParts> = {}) {
+    await tab(1).opened;
+    hub.cut(id(1), id(3));
+    const { store } = tab(3, parts, { founds: false });
+    const refused: string[] = [];
+    store.on("refused", ({ error }) => refused.push(error.name));
+    const outcome = store.ready().then(
+      () => "ready",
+      (error: unknown) => String(error),
+    );
+    tab(2, {}, { secret: OTHER_SECRET });
+    await clock.pass(8_000);
+    expect(refused).toContain("WrongSecretError");
+    expect(store.status.reason).not.toContain("secret");
+    const answer = (): void => {
+      hub.heal();
+      hub.transports.get(id(3))!.connect(id(1));
+    };
+    return { outcome, answer };
+  }
+
+  test.each([
+    [{}, /^ready$/],
+    [{ expects: { n: 5 } }, /^ParametersDifferError/],
+  ])("waits for a slow member, and reports that member's answer: %j", async (parts, expected) => {
+    const { outcome, answer } = await besideSlowMember(parts);
+    answer();
+    expect(await clock.during(outcome)).toMatch(expected);
+  });
+
+  test.each([undefined, id(1)])("reports a timeout if the member never answers (server's node: %s)", async (seed) => {
+    seedNode = seed;
+    const { outcome } = await besideSlowMember();
+    expect(await clock.during(outcome)).toMatch(/^NobodyThereError: No member answered in time: 1 of/);
+  });
+
+  test("reports the missing server if the connection to it ends before the member answers", async () => {
+    const { outcome } = await besideSlowMember();
+    serverIsUp = false;
+    expect(await clock.during(outcome)).toMatch(/^NobodyThereError: No server answers/);
+  });
+
+  test("asks the other members, and reports a wrong secret when all have refused it", async () => {
+    for (const n of [1, 2, 3, 4]) await clock.during(tab(n).store.ready());
+    const { store, opened } = tab(5, {}, { founds: false, secret: OTHER_SECRET });
+    await clock.during(opened);
+    hub.transports.get(id(5))!.connect(id(1));
+    await expect(clock.during(store.ready())).rejects.toMatchObject({ code: "wrong-secret" });
+  });
+
+  test("reports a wrong secret if the server's node has refused it, whoever else is silent", async () => {
+    for (const n of [1, 2]) await clock.during(tab(n).store.ready());
+    seedNode = id(1);
+    hub.cut(id(2), id(3));
+    const { store, opened } = tab(3, {}, { founds: false, secret: OTHER_SECRET });
+    await clock.during(opened);
+    hub.transports.get(id(3))!.connect(id(1));
+    await expect(clock.during(store.ready())).rejects.toMatchObject({ code: "wrong-secret" });
   });
 });

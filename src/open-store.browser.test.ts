@@ -198,3 +198,34 @@ describe("the database of a build without a journal", () => {
     await expectNothingLeft();
   });
 });
+
+test("an ICE address that browsers refuse is rejected before anything is opened", async () => {
+  const iceServers = [{ urls: "stun:127.0.0.1?transport=udp" }];
+  await expect(openStore({ ...options, iceServers })).rejects.toThrow(/`iceServers`.*query.*Nothing was opened/);
+});
+
+test.each([
+  ["stun:127.0.0.1:3478", "webrtc"],
+  ["", "relayed"],
+])("a browser's refusal of %j is in the status and a warning, and the link is %s", async (key, link) => {
+  class Refusing extends RTCPeerConnection {
+    constructor(config: RTCConfiguration) {
+      if (JSON.stringify(config).includes(key)) throw new DOMException("Not here.", "NotSupportedError");
+      super(config);
+    }
+  }
+  vi.stubGlobal("RTCPeerConnection", Refusing);
+  const shared = { ...options, seeds: ["same-browser"], iceServers: [{ urls: "stun:127.0.0.1:3478" }] };
+  const first = await openStore(shared);
+  const warnings: unknown[] = [];
+  first.on("warning", (warning) => warnings.push(warning));
+  const second = await openStore({ ...shared, found: false });
+  second.on("warning", (warning) => warnings.push(warning));
+  await expect.poll(() => first.nodes().find(({ self }) => !self)?.link, { timeout: 60_000 }).toBe(link);
+  expect(warnings).toContainEqual({ kind: "rtc-refused", key, count: 1 });
+  // The node with the lower id dials. The other one needs no connection if that fails.
+  const { status } = first.status.node < second.status.node ? first : second;
+  expect(status.rtcRefusal).toContain("NotSupportedError: Not here.");
+  expect(status.reason).toContain(status.rtcRefusal);
+  for (const store of [first, second]) await store.close();
+});

@@ -17,6 +17,8 @@ export interface StoreTransport extends Transport {
   readonly seedState: StoreStatus["seed"];
   /** Set while the code for links cannot be loaded. */
   readonly loadError?: Error | undefined;
+  /** See `StoreStatus.rtcRefusal`. */
+  readonly rtcRefusal?: string | undefined;
   readonly relayedPeers?: number;
   /** The other nodes in the cluster's room at the server. */
   readonly present?: readonly NodeId[];

@@ -131,8 +131,9 @@ export function statusOf(
     return ["online", keepers.length === 1 ? "A cluster of one." : `All ${keepers.length} nodes answer.`];
   };
   let [state, reason] = stateWithReason();
-  const { loadError } = parts.transport;
+  const { loadError, rtcRefusal } = parts.transport;
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
+  if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
   if (diskRefusal !== undefined && state !== "closed") {
     if (state === "online") state = "degraded";
     reason = `The disk of this node does not accept new data. ${diskRefusal} ${reason}`;
@@ -144,6 +145,7 @@ export function statusOf(
     state,
     reason,
     diskRefusal,
+    rtcRefusal,
     node: parts.node,
     cluster: parts.cluster,
     parameters: view?.parameters,

@@ -29,7 +29,7 @@ import type {
   StoreStatus,
 } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
-import { NobodyThereError, NotReadyError, ParametersDifferError, WrongSecretError } from "./base/errors.ts";
+import { NobodyThereError, NotReadyError, RtcRefusedError } from "./base/errors.ts";
 import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
 import { makeBucket } from "./buckets/bucket.ts";
@@ -57,6 +57,7 @@ import { Founding } from "./founding.ts";
 import { Listeners } from "./listeners.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { DepartedError } from "./operator.ts";
+import { Refusals } from "./refusals.ts";
 import { backupCalls } from "./store-backups.ts";
 import { StoreChannels } from "./store-channels.ts";
 import { StoreFaults } from "./store-faults.ts";
@@ -89,8 +90,7 @@ export class TabringStore implements Store {
   #closing: Promise<void> | undefined;
   /** Valid once `#closing` is set. */
   #closure: Closure = { why: "", data: "kept" };
-  /** Why a member has refused this node. */
-  #refusal: Error | undefined;
+  #refusals!: Refusals;
   #statusQueued = false;
   #ring: Ring | undefined;
   #canary: RunningCanary | undefined;
@@ -98,7 +98,6 @@ export class TabringStore implements Store {
   #founding: Founding | undefined;
   #spares: Promise<Spares | undefined> | undefined;
   readonly #forgetSpares = (): undefined => (this.#spares = undefined);
-  readonly #strangers = new Set<NodeId>();
   readonly #host: StoreHost = {
     parts: () => this.#parts,
     driver: () => this.#driver,
@@ -106,8 +105,8 @@ export class TabringStore implements Store {
     wall: () => this.faults.clock.wall(),
     n: () => this.#n(),
     ringOf: (view) => this.#ringOf(view),
-    parametersDiffer: () => this.#refusal instanceof ParametersDifferError,
-    isStranger: (node) => this.#strangers.has(node),
+    parametersDiffer: () => this.#refusals.otherParameters !== undefined,
+    isStranger: (node) => this.#refusals.isStranger(node),
     demandOpen: () => this.#demandOpen(),
     spareSeats: async () =>
       this.#closing ? undefined : (this.#spares ??= this.#parts.spares?.(this.#host).catch(this.#forgetSpares)),
@@ -352,7 +351,7 @@ export class TabringStore implements Store {
         this.#driver.inspect(),
         this.#parts,
         this.#closing === undefined ? undefined : this.#closure,
-        this.#refusal,
+        this.#refusals.verdict,
         this.faults.on,
         this.#driver.diskRefusal,
         this.#driver.tables?.status,
@@ -382,9 +381,10 @@ export class TabringStore implements Store {
       if (signal?.aborted === true) throw abortError(signal, "The wait was cancelled.");
       const isPatient = !patience.signal.aborted;
       if (state === "starting" || state === "waiting") {
-        // One node with another secret in the room must not turn away a newcomer that the others would accept.
-        if (!isPatient && this.#refusal !== undefined) throw this.#refusal;
-        if (hope.signal.aborted) throw new NobodyThereError(this.#whyNobody());
+        if (hope.signal.aborted) throw this.#refusals.lastVerdict ?? new NobodyThereError(this.#refusals.whyNobody);
+        // A member may still be on its way into the room.
+        const refusal = isPatient ? undefined : this.#refusals.verdict;
+        if (refusal !== undefined) throw refusal;
         return false;
       }
       const others = role === "light" ? reachable : reachable - 1;
@@ -400,32 +400,13 @@ export class TabringStore implements Store {
     });
   }
 
-  #whyNobody(): string {
-    const { loadError, seedState } = this.#parts.transport;
-    if (loadError !== undefined) return loadError.message;
-    switch (seedState) {
-      case "connecting":
-        return "No server answers at the addresses in `seeds`. Check them, and whether the server runs.";
-      case "connected":
-        return (
-          "The server answers, but no node of this cluster is there. " +
-          "Open a page that has its data, or found it with `found: true`."
-        );
-      default:
-        return (
-          "No tab of this browser has this cluster open. " +
-          "Open one that has its data, or found it with `found: true`."
-        );
-    }
-  }
-
   /**
    * Creates the node, and a new one each time that a page is shown again. Listeners and buckets stay. `open` has to
    * follow.
    */
   protected begin(parts: StoreParts): void {
     this.#closing = undefined;
-    this.#refusal = undefined;
+    this.#refusals = new Refusals(this.#host);
     this.#founding = undefined;
     this.#spares = undefined;
     this.#parts = parts;
@@ -454,8 +435,9 @@ export class TabringStore implements Store {
         if (changesStatus(note)) this.#queueStatus();
       },
       onRefused: (error, peer) => {
-        if (error instanceof WrongSecretError || error instanceof ParametersDifferError) this.#refusal = error;
-        if (error instanceof WrongSecretError && peer !== undefined) this.#strangers.add(peer);
+        this.#refusals.note(error, peer);
+        if (error instanceof RtcRefusedError)
+          this.#listeners.tell("warning", { kind: "rtc-refused", key: error.url ?? "", count: 1 });
         this.#listeners.tell("refused", { error, peer });
         this.#queueStatus();
       },
@@ -554,6 +536,7 @@ export class TabringStore implements Store {
     this.#statusQueued = true;
     this.#parts.clock.after(STATUS_MS, () => {
       this.#statusQueued = false;
+      if (this.#closing === undefined) this.#refusals.askOthers();
       // This also loads the calls for tables now, because the web server may be gone by the first one.
       if (this.#driver.tables) this.#tables.call("watchVotes").catch(() => undefined);
       this.#listeners.tell("status", this.status);

@@ -3,7 +3,7 @@
 import type { FaultName, StoreStatus } from "../../src/api.ts";
 import { QuorumError, TabringError } from "../../src/base/errors.ts";
 import type { Progress } from "../state/cart-outbox.ts";
-import { errorCode } from "../words.ts";
+import { errorCode, errorWords } from "../words.ts";
 
 /** Names a fault that somebody has set in this tab on purpose. */
 export const FAULT_WORDS: Readonly<Record<FaultName, string>> = {
@@ -48,7 +48,7 @@ export function unreadWords(error: unknown): string {
   return "no tab that has this data answers";
 }
 
-/** Why another node was turned away. This one continues. */
+/** Why another node was turned away, or what else the event `refused` reports. This node continues. */
 export function refusalWords(error: unknown): string {
   switch (errorCode(error)) {
     case "wrong-secret":
@@ -60,7 +60,13 @@ export function refusalWords(error: unknown): string {
       return (
         "A tab that runs another version of this page tried to link to this one, and was " + "turned away. Reload both."
       );
-    default:
+    case "malformed-message":
+    case "unknown-message":
+    case "oversized":
+    case "wrong-peer":
       return "Another tab sent something that this one could not understand, and was turned away. It changed nothing.";
+    default:
+      // The cause is not another tab, but the browser, the server or a download that failed.
+      return errorWords(error);
   }
 }

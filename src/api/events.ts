@@ -25,9 +25,12 @@ export interface StoreEvents {
    * - doubtful: this node's copy of the tables is damaged or went back in time. It has no vote until it has a new one.
    *
    * For the last two, `key` is the era of the tables and `count` is 1.
+   *
+   * With the kind rtc-refused, the browser has refused the STUN or TURN address in `key`, or WebRTC altogether if
+   * `key` is empty. `status.rtcRefusal` says why.
    */
   warning: {
-    readonly kind: "many-siblings" | "long-clock" | "clocks-differ" | "left-behind" | "doubtful";
+    readonly kind: "many-siblings" | "long-clock" | "clocks-differ" | "left-behind" | "doubtful" | "rtc-refused";
     readonly key: string;
     readonly count: number;
   };

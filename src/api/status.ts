@@ -31,6 +31,8 @@ export interface StoreStatus {
   readonly reason: string;
   /** Why this node's disk refused the last record or hint; undefined if it stored it. */
   readonly diskRefusal?: string | undefined;
+  /** Why the browser refuses a STUN or TURN server, or WebRTC altogether; undefined if it does not. */
+  readonly rtcRefusal?: string | undefined;
   /** The id of this node. */
   readonly node: NodeId;
   readonly cluster: string;

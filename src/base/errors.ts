@@ -355,6 +355,26 @@ export class OversizedError extends MalformedMessageError {
   }
 }
 
+/**
+ * The browser refused a STUN or TURN server, or any WebRTC connection. The store goes on: links do without that server,
+ * and are relayed if no direct one can be made.
+ */
+export class RtcRefusedError extends TabringError {
+  /** The address in `iceServers` that was refused; undefined if the browser refuses connections without any too. */
+  readonly url: string | undefined;
+
+  constructor(url: string | undefined, cause: unknown) {
+    super(
+      "rtc-refused",
+      url === undefined
+        ? `The browser refuses WebRTC connections (${String(cause)}). Links are relayed. Check its settings.`
+        : `The browser refuses the ICE server ${url} (${String(cause)}). Links do without it. ` +
+            "Correct `iceServers`, or --ice of the server.",
+    );
+    this.url = url;
+  }
+}
+
 /** One side of the link could not prove that it knows the cluster's secret. No data was exchanged. */
 export class WrongSecretError extends TabringError {
   constructor(message: string) {

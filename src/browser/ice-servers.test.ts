@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { LeapingClock } from "../driver/leaping-clock.ts";
 import { IceConnections, type IceOptions } from "./ice-servers.ts";
-import type { RtcHandlers } from "./rtc-connection.ts";
+import type { RtcConnection, RtcHandlers } from "./rtc-connection.ts";
 
 const [one, two] = [[{ urls: "stun:one.test" }], [{ urls: "turn:two.test", username: "a", credential: "b" }]];
 const offer = { type: "offer", sdp: "x" } as const;
@@ -51,4 +51,28 @@ test("a function is asked each time; if it fails, returns rubbish or hangs, the 
     await clock.pass(3_000);
   }
   expect(story).toEqual([one, two, "InvalidArgumentError", two, "InvalidArgumentError", two, two]);
+});
+
+test("a refused address is reported once, and stays in the status until the addresses change", () => {
+  const errors: Error[] = [];
+  const lengths: number[] = [];
+  const ice = new IceConnections({
+    own: undefined,
+    clock: new LeapingClock(),
+    failed: (error) => errors.push(error),
+    make: (_initiator, handlers, list) => {
+      lengths.push(list.length);
+      handlers.refused?.("turn:two.test", "SyntaxError");
+      return {} as RtcConnection;
+    },
+  });
+  for (const credential of ["b", "c"]) {
+    ice.handedOut([{ ...two[0]!, credential }]);
+    ice.connect(true, {} as RtcHandlers, false);
+  }
+  expect(errors).toMatchObject([{ code: "rtc-refused", url: "turn:two.test" }]);
+  expect(lengths).toEqual([1, 0]);
+  expect(ice.refusal).toContain("turn:two.test (SyntaxError)");
+  ice.handedOut(one);
+  expect(ice.refusal).toBeUndefined();
 });

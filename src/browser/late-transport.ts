@@ -87,6 +87,10 @@ export class LateTransport implements Transport {
     return this.#real?.relayedPeers ?? 0;
   }
 
+  get rtcRefusal(): string | undefined {
+    return this.#real?.rtcRefusal;
+  }
+
   get seedNode(): NodeId | undefined {
     return this.#real?.seedNode;
   }

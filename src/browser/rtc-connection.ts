@@ -27,6 +27,8 @@ export interface RtcHandlers {
   frame(bytes: Uint8Array): void;
   /** The buffer fell to LOW_WATER_BYTES. */
   drained(): void;
+  /** The browser refuses this STUN or TURN address, which is then left out. Undefined: it refuses any connection. */
+  refused?(url: string | undefined, cause: unknown): void;
   /** Called once, as the last of all. Never called after `close` or `destroy`. */
   closed(reason: string): void;
 }
@@ -99,6 +101,11 @@ class SimplePeerConnection implements RtcConnection {
         return channel;
       }
     }
+    const handlers = this.#handlers;
+    // simple-peer calls this with `new`, and so gets the object that it returns.
+    function Connection(config: RTCConfiguration): RTCPeerConnection {
+      return withAcceptedServers((accepted) => new CapturedConnection(accepted), config, handlers);
+    }
     this.#peer = new Peer({
       initiator,
       trickle: true,
@@ -106,7 +113,11 @@ class SimplePeerConnection implements RtcConnection {
       config: { iceServers: iceServers.map((server) => ({ ...server, urls: [server.urls].flat() })) },
       channelName: CHANNEL_NAME,
       channelConfig: { negotiated: true, id: 0 },
-      wrtc: { RTCPeerConnection: CapturedConnection, RTCSessionDescription, RTCIceCandidate },
+      wrtc: {
+        RTCPeerConnection: Connection as unknown as typeof RTCPeerConnection,
+        RTCSessionDescription,
+        RTCIceCandidate,
+      },
     });
     // Listen before the first await: an early offer is not repeated.
     this.#peer.on("signal", (data) => this.#onSignal(data));
@@ -205,6 +216,42 @@ class SimplePeerConnection implements RtcConnection {
     this.#reason = reason;
     // simple-peer emits `close` later, not within this call.
     this.#peer?.destroy();
+  }
+}
+
+/**
+ * One address that a browser dislikes makes its constructor throw, which would also end the direct links that need no
+ * ICE server. So the connection is then made with those addresses that the browser accepts one by one.
+ */
+function withAcceptedServers(
+  create: (config: RTCConfiguration) => RTCPeerConnection,
+  config: RTCConfiguration,
+  handlers: RtcHandlers,
+): RTCPeerConnection {
+  try {
+    return create(config);
+  } catch {
+    // The attempts below find the cause.
+  }
+  const probe = (iceServers: RTCIceServer[], url?: string): RTCIceServer[] | undefined => {
+    try {
+      create({ ...config, iceServers }).close();
+      return iceServers;
+    } catch (error) {
+      handlers.refused?.(url, error);
+      return undefined;
+    }
+  };
+  if (probe([]) === undefined) throw new TypeError("This browser refuses WebRTC connections.");
+  const iceServers = (config.iceServers ?? []).flatMap((server) =>
+    [server.urls].flat().flatMap((url) => probe([{ ...server, urls: url }], url) ?? []),
+  );
+  try {
+    return create({ ...config, iceServers });
+  } catch (error) {
+    // Browsers also limit the number of addresses.
+    for (const { urls } of iceServers) handlers.refused?.(String(urls), error);
+    return create({ ...config, iceServers: [] });
   }
 }
 

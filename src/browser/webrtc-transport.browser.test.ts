@@ -2,7 +2,7 @@
  * Real WebRTC with simple-peer in a real browser. Only the signaling server is simulated, by a room in the same page.
  */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock, TransportHandlers } from "../driver/ports.ts";
@@ -119,5 +119,22 @@ test("without the server, two tabs are linked through a common neighbour", async
   left.connect(ids[2]);
   await until(() => left.linkOf(ids[2]) === "webrtc" && right.linkOf(ids[0]) === "webrtc");
   expect(left.seedState).toBe("connecting");
+  for (const transport of transports) await transport.close();
+});
+
+test("an address from an older server that the browser refuses is reported, and the link does without it", async () => {
+  const room = new InMemoryRoom(queueMicrotask);
+  const [good, bad] = ["stun:127.0.0.1:3478", "stun:127.0.0.1?transport=udp"];
+  const ids = [newId(), newId()] as const;
+  const transports = ids.map((id) => tab(room, id, { iceServers: [{ urls: [good, bad] }] }));
+  const offers = vi.spyOn(RTCPeerConnection.prototype, "createOffer");
+  const refused: Error[] = [];
+  for (const transport of transports)
+    await transport.open({ connected() {}, lost() {}, received() {}, refused: (error) => refused.push(error) });
+  transports[0]!.connect(ids[1]);
+  await expect.poll(() => transports[0]!.linkOf(ids[1]), { timeout: 60_000 }).toBe("webrtc");
+  expect(refused).toMatchObject(ids.map(() => ({ name: "RtcRefusedError", url: bad })));
+  const used = (offers.mock.contexts.at(-1) as RTCPeerConnection).getConfiguration().iceServers;
+  expect(used?.flatMap(({ urls }) => urls)).toEqual([good]);
   for (const transport of transports) await transport.close();
 });

@@ -226,6 +226,10 @@ export class WebRtcTransport implements Transport {
     return [...this.#links.values()].filter(({ kind }) => kind === "relayed").length;
   }
 
+  get rtcRefusal(): string | undefined {
+    return this.#ice.refusal;
+  }
+
   /** The server's own node in this cluster, if it has one and is connected. */
   get seedNode(): NodeId | undefined {
     return this.#seeds[0];
