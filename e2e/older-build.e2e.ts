@@ -66,7 +66,7 @@ const write = ({ page }: Tab, key: string) =>
   page.evaluate(async (name) => void (await window.tabring!.store.bucket("notes").put(name, name)), key);
 const notesAt = ({ page }: Tab) =>
   page.evaluate(async () => {
-    const notes = await window.tabring!.store.bucket("notes").list({ offline: "keep" });
+    const notes = await window.tabring!.store.bucket("notes").list();
     return notes.map(({ value }) => value);
   });
 const protocolAt = ({ page }: Tab) =>

@@ -42,7 +42,7 @@ test("a server renders every hook with a store of its own, without warnings", as
   expect(warn).not.toHaveBeenCalled();
 });
 
-test("unknown properties, options and arguments are refused by name", async () => {
+test("unknown properties, options and arguments are reported by name", async () => {
   const cluster = await testCluster(1);
   onTestFinished(() => cluster.close());
   const store = cluster.stores[0]!;
@@ -52,6 +52,11 @@ test("unknown properties, options and arguments are refused by name", async () =
   expect(() => provide({ fallBack: "…" })).toThrow("Did you mean `fallback`?");
   expect(() => provide({ options: { cluster: "app" } })).toThrow("both `options` and `store`");
   expect(provide({ "data-source-file": "App.tsx" })).toBe("1");
+  const unknown = { colour: "red" } as never;
+  expect(() => provide({}, () => useList("notes", unknown))).toThrow("has no option `colour`");
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+  provide({}, () => useBucket("notes", { shade: "red" } as never));
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("`shade`"));
   const withDefault = useValue as (...given: unknown[]) => unknown;
   expect(() => provide({}, () => withDefault("notes", "today", "tea"))).toThrow("no third argument");
 });
