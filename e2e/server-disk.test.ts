@@ -116,6 +116,25 @@ test.concurrent("a full server restarts, deletes keys and items, and says on /he
   await notes(store).put("more", value);
 });
 
+test.concurrent("beside a full server, tabs store new values and their deletes free its room", async ({
+  expect,
+  onTestFinished,
+}) => {
+  const { server, tab } = await world(onTestFinished);
+  const onNotice = vi.fn();
+  const full = await server("data", { dataBytesMax: 15_000, quorum: QUORUM, onNotice });
+  const [ada, bob] = await Promise.all([tab(full.invite, {}, 1), tab(full.invite, {}, 1)]);
+  await Promise.all([holdsAll(ada), holdsAll(bob), linked(ada, bob)]);
+  const value = "x".repeat(10_000);
+  await notes(full.store).put("first", value);
+  await notes(ada).put("second", value);
+  await expect.poll(() => healthOf(full), SOON).toMatch(/^503 full/);
+  expect(onNotice).toHaveBeenCalledWith(expect.stringContaining("--data-limit"));
+  await notes(bob).delete("first");
+  await expect.poll(() => recordAt(full.store, "notes/second"), SOON).toBeDefined();
+  expect(await healthOf(full)).toBe("200 ok");
+});
+
 test.concurrent("/health reports a disk that fails and a node that is closed", async ({ expect, onTestFinished }) => {
   const { folder, server } = await world(onTestFinished);
   const running = await server("data");

@@ -6,8 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { StorageError } from "../src/base/errors.ts";
+import { LeafJournal } from "../src/driver/leaf-journal.ts";
+import { STORE_NAMES } from "../src/driver/memory-storage.ts";
 import { decodeTableRow } from "../src/wire/table-row.ts";
 import { type DataFolderOptions, openDataFolder, renewIdentity } from "./data-folder.ts";
+import { LogReader } from "./log-format.ts";
+import { replayLog } from "./log-replay.ts";
+import type { WriteCheck } from "./log-salvage.ts";
+import { type Watermark, readWatermark } from "./log-watermark.ts";
+import { checkWrite } from "./lost-writes.ts";
 import { startServer } from "./store-server.ts";
 
 type Files = Readonly<Record<string, Buffer | undefined>>;
@@ -20,8 +27,8 @@ const VERSION_3: Files = {
   [LOG]: readFileSync(new URL("../src/sim/older-builds/version-3-server/tabring.log", import.meta.url)),
 };
 
-const root = mkdtempSync(join(tmpdir(), "tabring-folder-"));
-const folder = join(root, "data");
+const folder = mkdtempSync(join(tmpdir(), "tabring-folder-"));
+let watermark: Watermark | undefined;
 let handles: FileHandle;
 /** A small folder with an identity, two records and a table. Its last entry is the put of the second record. */
 let small: Files;
@@ -32,57 +39,55 @@ function flipped(bytes: Buffer, at: number): Buffer {
   return copy;
 }
 
-function folderAt(folder: string) {
-  const filesNow = (): Files => Object.fromEntries(readdirSync(folder).map((name) => [name, read(name)]));
-  const read = (name: string) => readFileSync(join(folder, name));
-  const copies = () => readdirSync(folder).filter((name) => name.includes(".damaged-"));
+const filesNow = (): Files => Object.fromEntries(readdirSync(folder).map((name) => [name, read(name)]));
+const read = (name: string) => readFileSync(join(folder, name));
+const copies = () => readdirSync(folder).filter((name) => name.includes(".damaged-"));
 
-  function lay(files: Files): void {
-    for (const name of readdirSync(folder)) rmSync(join(folder, name));
-    for (const [name, bytes] of Object.entries(files))
-      if (bytes !== undefined) writeFileSync(join(folder, name), bytes, { mode: 0o644 });
-  }
-
-  /** Opens and closes the folder, and returns what it held. */
-  async function look(options: Partial<DataFolderOptions> = {}) {
-    const { storage, node, cluster, secret, servers } = await openDataFolder({ dataFolder: folder, ...options });
-    const records = (await storage.scan("records", EVERYTHING)).entries.map(
-      ([key, value]) => `${key} ${Buffer.from(value).toString("hex")}`,
-    );
-    const [state, tableState] = await storage.read(["node", "table/0/state"].map((key) => ({ store: "meta", key })));
-    await storage.close();
-    const text = tableState && decodeTableRow(tableState);
-    const tables = text === undefined ? "none" : text.includes('"isDoubtful":false') ? "trusted" : "distrusted";
-    return { identity: { node, cluster, secret }, records, tables, mayFound: servers === undefined && !state };
-  }
-
-  async function contentsOf(files: Files) {
-    lay(files);
-    return look();
-  }
-
-  async function expectRefusal(text: string | RegExp, options: Partial<DataFolderOptions> = {}): Promise<void> {
-    const contents = () => Object.entries(filesNow()).map(([name, bytes]) => [name, bytes?.toString("latin1")]);
-    const before = contents();
-    const error: unknown = await look(options).catch((reason: unknown) => reason);
-    expect(error).toBeInstanceOf(StorageError);
-    expect((error as Error).message).toMatch(text);
-    expect(contents()).toEqual(before);
-  }
-
-  return { filesNow, read, copies, lay, look, contentsOf, expectRefusal };
+function lay(files: Files): void {
+  for (const name of readdirSync(folder)) rmSync(join(folder, name));
+  for (const [name, bytes] of Object.entries(files))
+    if (bytes !== undefined) writeFileSync(join(folder, name), bytes, { mode: 0o644 });
 }
 
-const { filesNow, read, copies, lay, look, contentsOf, expectRefusal } = folderAt(folder);
+/** Opens and closes the folder, and returns what it held. */
+async function look(options: Partial<DataFolderOptions> = {}) {
+  const { storage, node, cluster, secret, servers } = await openDataFolder({ dataFolder: folder, ...options });
+  const records = (await storage.scan("records", EVERYTHING)).entries.map(
+    ([key, value]) => `${key} ${Buffer.from(value).toString("hex")}`,
+  );
+  const [state, tableState] = await storage.read(["node", "table/0/state"].map((key) => ({ store: "meta", key })));
+  await storage.close();
+  const text = tableState && decodeTableRow(tableState);
+  const tables = text === undefined ? "none" : text.includes('"isDoubtful":false') ? "trusted" : "distrusted";
+  return { identity: { node, cluster, secret }, records, tables, mayFound: servers === undefined && !state };
+}
 
-/** Most of an opening is waiting for the file system, so several folders work through the positions at once. */
-async function atEveryPosition(check: (at: number, lane: ReturnType<typeof folderAt>) => Promise<void>): Promise<void> {
-  let next = 0;
-  const lanes = Array.from({ length: 16 }, async () => {
-    const lane = folderAt(mkdtempSync(join(root, "lane-")));
-    while (next < small[LOG]!.length) await check(next++, lane);
+async function contentsOf(files: Files) {
+  lay(files);
+  return look();
+}
+
+async function expectRefusal(text: string | RegExp, options: Partial<DataFolderOptions> = {}): Promise<void> {
+  const contents = () => Object.entries(filesNow()).map(([name, bytes]) => [name, bytes?.toString("latin1")]);
+  const before = contents();
+  const error: unknown = await look(options).catch((reason: unknown) => reason);
+  expect(error).toBeInstanceOf(StorageError);
+  expect((error as Error).message).toMatch(text);
+  expect(contents()).toEqual(before);
+}
+
+/** Opening a folder takes dozens of system calls, so only the replay is tried at every position. */
+const somePositions = (): number[] => [...small[LOG]!.keys()].filter((at) => at % 23 === 0);
+
+/** Replays these bytes against the watermark of the small folder. */
+async function replayed(log: Buffer, salvage?: WriteCheck) {
+  const read = async (to: Buffer, at: number, length: number, from: number) => ({
+    bytesRead: log.copy(to, at, from, from + length),
   });
-  await Promise.all(lanes);
+  const reader = new LogReader({ read } as unknown as FileHandle, log.length);
+  const { condition, hasLost, contents } = await replayLog(LOG, reader, watermark, salvage);
+  const rows = STORE_NAMES.flatMap((store) => contents.stores[store].scan(EVERYTHING).entries);
+  return { condition, hasLost, rows: rows.map(([key, value]) => `${key} ${Buffer.from(value).toString("hex")}`) };
 }
 
 beforeAll(async () => {
@@ -93,7 +98,7 @@ beforeAll(async () => {
   const { storage } = await openDataFolder({ dataFolder: folder });
   const [key, value] = (await storage.scan("records", EVERYTHING)).entries[1]!;
   const rows = (await storage.scan("meta", { ...EVERYTHING, after: "table/", before: "table/0/state" })).entries;
-  // Only the state of the tables matters here, and each byte of the log costs two openings.
+  // Only the state of the tables matters here, and each byte of the log is a test case.
   await storage.commit(
     rows.map(([row]) => ({ store: "meta", key: row, value: null })),
     "strict",
@@ -104,45 +109,72 @@ beforeAll(async () => {
   await storage.commit([{ store: "records", key, value }], "strict");
   await storage.close();
   small = filesNow();
+  watermark = await readWatermark(join(folder, "tabring.log.end"));
   const handle = await open(join(folder, LOG));
   handles = Object.getPrototypeOf(handle) as FileHandle;
   await handle.close();
 });
 beforeEach(() => {
-  // These tests open thousands of folders, and none of them cuts the power.
+  // These tests open hundreds of folders, and none of them cuts the power.
   for (const flush of ["sync", "datasync"] as const) vi.spyOn(handles, flush).mockResolvedValue();
 });
-afterAll(() => rmSync(root, { recursive: true }));
+afterAll(() => rmSync(folder, { recursive: true }));
 
-describe("damage at every position of a small log", () => {
+describe("the replay of a small log with damage at every position", () => {
+  const check: WriteCheck = (write) => (write.key === "seed" ? "unverifiable" : checkWrite(write));
+
+  test("a flipped bit is corruption, and a salvage loses nothing", async () => {
+    const { rows } = await replayed(small[LOG]!);
+    for (const at of small[LOG]!.keys()) {
+      const damaged = flipped(small[LOG]!, at);
+      expect([at, (await replayed(damaged)).condition]).toEqual([at, "corrupt"]);
+      expect([at, await replayed(damaged, check)]).toEqual([at, { condition: "corrupt", hasLost: false, rows }]);
+    }
+  });
+
+  test("a truncation is never taken for a torn tail, and a salvage loads only what was written", async () => {
+    const { rows } = await replayed(small[LOG]!);
+    for (const size of small[LOG]!.keys()) {
+      const damaged = small[LOG]!.subarray(0, size);
+      expect([size, (await replayed(damaged)).condition]).toEqual([
+        size,
+        size < watermark!.lastStart ? "corrupt" : "cut",
+      ]);
+      const salvaged = await replayed(damaged, check);
+      expect([size, salvaged.hasLost, salvaged.rows.filter((row) => !rows.includes(row))]).toEqual([size, true, []]);
+    }
+  });
+});
+
+describe("a folder with a damaged log", () => {
   test("a flipped bit is refused without a change, and a salvage corrects it and keeps a copy", async () => {
     const intact = await contentsOf(small);
     expect(intact).toMatchObject({ records: { length: 2 }, tables: "trusted" });
-    await atEveryPosition(async (at, lane) => {
+    for (const at of somePositions()) {
       const damaged = flipped(small[LOG]!, at);
-      lane.lay({ ...small, [LOG]: damaged });
-      await lane.expectRefusal(/is corrupt .*--salvage/);
-      expect([at, await lane.look({ salvage: true })]).toEqual([at, intact]);
-      expect(lane.read(lane.copies()[0]!).equals(damaged)).toBe(true);
-    });
+      lay({ ...small, [LOG]: damaged });
+      await expectRefusal(/is corrupt .*--salvage/);
+      expect([at, await look({ salvage: true })]).toEqual([at, intact]);
+      expect(read(copies()[0]!).equals(damaged)).toBe(true);
+    }
   });
 
   test("a truncation keeps the cluster and a copy, and the tables are distrusted", async () => {
     const intact = await contentsOf(small);
     const lastStart = small[LOG]!.lastIndexOf("TBR1");
-    await atEveryPosition(async (size, lane) => {
+    for (const size of somePositions()) {
       const damaged = small[LOG]!.subarray(0, size);
-      lane.lay({ ...small, [LOG]: damaged });
+      lay({ ...small, [LOG]: damaged });
       const needsSalvage = size < lastStart;
-      if (needsSalvage) await lane.expectRefusal("--salvage");
+      if (needsSalvage) await expectRefusal("--salvage");
       const onNotice = vi.fn();
-      const found = await lane.look({ salvage: needsSalvage, onNotice });
+      const found = await look({ salvage: needsSalvage, onNotice });
       expect([size, found]).toMatchObject([size, { identity: intact.identity, tables: "distrusted", mayFound: false }]);
       expect(intact.records).toEqual(expect.arrayContaining(found.records));
       if (!needsSalvage) expect(found.records).toHaveLength(1);
       expect(onNotice).toHaveBeenCalledWith(expect.stringContaining("Acknowledged writes may be missing"));
-      expect(lane.read(lane.copies()[0]!).equals(damaged)).toBe(true);
-    });
+      expect(read(copies()[0]!).equals(damaged)).toBe(true);
+    }
   });
 });
 
@@ -159,6 +191,19 @@ test("a salvage drops a record whose key is damaged, although the checksum of it
   log.write("x/y", log.indexOf(Buffer.from(intact.records[0]!.slice(8, 11), "utf16le")), "utf16le");
   lay({ ...small, [LOG]: log });
   expect((await look({ salvage: true })).records).toEqual(intact.records.slice(1));
+});
+
+test("after a salvage the Merkle sums count only the records that were loaded", async () => {
+  const leavesOf = async (log: Buffer) => {
+    lay({ ...small, [LOG]: log });
+    const { storage } = await openDataFolder({ dataFolder: folder, salvage: true });
+    return new LeafJournal(storage).load().finally(() => storage.close());
+  };
+  const log = small[LOG]!;
+  const both = await leavesOf(log);
+  expect(both).toHaveLength(2);
+  // The compacted part has the sums of both records, and the last entry has the second record.
+  expect(await leavesOf(log.subarray(0, -1))).toEqual([both[0]]);
 });
 
 test("a salvage changes nothing in an intact folder, and does not distrust tables that never existed", async () => {

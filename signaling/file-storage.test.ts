@@ -211,7 +211,7 @@ describe("FileStorage, groups, limits and compaction", () => {
     const storage = await opened();
     const batch = (round: number) =>
       Array.from({ length: 20 }, (_, i) =>
-        put(`k${(20 * round + i) % 1_000}`, new Uint8Array(4_000).fill(round)),
+        put(`k${(20 * round + i) % 2_000}`, new Uint8Array(2_000).fill(round)),
       ).flat();
     let largest = 0;
     for (let round = 0; round < 250; round++) {
@@ -221,7 +221,7 @@ describe("FileStorage, groups, limits and compaction", () => {
     expect(largest).toBeLessThan(2);
     await storage.close();
     const next = await opened();
-    for (let round = 200; round < 250; round++)
+    for (let round = 150; round < 250; round++)
       for (const { key } of batch(round)) expect((await next.read([{ store: "records", key }]))[0]?.[0]).toBe(round);
     await next.close();
   });

@@ -34,6 +34,8 @@ const GARBAGE_BYTES_MIN = 65_536;
 const PURGE_MS_PER_MIB = 5_000;
 const PURGE_MS_MAX = 3_600_000;
 const COMPACT_AGAIN_MS = 30_000;
+/** Peers keep offering what a full server lacks, so its notice is repeated at most this often. */
+const FULL_NOTICE_MS = 600_000;
 
 export interface FileStorageOptions extends LogOwner {
   /** Created if it does not exist. Only one server at a time can use it. */
@@ -69,7 +71,7 @@ export class FileStorage implements Storage {
   #number = 0;
   /** The last group could not be written, and `onNotice` was told. */
   #fails = false;
-  #hasReportedFull = false;
+  #reportedFullAt = -Infinity;
   #waiting: WaitingCommit[] = [];
   #waitingBytes = 0;
   #writing: Promise<void> | undefined;
@@ -124,7 +126,7 @@ export class FileStorage implements Storage {
       this.#state = "new";
       throw openingErrorOf(error, folder);
     }
-    this.#reportFull();
+    if (this.trouble === "full") this.#reportFull();
     // The watermark protects only a log that this release has written.
     if (isLegacy) await this.compact();
     // A server that is restarted often might never reach the timer.
@@ -169,7 +171,7 @@ export class FileStorage implements Storage {
 
   refusals(commits: readonly (readonly StorageWrite[])[]): readonly (StorageError | undefined)[] {
     const refusals = this.#limit.refusals(this.#disk, commits);
-    this.#reportFull();
+    if (refusals.some((refusal) => refusal !== undefined)) this.#reportFull();
     return refusals;
   }
 
@@ -208,9 +210,9 @@ export class FileStorage implements Storage {
   }
 
   #reportFull(): void {
-    const isFull = this.#limit.isFull(this.#disk);
-    if (isFull && !this.#hasReportedFull) this.#notice(this.#limit.advice);
-    this.#hasReportedFull = isFull;
+    if (performance.now() - this.#reportedFullAt < FULL_NOTICE_MS) return;
+    this.#reportedFullAt = performance.now();
+    this.#notice(this.#limit.advice);
   }
 
   #inTurn<Result>(task: () => Promise<Result>): Promise<Result> {

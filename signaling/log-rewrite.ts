@@ -9,6 +9,7 @@
  */
 
 import { rm, type FileHandle } from "node:fs/promises";
+import type { SortedBytes } from "../src/driver/memory-storage.ts";
 import type { StorageWrite, StoreName } from "../src/driver/ports.ts";
 import { type LogContents, bytesOfWrite } from "./log-contents.ts";
 import { LOG_START, encodeEntry } from "./log-format.ts";
@@ -20,6 +21,9 @@ const PACE = 8;
 /** The file is flushed in steps, because one large flush would delay the flushes of commits. */
 const FLUSH_BYTES = 16 * 1_048_576;
 const CATCH_UPS_MAX = 4;
+const KEYS_PER_SCAN = 1_024;
+/** Longer than a key in the log can be, so it sorts after all of them. */
+const AFTER_ALL_KEYS = "\uffff".repeat(65_536);
 /** The node's own state comes first, so that it survives a truncation. */
 const STORES: readonly StoreName[] = ["meta", "records", "hints", "history", "leaves"];
 
@@ -62,7 +66,7 @@ export class LogRewrite {
   async copy(): Promise<void> {
     // The empty first entry marks a log that has a watermark; see `log-replay.ts`.
     await this.#append([LOG_START, encodeEntry(this.number++, [])]);
-    await this.#write(this.#currentValues(STORES.map((store) => [store, this.#contents.stores[store].keys()])));
+    await this.#write(this.#currentValues(STORES.map((store) => [store, keysOf(this.#contents.stores[store])])));
     await this.#flush();
     for (let i = 0; i < CATCH_UPS_MAX && this.#changedBytes > ENTRY_BYTES; i++) await this.#writeChanged();
   }
@@ -124,5 +128,15 @@ export class LogRewrite {
   async #flush(): Promise<void> {
     await this.file.datasync();
     this.#flushedEnd = this.end;
+  }
+}
+
+/** Scans page by page, because listing a million keys at once would block commits. */
+function* keysOf(store: SortedBytes): Generator<string> {
+  if (store.get("") !== undefined) yield "";
+  for (let after = "", done = false; !done;) {
+    const page = store.scan({ after, before: AFTER_ALL_KEYS, countMax: KEYS_PER_SCAN, bytesMax: Infinity });
+    for (const [key] of page.entries) yield (after = key);
+    done = page.done;
   }
 }

@@ -112,6 +112,10 @@ export class ScenarioChecks {
         const waitsFor = this.#world.inspect(node)?.waitsFor ?? [];
         return waitsFor.map((one) => this.#world.nameOf(one.node)).join(" ") || "nobody";
       }
+      case "kept-by": {
+        const blockedBy = this.#world.inspect(node)?.reaping.blockedBy ?? [];
+        return blockedBy.map((one) => this.#world.nameOf(one.node)).join(" ") || "nobody";
+      }
       case "protocol":
         return this.#world.inspect(node)?.protocol ?? 0;
       case "share":
