@@ -6,6 +6,7 @@
 
 import type { Stats } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { constants } from "node:zlib";
 import compression from "compression";
 import send from "send";
 
@@ -13,6 +14,8 @@ import send from "send";
 type Middleware = (request: IncomingMessage, response: ServerResponse, next: () => void) => void;
 
 const compress = compression({
+  // With the default of 4, Brotli makes scripts larger than gzip does.
+  brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } },
   // A range counts bytes of the file itself, so a partial response must not be compressed.
   filter: (request, response) => response.statusCode === 200 && compression.filter(request, response),
 }) as Middleware;
