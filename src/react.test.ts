@@ -48,17 +48,17 @@ test("unknown properties, options and arguments are reported by name", async () 
   const store = cluster.stores[0]!;
   const provide = (props: object, hook: () => unknown = () => 1) =>
     renderToString(createElement(TabringProvider, { store, ...props }, using(hook)));
-  expect(() => provide({ cluster: "app" })).toThrow("has no option `cluster`");
   expect(() => provide({ fallBack: "…" })).toThrow("Did you mean `fallback`?");
-  expect(() => provide({ options: { cluster: "app" } })).toThrow("both `options` and `store`");
-  expect(provide({ "data-source-file": "App.tsx" })).toBe("1");
-  const unknown = { colour: "red" } as never;
-  expect(() => provide({}, () => useList("notes", unknown))).toThrow("has no option `colour`");
+  expect(() => provide({}, () => useList("notes", { colour: "red" } as never))).toThrow("has no option `colour`");
+
   const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+  provide({ "data-source-file": "App.tsx" });
+  provide({ cluster: "app" });
+  provide({ options: { cluster: "app" } });
   provide({}, () => useBucket("notes", { shade: "red" } as never));
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining("`shade`"));
-  const withDefault = useValue as (...given: unknown[]) => unknown;
-  expect(() => provide({}, () => withDefault("notes", "today", "tea"))).toThrow("no third argument");
+  provide({}, () => (useValue as (...given: unknown[]) => unknown)("notes", "today", "tea"));
+  const ignored = warn.mock.calls.map(([text]) => /ignores the option `(.*?)`/.exec(String(text))?.[1]);
+  expect(ignored).toEqual(["cluster", "options", "shade", "initial value"]);
 });
 
 test("a missing provider and wrong arguments get named errors", async () => {

@@ -29,6 +29,7 @@ import type {
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
 import { WeakValues } from "./buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { warnIgnored } from "./driver/invalid-argument.ts";
 import { LiveSource, reportAside } from "./live.ts";
 import { openStore } from "./open-store.ts";
 
@@ -77,7 +78,7 @@ const Context = createContext<Provided | undefined>(undefined);
  * another one; the other options are read when it opens. With `store` in place of `options`, it provides that store and
  * never closes it.
  *
- * Throws the errors of `openStore` to the nearest error boundary, and an `InvalidArgumentError` for an unknown
+ * Throws the errors of `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt
  * property.
  *
  * ```ts
@@ -179,9 +180,7 @@ export function useValue<Value>(
   const { store, values, writes } = useProvided();
   // The hook resembles `useState`, so callers expect it to take an initial value.
   if (arguments[2] !== undefined)
-    throw new InvalidArgumentError(
-      `useValue has no third argument. ${NOTHING} For a default, write \`const [value = 0] = useValue(…)\`.`,
-    );
+    warnIgnored("useValue", "initial value", "For a default, write `const [value = 0] = useValue(bucket, key)`.");
   // Buckets take a number as its digits. Without any key, `live` would be the whole list.
   if (typeof key !== "number") takeArgument("The key of useValue", key, TEXT, NOTHING);
   const edited = useMemo(
@@ -209,14 +208,12 @@ export function useList<Value>(bucket: string, options?: ListOptions): readonly 
 function checkProps(props: TabringProviderProps): void {
   // Build plugins of monitoring and design tools add `data-` attributes to every component.
   const own = Object.fromEntries(Object.entries(props).filter(([name]) => !name.startsWith("data-")));
-  takeOptions("TabringProvider", own, { options: ANY, store: ANY, fallback: ANY, children: ANY }, NOTHING, "refused");
+  takeOptions("TabringProvider", own, { options: ANY, store: ANY, fallback: ANY, children: ANY }, NOTHING);
   const { options, store } = own;
   if (store === undefined) takeArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
   else takeArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
   if (store !== undefined && (options ?? undefined) !== undefined)
-    throw new InvalidArgumentError(
-      `TabringProvider has both \`options\` and \`store\`, but an open store takes no options. ${NOTHING} Remove one.`,
-    );
+    warnIgnored("TabringProvider", "options", "It provides its `store` as it is. Remove one of the two.");
 }
 
 function useProvided(): Provided {

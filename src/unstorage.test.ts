@@ -1,5 +1,5 @@
 import { createStorage } from "unstorage";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { allEntries, watchAll } from "./bindings/adapted-bucket.ts";
 import { InvalidArgumentError } from "./driver/arguments.ts";
 import { type TestCluster, testCluster } from "./testing.ts";
@@ -87,22 +87,30 @@ test("a mounted driver lists, limits the depth, clears and batches below its mou
   expect(await storage.getKeys()).toEqual(["local"]);
 });
 
-test("each call refuses an option that neither unstorage nor the driver knows, and changes nothing", async () => {
+test("a misspelt option or an unknown expiry is refused, and any other unknown option gets a warning", async () => {
   const [storage] = devices("unknown");
   await storage.setItem("key", "kept");
-  for (const options of [{ expiresMs: 1_000 }, { TTL: 1 }, { r: 3 }])
-    for (const call of [
-      () => storage.setItem("key", "new", options),
-      () => storage.setItems([{ key: "key", value: "new", options }]),
-      () => storage.getItem("key", options),
-      () => storage.hasItem("key", options),
-      () => storage.getMeta("key", { ...options, nativeOnly: true }),
-      () => storage.removeItem("key", options),
-      () => storage.getKeys("", options),
-      () => storage.clear("", options),
-    ])
-      await expect(call()).rejects.toThrow(`has no option \`${Object.keys(options)[0]}\``);
+  for (const name of ["expiresMs", "TTL", "maxAge", "ex"]) {
+    const options = { [name]: 1 };
+    await expect(storage.setItem("key", "new", options)).rejects.toThrow(`has no option \`${name}\``);
+    await expect(storage.setItems([{ key: "key", value: "new", options }])).rejects.toThrow(InvalidArgumentError);
+  }
   expect(await storage.getItem("key")).toBe("kept");
+
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+  const options = { region: "east" };
+  await storage.setItem("key", "new", options);
+  for (const call of ["getItem", "hasItem", "getMeta", "removeItem"] as const) await storage[call]("key", options);
+  for (const call of ["getKeys", "clear"] as const) await storage[call]("", options);
+  expect(warn.mock.calls.map(([text]) => /(\w+) ignores the option `region`/.exec(String(text))?.[1])).toEqual([
+    "setItem",
+    "getItem",
+    "hasItem",
+    "getMeta",
+    "removeItem",
+    "getKeys",
+    "clear",
+  ]);
 });
 
 test("wrong options are refused", async () => {

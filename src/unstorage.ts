@@ -10,8 +10,13 @@ const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given =
 /** The options of all calls. unstorage acts on all but `ttl` itself, and passes them from one call to another. */
 const CALL_OPTIONS = { ttl: SECONDS, maxDepth: ANY, nativeOnly: ANY, removeMeta: ANY, removeMata: ANY };
 
+/**
+ * An application may pass the options of other drivers, so an unknown one gets only a warning. One that asks for an
+ * expiry is refused, because the item would stay for ever.
+ */
 function callOptions(call: string, given: unknown): { readonly ttl?: number } {
-  return takeOptions<{ readonly ttl?: number }>(call, given, CALL_OPTIONS, "Nothing was sent.", "refused");
+  const isRefused = (name: string) => call === "setItem" && /expir|ttl|maxage|^p?ex$/i.test(name);
+  return takeOptions<{ readonly ttl?: number }>(call, given, CALL_OPTIONS, "Nothing was sent.", isRefused);
 }
 
 export interface UnstorageOptions {
@@ -23,7 +28,7 @@ export interface UnstorageOptions {
 /**
  * A driver for unstorage. `watch` reports the changes of all devices, and `setItem` takes a `ttl` in seconds. `dispose`
  * leaves the store open. Throws an `InvalidArgumentError` if an option is not valid; its calls reject like a bucket's,
- * and with that error for an unknown option.
+ * and report unknown options.
  *
  * ```ts
  * import tabring from "tabring/unstorage";
