@@ -100,7 +100,10 @@ test("a misspelt option or an unknown expiry is refused, and any other unknown o
   const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
   const options = { region: "east" };
   await storage.setItem("key", "new", options);
-  for (const call of ["getItem", "hasItem", "getMeta", "removeItem"] as const) await storage[call]("key", options);
+  await storage.getItem("key", options);
+  await storage.hasItem("key", options);
+  await storage.getMeta("key", options);
+  await storage.removeItem("key", options);
   for (const call of ["getKeys", "clear"] as const) await storage[call]("", options);
   expect(warn.mock.calls.map(([text]) => /(\w+) ignores the option `region`/.exec(String(text))?.[1])).toEqual([
     "setItem",
