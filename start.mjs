@@ -39,8 +39,9 @@ if (sources.some((source) => newestMs(source) > builtMs)) {
   }
 }
 
-// So the shop is still there when all tabs were closed, and phones reach it. A later --host wins.
-process.argv.splice(2, 0, "--keep", "--host", "0.0.0.0");
+// So the shop is still there when all tabs were closed, phones reach it, and its tabs can show a vote among themselves.
+// A later flag of the same name wins.
+process.argv.splice(2, 0, "--keep", "--host", "0.0.0.0", "--table-votes", "shared");
 // The server runs in this same process, so that Ctrl-C reaches it once and directly.
 const server = join(root, "signaling", "main.ts");
 process.argv[1] = server;

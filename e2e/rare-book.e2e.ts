@@ -27,7 +27,7 @@ test.describe.configure({ mode: "serial" });
 test.beforeAll(async () => {
   const folder = await mkdtemp(join(tmpdir(), "tabring-rare-"));
   browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`));
-  const process = await ServerProcess.start(0, folder, undefined, ["--keep"]);
+  const process = await ServerProcess.start(0, folder, undefined, ["--keep", "--table-votes", "shared"]);
   cluster = new Cluster(process, await browser.newContext(), [folder]);
 });
 test.afterEach(() => expect(everybody().flatMap(({ uncaught }) => uncaught)).toEqual([]));

@@ -10,6 +10,7 @@ export const NODE_FLAGS = {
   "reap-after": ["TIME", "remove tombstones after this time, as with reapAfterMs in the tabs, such as 1h"],
   "remove-after": ["TIME", "remove closed tabs after this time, as with removeAfterMs in the tabs, such as 10m"],
   quorum: ["LIST", "the parameters of a new cluster, or those that it expects, such as n=3,r=2,w=2"],
+  "table-votes": ["RULE", "who votes for tables: servers or shared; servers for new tables with --keep"],
   "writes-protocol": ["N", "use no features of a later protocol version, so that you can go back to an older release"],
 } as const;
 
@@ -19,7 +20,7 @@ export const LIST_FLAGS: readonly string[] = ["history", "quorum"];
 type NodeFlag = keyof typeof NODE_FLAGS;
 export type NodeOptions = Pick<
   ServerOptions,
-  "dataBytesMax" | "salvage" | "history" | "reapAfterMs" | "removeAfterMs" | "quorum" | "writesProtocol"
+  "dataBytesMax" | "salvage" | "history" | "reapAfterMs" | "removeAfterMs" | "quorum" | "tableVotes" | "writesProtocol"
 >;
 
 interface Quantity {
@@ -65,7 +66,11 @@ export function nodeOptionsOf(
   };
   const history = list("history", TIME, "carts=24h,notes=7d");
   const quorum = list("quorum", COUNT, "n=3,r=2,w=2");
+  const tableVotes = given["table-votes"];
+  if (tableVotes !== undefined && tableVotes !== "servers" && tableVotes !== "shared")
+    throw refusal(`--table-votes has the value ${JSON.stringify(tableVotes)}`, "Write servers or shared");
   return {
+    tableVotes,
     dataBytesMax: single("data-limit", SIZE),
     salvage: given.salvage === undefined ? undefined : true,
     history: history && Object.fromEntries(history.map(([bucket, keepMs]) => [bucket, { keepMs }])),

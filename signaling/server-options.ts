@@ -4,7 +4,7 @@ import { existsSync, realpathSync, statSync } from "node:fs";
 import type { Server } from "node:http";
 import { Server as NetServer } from "node:net";
 import { resolve } from "node:path";
-import type { IceServers, Invite, OpenStoreOptions } from "../src/api.ts";
+import type { IceServers, Invite, OpenStoreOptions, TableVotes } from "../src/api.ts";
 import {
   FLAG,
   FUNCTION,
@@ -12,6 +12,7 @@ import {
   type Kind,
   type Kinds,
   kind,
+  oneOf,
   takeOptions,
 } from "../src/driver/arguments.ts";
 import { defaultConfig, graceFault, parametersFault, parametersFrom } from "../src/core/protocol/config.ts";
@@ -59,6 +60,13 @@ export interface ServerOptions {
    * intact, and fetches the rest from other nodes. It has no effect on an intact folder. False by default.
    */
   readonly salvage?: boolean | undefined;
+  /**
+   * Who votes for the tables of the whole cluster. The cluster remembers it, and omitting it changes nothing.
+   * - "servers": tables work whenever the server is up, whatever the tabs do, and stop while it is down. New tables
+   *   get this rule if a server has a `capacity`.
+   * - "shared": tabs vote too. Tables survive the loss of the server, but need a recovery if many tabs vanish at once.
+   */
+  readonly tableVotes?: TableVotes | undefined;
   /** As for `openStore`: the parameters of a cluster that this server founds, or those that it expects if it joins. */
   readonly quorum?: OpenStoreOptions["quorum"];
   /** As for `openStore`. `rewind` needs the same value on every member, and the server is one. */
@@ -108,6 +116,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   capacity: upTo(1_000),
   dataBytesMax: POSITIVE,
   salvage: FLAG,
+  tableVotes: oneOf("servers", "shared"),
   ...memberOptions(NOTHING_STARTED),
   invite: INVITE,
   iceServers: iceOption(NOTHING_STARTED),

@@ -20,6 +20,7 @@ import { defaultRoomLimits } from "./room.ts";
 import { SeedTransport } from "./seed-transport.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startServer as startSignaling } from "./server.ts";
+import { noticeTables } from "./table-notices.ts";
 
 export { ListenError, PortTakenError } from "./listening.ts";
 export type { ServerOptions } from "./server-options.ts";
@@ -35,7 +36,8 @@ export interface TabringServer {
   /** The server's own node: a script reads, writes and follows the data with it, like a tab. */
   readonly store: Store;
   /**
-   * Ends every connection and frees the data folder, in which the data stays. A second call does nothing.
+   * Ends every connection and frees the data folder, in which the data stays. A second call does nothing. If the
+   * tables need this server's vote and another server is connected, the vote is handed over first.
    *
    * ```ts
    * const server = await startServer();
@@ -125,6 +127,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       removeAfterMs: own.removeAfterMs,
       writesProtocol: own.writesProtocol,
       merges: own.merges,
+      tableVotes: own.tableVotes,
       lightPeersMax: defaultRoomLimits.membersMax,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
@@ -135,10 +138,17 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       },
       onClosed: stopRefresh,
     });
-    closeNode = () => store.close();
+    // A server that fails to hand its vote over must still stop, and keeps the vote for its next start.
+    const onKeptVote = (error: unknown) => notice(`The vote for the tables was not handed over: ${String(error)}`);
+    closeNode = () =>
+      store
+        .resign()
+        .catch(onKeptVote)
+        .then(() => store.close());
     health = () => healthOf(store.status.state, storage.trouble);
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
     if (capacity > 0) noticeKeeping(store, notice);
+    noticeTables(store, notice);
     // A node that knows its cluster ignores that it may found one.
     await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);
     const others = [...(servers ?? []), ...(own.invite?.seeds ?? [])].filter((at) => isServerAddress(at) && !isOwn(at));

@@ -191,8 +191,8 @@ export interface Store extends AsyncDisposable {
     options?: RequestOptions,
   ): Promise<{ -readonly [At in keyof Items]: Got<Items[At]> }>;
   /**
-   * What a recovery of the tables has lost, as far as the missing nodes have come back with it. Nothing of it is
-   * restored by itself, and it is kept for 30 days. Rejects like the calls of a `Table`.
+   * The writes that the tables have continued without, after a recovery or a restored backup, as far as nodes have
+   * come back with them. None is restored by itself, and each is kept for 30 days. Rejects like the calls of a `Table`.
    *
    * ```ts
    * for (const { table, key, item } of await store.leftBehind()) console.log(table, key, item ?? "deleted");

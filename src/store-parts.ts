@@ -38,6 +38,8 @@ const CONFIGURABLE = [
   "cachedRecordsMax",
   "cachedBytesMax",
   "isSpare",
+  "tableVotes",
+  "tableOperationsMax",
 ] as const;
 
 /** The parts of a node's configuration that a store can set. */

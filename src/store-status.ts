@@ -45,7 +45,10 @@ export function warningOf(note: Note): StoreEvents["warning"] | undefined {
   if (note.what === "many-siblings") return { kind: note.what, key: note.key, count: note.siblings };
   if (note.what === "long-clock") return { kind: note.what, key: note.key, count: note.entries };
   if (note.what === "clocks-differ") return { kind: note.what, key: note.key, count: note.byMs };
-  if (note.what === "table" && (note.change === "left-behind" || note.change === "doubtful"))
+  if (
+    note.what === "table" &&
+    (note.change === "left-behind" || note.change === "doubtful" || note.change === "diverged")
+  )
     return { kind: note.change, key: note.era, count: 1 };
   return undefined;
 }

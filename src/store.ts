@@ -227,6 +227,8 @@ export class TabringStore implements Store {
   transact: Store["transact"] = (...given) => this.#tables.call("transact", ...given);
   together: Store["together"] = (...given) => this.#tables.call("together", ...given);
   leftBehind: Store["leftBehind"] = (options) => this.#tables.call("leftBehind", options);
+  /** For a server that is about to stop: hands its vote for the tables to another server, if there is one. */
+  resign = (): Promise<void> => (this.status.tables ? this.#tables.call("resign") : Promise.resolve());
 
   nodes(): readonly NodeInfo[] {
     const node = this.#driver.inspect();

@@ -21,16 +21,25 @@ export interface StoreEvents {
    * - long-clock: 64 or more writers are in the key's version vector.
    * - clocks-differ: the last write wins in this bucket, and the put replaced a version that is dated `count`
    *   milliseconds later than itself, more than ten seconds. One of the two writers has a wrong clock.
-   * - left-behind: the tables were recovered while this node was away. `leftBehind()` lists what only it had.
+   * - left-behind: the tables have continued without some writes of this node's copy. `leftBehind()` lists them.
+   * - diverged: this node has met a copy of the tables with another history, because a disk was restored from a
+   *   backup. One history continues, and `leftBehind()` lists the writes of the other.
    * - doubtful: this node's copy of the tables is damaged or went back in time. It has no vote until it has a new one.
    *
-   * For the last two, `key` is the era of the tables and `count` is 1.
+   * For the last three, `key` is the era of the tables and `count` is 1.
    *
    * With the kind rtc-refused, the browser has refused the STUN or TURN address in `key`, or WebRTC altogether if
    * `key` is empty. `status.rtcRefusal` says why.
    */
   warning: {
-    readonly kind: "many-siblings" | "long-clock" | "clocks-differ" | "left-behind" | "doubtful" | "rtc-refused";
+    readonly kind:
+      | "many-siblings"
+      | "long-clock"
+      | "clocks-differ"
+      | "left-behind"
+      | "diverged"
+      | "doubtful"
+      | "rtc-refused";
     readonly key: string;
     readonly count: number;
   };

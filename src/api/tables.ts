@@ -9,11 +9,12 @@ import type {
   Seat,
   TableReport,
   TableSettings,
+  TableVotes,
   VoteCount,
 } from "../core/tables/table-request.ts";
 import type { NestedValues } from "./attribute-paths.ts";
 
-export type { KeyPart, KeyType, LeftItem, Seat, TableReport, TableSettings, VoteCount };
+export type { KeyPart, KeyType, LeftItem, Seat, TableReport, TableSettings, TableVotes, VoteCount };
 
 /** Options of every request to a table. A name that a call does not know is refused. */
 export interface RequestOptions {
@@ -47,7 +48,9 @@ export interface QueryOptions extends ReadOptions {
 export interface TransactOptions extends RequestOptions {
   /**
    * Identifies this write: 32 hexadecimal digits, random by default. A write that is repeated with the same id takes
-   * effect once, and gets the first answer. If the log has dropped that answer's items, it has only `written`.
+   * effect once, and gets the first answer. If the log has dropped that answer's items, it has only `written`. A
+   * different write with the same id rejects with an `OperationReusedError`, and a repeat after more than 16,384 other
+   * writes with an `OutcomeUnknownError`.
    */
   readonly operation?: string | undefined;
 }
@@ -232,8 +235,10 @@ export interface TablesStatus extends VoteCount {
   readonly oneZone: boolean;
   /** This node's disk was damaged or went back in time. It has no vote until it has copied the tables again. */
   readonly doubtful: boolean;
-  /** Changes with each recovery. */
+  /** Changes with each recovery, and when two histories are resolved after a restored backup. */
   readonly era: string;
+  /** The cluster's rule for who votes, which is an option of the server. Undefined until this node has learned it. */
+  readonly tableVotes?: TableVotes | undefined;
 }
 
 /** What a recovery of the tables would do. Making the plan changes nothing. */

@@ -508,6 +508,17 @@ export class NoMajorityError extends TabringError {
   }
 }
 
+/** A write was repeated so late that the tables cannot tell whether it was applied. It was not applied again. */
+export class OutcomeUnknownError extends TabringError {
+  /** An earlier try may have been applied. */
+  readonly mayTakeEffect = true;
+  readonly operation: string;
+  constructor(message: string, operation: string) {
+    super("outcome-unknown", message);
+    this.operation = operation;
+  }
+}
+
 /** No table has this name. Nothing was changed. */
 export class NoTableError extends TabringError {
   constructor(message: string) {

@@ -131,7 +131,13 @@ export class LightClient {
 
   /** Until this call, it refuses requests to tables. It only passes them on, so it needs no wall clock. */
   addTables(Door: typeof Tables, _saved?: SavedTables): void {
-    const node = { isLight: true, incarnation: Infinity, wall: () => 0, isStarted: () => this.#phase !== "starting" };
+    const node = {
+      isLight: true,
+      incarnation: Infinity,
+      wall: () => 0,
+      isStarted: () => this.#phase !== "starting",
+      versionWith: (peer: NodeId) => this.#sender.versionWith(peer),
+    };
     this.tables ??= new Door(this.#env, node, new Map());
   }
 

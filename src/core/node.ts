@@ -105,6 +105,7 @@ export class MemberNode {
       incarnation: this.#incarnation,
       wall: () => this.#wall ?? this.#wallAtZero + this.#now,
       isStarted: () => this.#phase !== "starting",
+      versionWith: (peer: NodeId) => this.#parts.sender.versionWith(peer),
     };
     this.tables ??= new Door(this.#env, node, saved);
   }
@@ -340,6 +341,7 @@ export class MemberNode {
     "slow-peers": () => this.#parts.slowPeers.onTimer(),
     admission: () => this.#parts.admission.onTimer(),
     gossip: () => {
+      this.#parts.membership.onGossipRound();
       this.#parts.gossip.onTimer();
       this.#parts.load.onRound();
     },

@@ -43,18 +43,18 @@ export class TablesWatch {
     const { tables, view: cluster } = this.#node;
     const view = tables?.group?.view;
     if (view === undefined || cluster === undefined) return undefined;
-    const { era, leader, needed, reached, missing, isDoubtful: doubtful } = view;
+    const { era, leader, needed, reached, missing, isDoubtful: doubtful, tableVotes } = view;
     const zones = new Set([...reached, ...missing].map(({ node }) => memberOf(cluster, node)?.zone));
     const available = isEnough(view);
-    return { era, leader, needed, reached, missing, available, oneZone: zones.size === 1, doubtful };
+    return { era, leader, needed, reached, missing, available, oneZone: zones.size === 1, doubtful, tableVotes };
   }
 
   /** Since the last call. A follower learns of a leader or of new seats without a note. */
   hasChanged(): boolean {
     const { tables } = this.#node;
-    const { era, leader, knownSeats, isDoubtful } = tables?.group?.replica ?? {};
+    const { era, leader, knownSeats, isDoubtful, suspended, rule } = tables?.group?.replica ?? {};
     // It is called after each step, so it first compares what the status is made of.
-    const sources = [era, leader, knownSeats, isDoubtful, tables?.peerChanges];
+    const sources = [era, leader, knownSeats, isDoubtful, suspended?.size, rule, tables?.peerChanges];
     if (sources.every((source, i) => source === this.#sources[i])) return false;
     this.#sources = sources;
     const before = this.#before;

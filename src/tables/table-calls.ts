@@ -21,8 +21,8 @@ import {
   cursorAt,
 } from "../core/tables/table-request.ts";
 import { oneOf, takeArgument } from "../driver/arguments.ts";
-import { parseOperation } from "../driver/request.ts";
 import type { StoreHost } from "../store-parts.ts";
+import { OperationIds } from "./operation-ids.ts";
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
 import {
   CHANGES,
@@ -45,6 +45,8 @@ import { tableError } from "./table-errors.ts";
 
 /** How long one request waits for changes. */
 const CHANGES_WAIT_MS: Millis = 10_000;
+/** The longest that a server which stops waits for another to take its vote. Process managers often allow 10 s. */
+const RESIGN_MS: Millis = 5_000;
 const RETRY_MS: Millis = 250;
 const LOSS = oneOf("loss");
 
@@ -54,18 +56,21 @@ export class TableCalls {
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
   readonly #owner: { table(name: string): unknown };
+  readonly #operations: OperationIds;
 
   /** `over` aborts when the store is closed for good. */
   constructor(host: StoreHost, over: AbortSignal, owner: { table(name: string): unknown }) {
     this.#host = host;
     this.#over = over;
     this.#owner = owner;
+    this.#operations = new OperationIds((bytes) => host.parts().random(bytes));
   }
 
   async setTable(table: string, given: unknown, options: unknown): Promise<void> {
     // It checks the name.
     this.#owner.table(table);
-    const ask = { kind: "define", table, settings: settingsOf(given), operation: this.#operation(undefined) } as const;
+    const operation = toHex(this.#host.parts().random(16));
+    const ask = { kind: "define", table, settings: settingsOf(given), operation } as const;
     await this.#ask(ask, optionsOf("setTable", options, REQUEST));
   }
 
@@ -153,6 +158,11 @@ export class TableCalls {
     await this.#ask({ kind: "recover", plan: factsOf(plan) }, options);
   }
 
+  /** Not a call of applications: a server makes it before it stops. */
+  async resign(): Promise<void> {
+    await this.#host.driver().table({ kind: "resign" }, RESIGN_MS);
+  }
+
   /** Not a call of applications: the store makes it at each new status. */
   async watchVotes(): Promise<void> {
     const spares = await this.#host.spareSeats();
@@ -169,9 +179,7 @@ export class TableCalls {
     writes: readonly ItemWrite[],
     options: RequestOptions & { readonly operation?: unknown },
   ): Promise<Written<unknown>[]> {
-    const ask = { kind: "write", writes, operation: this.#operation(options.operation) } as const;
-    demandSendable(ask);
-    const { failed, items, report } = await this.#ask<"written">(ask, options);
+    const { failed, items, report } = await this.#writeOnce(writes, options, this.#endOf(options));
     return writes.map((_, at) => ({
       written: failed === undefined,
       refused: failed === at,
@@ -179,20 +187,48 @@ export class TableCalls {
     }));
   }
 
-  #operation(given: unknown): string {
-    return given === undefined ? toHex(this.#host.parts().random(16)) : parseOperation(given);
+  async #writeOnce(
+    writes: readonly ItemWrite[],
+    options: RequestOptions & { readonly operation?: unknown },
+    end: Millis,
+  ): Promise<Outcome<"written">> {
+    const begun = this.#operations.begin(options.operation);
+    const ask = { kind: "write", writes, operation: begun.operation, since: begun.since } as const;
+    demandSendable(ask);
+    const result = await this.#send(ask, options.signal, end);
+    if (result.outcome !== "failed") {
+      const written = result as Outcome<"written">;
+      this.#operations.onApplied(begun, written.report.index);
+      return written;
+    }
+    const { failure } = result;
+    if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
+      this.#operations.onNotApplied(begun);
+      if (failure.code === "forgotten" && begun.isNew) {
+        // The write is new, and this store only had an old index, as after a long pause.
+        this.#operations.onCommitted(failure.index);
+        return this.#writeOnce(writes, options, end);
+      }
+    }
+    throw tableError(plainCopy(failure), ask);
+  }
+
+  async #ask<Name extends TableResult["outcome"]>(ask: TableAsk, options: RequestOptions): Promise<Outcome<Name>> {
+    const result = await this.#send(ask, options.signal, this.#endOf(options));
+    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask);
+    // The kind of the request decides the kind of its answer.
+    return result as Outcome<Name>;
   }
 
   /** Asks again within the time limit while this page opens closed tabs that have missing votes. */
-  async #ask<Name extends TableResult["outcome"]>(ask: TableAsk, options: RequestOptions): Promise<Outcome<Name>> {
+  async #send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
     this.#host.demandOpen();
-    const [driver, { clock }, end] = [this.#host.driver(), this.#host.parts(), this.#endOf(options)];
-    const send = () => driver.table(ask, Math.max(0, end - clock.now()), options.signal);
+    const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
+    const send = () => driver.table(ask, Math.max(0, end - clock.now()), signal);
     let result = await send();
     while (result.outcome === "failed") {
       const { failure } = result;
-      if (failure.code !== "no-majority" || (await this.#openSpares(failure, end)).length === 0)
-        throw tableError(plainCopy(failure), ask);
+      if (failure.code !== "no-majority" || (await this.#openSpares(failure, end)).length === 0) return result;
       result = await send().then(
         (next) => (failure.mayTakeEffect ? stillInDoubt(failure, next) : next),
         (error: unknown) => {
@@ -200,8 +236,8 @@ export class TableCalls {
         },
       );
     }
-    // The kind of the request decides the kind of its answer.
-    return result as Outcome<Name>;
+    if (result.outcome === "read" || result.outcome === "written") this.#operations.onCommitted(result.report.index);
+    return result;
   }
 
   #endOf({ timeoutMs = defaultConfig.requestTimeoutMs }: RequestOptions): Millis {
@@ -257,8 +293,8 @@ export class TableCalls {
 function stillInDoubt(first: TableFailure, next: TableResult): TableResult {
   if (next.outcome !== "failed") return next;
   const { failure } = next;
-  if (failure.code === "no-majority") return { ...next, failure: { ...failure, mayTakeEffect: true } };
-  return failure.code === "overloaded" || failure.code === "not-ready" ? { ...next, failure: first } : next;
+  if ("mayTakeEffect" in failure) return { ...next, failure: { ...failure, mayTakeEffect: true } };
+  return ["overloaded", "not-ready", "older-node"].includes(failure.code) ? { ...next, failure: first } : next;
 }
 
 function itemIn({ text }: FoundItem): unknown {

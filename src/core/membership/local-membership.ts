@@ -12,6 +12,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
+import { isAcquainted, reachesElectors, withAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
   BUCKET_VERSION_MAX,
@@ -137,7 +138,7 @@ export class LocalMembership {
     }
     const departure = before?.departure;
     const kept = { holders: before?.holders ?? noHolders(view.parameters.partitions), ...(departure && { departure }) };
-    const entry = before === undefined ? [] : [{ ...this.#newEntry(view), ...kept }];
+    const entry = before === undefined ? [] : [{ ...this.#newEntry(view, isAcquainted(before)), ...kept }];
     this.#ring = new Ring(mergeView(view, entry, undefined));
     for (const partition of meta?.unopened ?? []) this.#unopened.set(partition, this.self?.version ?? Infinity);
   }
@@ -257,7 +258,7 @@ export class LocalMembership {
         : unclaimed(partitions);
     this.#founded = true;
     const founded = { parameters, members: [], claims, buckets: [] };
-    this.#setView({ ...founded, members: [{ ...this.#newEntry(founded), holders: allHolders(partitions) }] });
+    this.#setView({ ...founded, members: [{ ...this.#newEntry(founded, true), holders: allHolders(partitions) }] });
   }
 
   /**
@@ -444,6 +445,12 @@ export class LocalMembership {
     if (claims !== view.claims) this.#setView({ ...view, claims });
   }
 
+  /** Publishes that this node is acquainted, unless another change of its entry has done so already. */
+  onGossipRound(): void {
+    const [own, view] = [this.self, this.#ring?.view];
+    if (own !== undefined && !isAcquainted(own) && this.#reachesElectors(view!)) this.#updateSelf({});
+  }
+
   onPersistTimer(): void {
     this.#changed = true;
   }
@@ -522,12 +529,12 @@ export class LocalMembership {
   }
 
   /** The entry for this start, before it holds any partition. A node draws its tokens once and keeps them. */
-  #newEntry(view: View): Member {
+  #newEntry(view: View, acquainted: boolean): Member {
     const { capacity, zone } = this.#env.config;
     const { parameters } = view;
     const before = memberOf(view, this.#env.self)?.tokens ?? [];
     const others = view.members.filter((member) => member.node !== this.#env.self);
-    return {
+    const entry = {
       node: this.#env.self,
       incarnation: this.#incarnation,
       version: 1 + this.#env.random.below(FIRST_VERSIONS),
@@ -539,6 +546,7 @@ export class LocalMembership {
       protocolMax: Math.min(PROTOCOL_VERSION, this.#env.config.protocolMax),
       hidden: this.#hidden,
     };
+    return withAcquaintance(entry, acquainted);
   }
 
   #join(view: View): void {
@@ -548,7 +556,7 @@ export class LocalMembership {
       return;
     }
     if (before !== undefined && before.incarnation >= this.#incarnation) this.#incarnation = before.incarnation + 1;
-    const joined = mergeView(view, [this.#newEntry(view)], undefined);
+    const joined = mergeView(view, [this.#newEntry(view, false)], undefined);
     this.#setView(
       view.parameters.placement === 3 ? { ...joined, claims: claimsAfterJoin(joined, this.#env.self) } : joined,
     );
@@ -570,7 +578,13 @@ export class LocalMembership {
     const own = this.self;
     if (view === undefined || own === undefined) return;
     const entry = { ...own, ...change };
-    this.#setView(mergeView(view, [{ ...entry, version: entry.version + 1 }], undefined));
+    const acquainted = isAcquainted(own) || this.#reachesElectors(view);
+    const next = withAcquaintance({ ...entry, version: entry.version + 1 }, acquainted);
+    this.#setView(mergeView(view, [next], undefined));
+  }
+
+  #reachesElectors(view: View): boolean {
+    return reachesElectors(view, (node) => this.#env.reachable(node));
   }
 
   #setHolders(partitions: readonly Partition[], held: boolean): void {

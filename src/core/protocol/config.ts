@@ -215,6 +215,10 @@ export interface Config {
    * All members must have the same, because a new leader waits for as long as its own says.
    */
   readonly tableLeaseMs: Millis;
+  /** How many operations the tables recognize when they are repeated. Simulations set a lower number. */
+  readonly tableOperationsMax: number;
+  /** The rule for the votes of tables that this node sets for the whole cluster, once after each start. */
+  readonly tableVotes?: "servers" | "shared";
   /** A page runs this node only for its vote for the tables, and closes it as soon as its seat has moved. */
   readonly isSpare: boolean;
   /** The most records cached in memory. */
@@ -300,6 +304,7 @@ export const defaultConfig: Config = {
   viewsPerSecond: 50,
   viewsBurst: 100,
   tableLeaseMs: 2_000,
+  tableOperationsMax: 16_384,
   isSpare: false,
   cachedRecordsMax: 65_536,
   cachedBytesMax: 64 * 1_048_576,

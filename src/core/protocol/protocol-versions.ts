@@ -12,7 +12,8 @@
  *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels;
  *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other;
  *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
- *   4   the current version; `FORMS` lists the messages that have a new form in it
+ *   4   reused operation ids are refused. In the JSON of tables: term histories, paths, key types and `tableVotes`.
+ *       The version of a member's entry says whether it is acquainted (`membership/acquaintance.ts`)
  */
 
 import type { NodeId } from "./identifiers.ts";

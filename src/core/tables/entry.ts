@@ -15,6 +15,8 @@ export interface Entry {
   readonly rows: readonly Row[];
   readonly seats?: Seats | undefined;
   readonly operation?: string | undefined;
+  /** Of the request with this operation id; see `operations.ts`. Builds of protocol 3 drop it. */
+  readonly digest?: number | undefined;
   /** A refusal is logged too. Otherwise a late copy of its request could succeed after the caller was refused. */
   readonly failed?: number | undefined;
   readonly failure?: TableFailure | undefined;
@@ -34,6 +36,8 @@ export const INVALID = -2;
 export interface Page {
   readonly rows: readonly Row[];
   readonly outcomes: readonly Outcome[];
+  /** One for each outcome, 0 where it is unknown. They are kept apart because an outcome's format is fixed. */
+  readonly digests?: readonly number[] | undefined;
   readonly entries: readonly Entry[];
 }
 

@@ -1,14 +1,17 @@
 /**
  * The first request to a table founds the group. Two groups would each sell the last ticket, so the founder needs the
- * promises of more than half of the servers or, without a server, of the members. A node promises once, on its disk.
+ * promises of more than half of the servers or, without a server, of the members. It needs the same majority among
+ * the acquainted members alone (`membership/acquaintance.ts`). A node promises once, on its disk.
  *
  * Of two that try at once, the one with the higher id gives up and promises the other; the promises that it has then
  * count for that one. Limits: one attempt at a time, and one reply for each member.
  */
 
+import { electorsAmong } from "../membership/acquaintance.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { GroupMember } from "./group-host.ts";
 import type { Replica } from "./replica.ts";
-import { countOf, isEnough } from "./seats.ts";
+import { type Seats, isEnough, isQuorum, weakestCount } from "./seats.ts";
 import type { Seat, VoteCount } from "./table-request.ts";
 
 /** How long the founder also waits for members that need not agree: one of them may know of a group. */
@@ -29,7 +32,7 @@ export class Founding {
   }
 
   get count(): VoteCount {
-    return countOf(this.#electors(), (node) => this.#replica.host.reachable(node));
+    return weakestCount(this.#electors(), (node) => this.#replica.host.reachable(node));
   }
 
   /** The node that should found the group, as far as this one knows. A server does, because it can decide alone. */
@@ -73,7 +76,7 @@ export class Founding {
     const isOpen = era === "" && promised === host.self;
     const isOver = host.now >= this.wakeAt;
     const hasAll = [...this.#replies].every(([node, reply]) => reply !== undefined || !host.reachable(node));
-    const founds = isOpen && (isOver || hasAll) && isEnough(countOf(this.#electors(), (node) => this.#backs(node)));
+    const founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#backs(node));
     if (founds || isOver || !isOpen) this.wakeAt = Infinity;
     if (founds || !isOpen) this.#replies.clear();
     return founds;
@@ -104,9 +107,13 @@ export class Founding {
     this.#replica.disk.changed("strict");
   }
 
-  #electors(): Seat[] {
+  #electors(): Seats {
     const members = this.#replica.host.members();
-    const servers = members.filter(({ isServer }) => isServer);
-    return (servers.length > 0 ? servers : members).map(({ node }) => ({ node, votes: 1 }));
+    const acquainted = members.filter(({ isAcquainted }) => isAcquainted);
+    return { now: seatsOf(members), old: acquainted.length > 0 ? seatsOf(acquainted) : undefined };
   }
+}
+
+function seatsOf(members: readonly GroupMember[]): Seat[] {
+  return electorsAmong(members, ({ isServer }) => isServer).map(({ node }) => ({ node, votes: 1 }));
 }

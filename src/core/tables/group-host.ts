@@ -2,13 +2,19 @@
 
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { GroupMessage } from "./group-message.ts";
-import type { GroupChange, TableResult } from "./table-request.ts";
+import type { GroupChange, TableResult, TableVotes } from "./table-request.ts";
 
 /** A member that has not departed, and whose build knows tables. */
 export interface GroupMember {
   readonly node: NodeId;
   readonly zone: string;
   readonly isServer: boolean;
+  /** A server that keeps the data of buckets. */
+  readonly isKeeper: boolean;
+  /** Its build reads protocol 3 at most. */
+  readonly isOlder: boolean;
+  /** It may elect the founder of the tables; see `membership/acquaintance.ts`. */
+  readonly isAcquainted: boolean;
   readonly isHidden: boolean;
   readonly isLeaving: boolean;
 }
@@ -21,6 +27,10 @@ export interface GroupHost {
   readonly wall: Millis;
   /** 0 if each strong read waits for a round. */
   readonly leaseMs: Millis;
+  /** How many operations are recognized when they are repeated. */
+  readonly operationsMax: number;
+  /** The rule that this node's operator has chosen for the cluster, if any. */
+  readonly tableVotes?: TableVotes | undefined;
   /** A light client only passes requests on. */
   readonly isLight: boolean;
   /** It votes like any seat, but wants to be given none. */
@@ -35,6 +45,8 @@ export interface GroupHost {
   hasDeparted(node: NodeId): boolean;
   /** Always true for this node. */
   reachable(node: NodeId): boolean;
+  /** The peer speaks protocol 3, and drops the fields and requests that protocol 4 has added. */
+  isOlder(node: NodeId): boolean;
   /** A whole number below this one. */
   random(below: number): number;
   nextRequest(): RequestId;

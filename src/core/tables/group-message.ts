@@ -6,6 +6,7 @@ import type { TableTopic } from "../protocol/message.ts";
 import { type Shape, fitting, integer, list, node, object, oneOf, only, or, text } from "../protocol/shapes.ts";
 import { type Entry, INVALID, type LogPlace, type Outcome, type Page, type Row } from "./entry.ts";
 import { ERA } from "./era.ts";
+import type { History, TermStart } from "./history.ts";
 import type { Seats } from "./seats.ts";
 import {
   ATTRIBUTES_MAX,
@@ -21,6 +22,7 @@ import {
   type TableFailure,
   type TableResult,
   type TableSettings,
+  type TableVotes,
 } from "./table-request.ts";
 
 /** The seats, and the index of the entry that set them. */
@@ -28,6 +30,17 @@ export interface KnownSeats extends Seats {
   readonly index: number;
 }
 
+/** A follower's side of two logs that have diverged after the index `agreed`; see `divergence.ts`. */
+export interface Branch {
+  readonly agreed: number;
+  /** How many items it has changed since. */
+  readonly items: number;
+  /** When the branch began. */
+  readonly wall: Millis;
+  readonly isDoubtful: boolean;
+}
+
+/** Optional fields are those of protocol 4, unless a comment gives another reason. Older builds drop them. */
 export type Body =
   /** `isTrial`: "would you vote for me in the next term?" `insists`: the leader answers pings, but no requests. */
   | { readonly type: "vote"; readonly last: LogPlace; readonly isTrial: boolean; readonly insists: boolean }
@@ -47,6 +60,8 @@ export type Body =
       readonly entries: readonly Entry[];
       readonly committed: number;
       readonly clock: Millis;
+      /** The leader's, until the follower has accepted it on this link. */
+      readonly history?: History | undefined;
     }
   /** One page of a snapshot after the entry `at`. The entries of all pages are those after `base`, up to `at`. */
   | {
@@ -58,15 +73,17 @@ export type Body =
       readonly page: Page;
       readonly number: number;
       readonly count: number;
+      readonly history?: History | undefined;
     }
   | {
       readonly type: "append-reply";
       readonly round: number;
       /**
        * has: the log agrees up to the index `upTo`, on the disk. differs: go on after `upTo`. empty: it needs a copy,
-       * from the page `upTo` on. doubtful: it has no say.
+       * from the page `upTo` on. doubtful: it has no say. diverged: it has items of another `branch`.
        */
-      readonly state: "has" | "differs" | "empty" | "doubtful";
+      readonly state: "has" | "differs" | "empty" | "doubtful" | "diverged";
+      readonly branch?: Branch | undefined;
       readonly upTo: number;
       readonly mayLead: boolean;
       readonly wall: Millis;
@@ -74,9 +91,30 @@ export type Body =
   /** The leader has dropped its lease, and its heir is to stand at once. */
   | { readonly type: "stand" }
   /** The receiver has no seat as of the committed entry `at`, and may drop its rows. */
-  | { readonly type: "dismiss"; readonly at: LogPlace; readonly lastIndex: number; readonly seats: KnownSeats }
+  | {
+      readonly type: "dismiss";
+      readonly at: LogPlace;
+      readonly lastIndex: number;
+      readonly seats: KnownSeats;
+      readonly history?: History | undefined;
+    }
   /** A greeting. `isHolding`: the sender has rows, or doubts its disk. */
-  | { readonly type: "news"; readonly leads: boolean; readonly isHolding: boolean; readonly seats: KnownSeats }
+  | {
+      readonly type: "news";
+      readonly leads: boolean;
+      readonly isHolding: boolean;
+      readonly seats: KnownSeats;
+      /** The end of the history of the sender's copy, and how far it has committed. */
+      readonly history?: History | undefined;
+      readonly committed?: number | undefined;
+      /** The history from which this era was begun. */
+      readonly origin?: History | undefined;
+      /** The sender has given up its branch for the receiver's. */
+      readonly concedes?: boolean | undefined;
+      /** Only from a leader: the index of its latest seats, committed or not, and the rule by which it deals them. */
+      readonly seatsIndex?: number | undefined;
+      readonly rule?: TableVotes | undefined;
+    }
   | {
       readonly type: "request";
       readonly request: RequestId;
@@ -110,6 +148,8 @@ export interface Envelope {
   readonly incarnation: number;
   /** The sender wants no seat. */
   readonly isSpare?: boolean | undefined;
+  /** The sender's vote does not count at present. */
+  readonly isSuspended?: boolean | undefined;
 }
 
 export type GroupMessage = Body & Envelope;
@@ -152,14 +192,22 @@ function union<T>(tag: string, kinds: Readonly<Record<string, Parameters<typeof 
 
 export const era = text(0, 128, ERA);
 export const logPlace = object({ index: count, term: count });
+export const history: Shape<History> = object({
+  from: count,
+  starts: list(LIST_MAX, tuple<TermStart>(count, count, finite)),
+});
+export const origin = object({ era, history });
+const rule = oneOf("servers", "shared");
 const seatList = list(MEMBERS_MAX, object({ node, votes: integer(1, 2) }));
 const seatSets = { now: seatList, old: maybe(seatList) };
 export const knownSeats = object({ ...seatSets, index: count });
 const voteCount = { needed: count, reached: seatList, missing: seatList };
 
 const failure = union<TableFailure>("code", {
-  "no-majority": { mayTakeEffect: flag, hasTables: flag, ...voteCount },
-  invalid: { fault: anyText },
+  "no-majority": { mayTakeEffect: flag, hasTables: flag, countedBy: maybe(node), ...voteCount },
+  invalid: { fault: anyText, isReused: maybe(flag) },
+  forgotten: { mayTakeEffect: flag, index: count },
+  "older-node": { node },
   "no-table": { table: tableName },
   full: {},
   overloaded: {},
@@ -174,12 +222,13 @@ export const entry: Shape<Entry> = object({
   rows,
   seats: maybe(object(seatSets)),
   operation: maybe(operation),
+  digest: maybe(count),
   failed: maybe(count),
   failure: maybe(failure),
 });
 const entries = list(LIST_MAX, entry);
 const outcomes = list(LIST_MAX, tuple<Outcome>(operation, count, integer(INVALID)));
-export const page: Shape<Page> = object({ rows, outcomes, entries });
+export const page: Shape<Page> = object({ rows, outcomes, digests: maybe(list(LIST_MAX, count)), entries });
 
 const attribute = text(1, 256);
 const keyType = oneOf("string", "number", "mixed");
@@ -234,7 +283,7 @@ const plan = object({
 
 export const ask = union<TableAsk>("kind", {
   define: { table: tableName, settings, operation },
-  write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation },
+  write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count) },
   get: { keys: list(TRANSACTION_ITEMS_MAX, object({ table: tableName, key: item })), isEventual: flag },
   query: {
     table: tableName,
@@ -249,6 +298,8 @@ export const ask = union<TableAsk>("kind", {
   changes: { table: tableName, since: maybe(anyText) },
   "left-behind": { after: maybe(anyText) },
   "hand-in": { items: leftItems },
+  "set-votes": { rule },
+  resign: {},
   "plan-recovery": {},
   recover: { plan },
 });
@@ -275,7 +326,7 @@ const result = union<TableResult>("outcome", {
 const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
   vote: { last: logPlace, isTrial: flag, insists: flag },
   "vote-reply": { isTrial: flag, isGranted: flag, hasLeader: flag, quietMs: finite },
-  append: { round: count, before: logPlace, entries, committed: count, clock: finite },
+  append: { round: count, before: logPlace, entries, committed: count, clock: finite, history: maybe(history) },
   copy: {
     round: count,
     at: logPlace,
@@ -284,17 +335,29 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     page,
     number: count,
     count: integer(1, 4_096),
+    history: maybe(history),
   },
   "append-reply": {
     round: count,
-    state: oneOf("has", "differs", "empty", "doubtful"),
+    state: oneOf("has", "differs", "empty", "doubtful", "diverged"),
+    branch: maybe(object({ agreed: count, items: count, wall: finite, isDoubtful: flag })),
     upTo: count,
     mayLead: flag,
     wall: finite,
   },
   stand: {},
-  dismiss: { at: logPlace, lastIndex: count, seats: knownSeats },
-  news: { leads: flag, isHolding: flag, seats: knownSeats },
+  dismiss: { at: logPlace, lastIndex: count, seats: knownSeats, history: maybe(history) },
+  news: {
+    leads: flag,
+    isHolding: flag,
+    seats: knownSeats,
+    history: maybe(history),
+    committed: maybe(count),
+    origin: maybe(history),
+    concedes: maybe(flag),
+    seatsIndex: maybe(count),
+    rule: maybe(rule),
+  },
   request: { request: count, ask, ttlMs: finite, hops: count },
   reply: { request: count, result },
   found: {},
@@ -310,7 +373,14 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     promised: maybe(node),
   },
 };
-const envelope = { group: oneOf(0), era, term: count, incarnation: count, isSpare: maybe(flag) };
+const envelope = {
+  group: oneOf(0),
+  era,
+  term: count,
+  incarnation: count,
+  isSpare: maybe(flag),
+  isSuspended: maybe(flag),
+};
 const message = union<GroupMessage>(
   "type",
   Object.fromEntries(Object.entries(BODIES).map(([type, fields]) => [type, { ...envelope, ...fields }])),

@@ -5,20 +5,23 @@
 
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { fitting } from "../protocol/shapes.ts";
+import { Divergence } from "./divergence.ts";
 import { Election } from "./election.ts";
+import { sharedUpTo } from "./era.ts";
 import { Founding } from "./founding.ts";
 import type { GroupHost } from "./group-host.ts";
 import { type GroupMessage, ask as askShape } from "./group-message.ts";
 import { Leader } from "./leader.ts";
+import { OwnRequests } from "./own-requests.ts";
 import { Recovery } from "./recovery.ts";
 import { Replica, type SavedTables } from "./replica.ts";
 import { Requests } from "./requests.ts";
 import { Reseating } from "./reseating.ts";
 import { votersOf } from "./seats.ts";
+import { Resignation } from "./resignation.ts";
 import { Service } from "./serving.ts";
-import type { TableAsk, TableResult, TablesView } from "./table-request.ts";
+import type { TableAsk, TablesView } from "./table-request.ts";
 
-const HAND_IN_MS = 5_000;
 /** A copy that is read and has heard of no leader for this long makes sure that it is still kept up to date. */
 const UNHEARD_MS = 10_000;
 const TERMS_SHOWN = 32;
@@ -37,6 +40,9 @@ export class Group {
   readonly #founding: Founding;
   readonly #recovery: Recovery;
   readonly #requests: Requests;
+  readonly #own: OwnRequests;
+  readonly #divergence: Divergence;
+  readonly #resignation: Resignation;
   #office: Office | undefined;
   /** The peers that have been sent this node's news. */
   readonly #greeted = new Set<NodeId>();
@@ -44,8 +50,8 @@ export class Group {
   #remindedAt: Millis;
   /** As the last step left them. */
   #was: { readonly era: string; readonly leader: NodeId | undefined; readonly seatsIndex: number };
-  #handIn: "due" | "under way" | "failed" = "due";
-  #hasGoneBack = false;
+  /** What the last greetings said of this node's doubt and of the rule. */
+  #announced = "";
   #isClosing = false;
 
   constructor(host: GroupHost, saved: SavedTables = new Map()) {
@@ -60,15 +66,18 @@ export class Group {
       founding: this.#founding,
       recovery: this.#recovery,
       service: () => this.#office?.service,
-      ended: (ask, result) => this.#onHandedIn(ask, result),
+      ended: (ask, result) => this.#own.onEnded(ask, result),
     });
+    this.#own = new OwnRequests(replica, this.#requests);
+    this.#divergence = new Divergence(replica);
+    this.#resignation = new Resignation(replica);
     this.#was = { era: replica.era, leader: undefined, seatsIndex: replica.log.seats.index };
   }
 
   /** Infinity while the group sleeps. */
   get wakeAt(): Millis {
     const parts = [this.replica.disk, this.#election, this.#founding, this.#recovery, this.#requests, ...this.#offices];
-    return Math.min(...parts.map(({ wakeAt }) => wakeAt));
+    return Math.min(this.#resignation.wakeAt, this.#divergence.wakeAt, ...parts.map(({ wakeAt }) => wakeAt));
   }
 
   get #offices(): (Leader | Reseating | Service)[] {
@@ -78,8 +87,9 @@ export class Group {
 
   get memory(): unknown {
     const parts = [this.replica, this.#election, this.#founding, this.#recovery, this.#requests, ...this.#offices];
-    const own = [this.#greeted, this.#isGreeting, this.#was, this.#handIn, this.#hasGoneBack, this.#isClosing];
-    return [own, this.#remindedAt, parts.map(({ memory }) => memory)];
+    const own = [this.#greeted, this.#isGreeting, this.#was, this.#announced, this.#isClosing];
+    const others = [this.#own, this.#divergence, this.#resignation];
+    return [own, this.#remindedAt, [...parts, ...others].map(({ memory }) => memory)];
   }
 
   /** Undefined until this node knows of tables. */
@@ -98,6 +108,7 @@ export class Group {
       committed: log.committed,
       lastIndex,
       terms: Array.from({ length: shown }, (_, i) => log.termAt(lastIndex - shown + 1 + i)!),
+      tableVotes: this.replica.rule,
       hasLease: role === "leading" && this.#office?.leader.votesOfLease() !== undefined,
       isAsleep: this.wakeAt === Infinity && disk.isIdle,
       isDoubtful,
@@ -120,6 +131,7 @@ export class Group {
     const ask = fitting(askShape, given);
     const failure = { code: "invalid", fault: "The request exceeds a limit of tables" } as const;
     if (ask === undefined) this.#host.answer(request, { outcome: "failed", failure });
+    else if (ask.kind === "resign") this.#resignation.begin(request, timeoutMs, this.#office?.reseating);
     else this.#requests.start({ kind: "client", request }, ask, timeoutMs);
     if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#remind();
   }
@@ -153,13 +165,16 @@ export class Group {
     this.#office?.leader.onLinkChanged(node);
     this.#office?.reseating.onChange(node);
     if (this.#election.via === node) this.#election.via = undefined;
-    if (!this.#host.reachable(node)) this.#requests.reroute(node);
+    if (!this.#host.reachable(node)) {
+      this.#requests.reroute(node);
+      this.#divergence.onPeerLost(node);
+    }
     this.onMembers();
   }
 
   onMembers(): void {
     this.#isGreeting = true;
-    if (this.#handIn === "failed") this.#handIn = "due";
+    this.#own.retry();
     this.#office?.reseating.onChange();
     this.#onIncarnation(this.#host.incarnationOf(this.#host.self));
     if (!this.#isClosing) this.#election.want();
@@ -180,9 +195,19 @@ export class Group {
       if (!replica.spares.delete(from)) replica.spares.add(from);
       this.#office?.reseating.onChange();
     }
-    if (message.era > replica.era) replica.enterEra(message.era);
+    if (message.isSuspended === true) replica.suspended.add(from);
+    else replica.suspended.delete(from);
+    if (message.era > replica.era) {
+      // Only a greeting says which branch the era continues. The sender answers news of an earlier era with one.
+      const needsOrigin = replica.log.hasRows && sharedUpTo(replica.era, message.era) > 0 && !this.#host.isOlder(from);
+      if (needsOrigin && message.type !== "news") return replica.sendNews(from);
+      replica.enterEra(message.era, message.type === "news" ? message.origin : undefined);
+    }
     this.#onIncarnation(message.incarnation);
     if (message.era === replica.era && message.term > replica.term) replica.enterTerm(message.term);
+    // A term has two leaders only if one was restored from a backup. One has to follow, so that they compare histories.
+    const isRival = message.type === "news" && message.leads && message.era === replica.era && from < this.#host.self;
+    if (isRival && replica.leads && message.term === replica.term) replica.follow(from);
     this.#leaveOffice();
     // A node that has missed the end of its leader would refuse the recovery.
     if (message.type === "survey" && votersOf(replica.knownSeats).includes(this.#host.self)) this.#announce();
@@ -200,14 +225,21 @@ export class Group {
     if (message.type === "found" && replica.era === "") this.#founding.onAsked(from);
     else if (message.type === "found-reply") this.#founding.onReply(from, message.promised);
     else if (replica.era === "") return;
-    else if (message.type === "append" && !(isCurrent && replica.leads)) replica.onAppend(from, message);
-    else if (message.type === "copy" && !(isCurrent && replica.leads)) replica.onCopy(from, message);
-    else if (message.type === "dismiss" && !replica.leads) replica.onDismiss(from, message);
-    else if (message.type === "stand" && isCurrent && !replica.leads && replica.mayLead) this.#election.stand(true);
-    else if (message.type === "append-reply" && isCurrent) {
+    else if (message.type === "append" || message.type === "copy" || message.type === "dismiss") {
+      if (isCurrent && (replica.leads || this.#divergence.refuses(from, message))) return;
+      if (message.type === "append") replica.onAppend(from, message);
+      else if (message.type === "copy") replica.onCopy(from, message);
+      else replica.onDismiss(from, message);
+    } else if (message.type === "stand" && isCurrent && !replica.leads && replica.mayLead) this.#election.stand(true);
+    else if (message.type === "append-reply" && message.state === "diverged") {
+      const { branch } = message;
+      if (isCurrent && replica.leads && branch !== undefined && this.#divergence.onReport(from, branch))
+        this.#beginEra();
+    } else if (message.type === "append-reply" && isCurrent) {
       office?.leader.onReply(from, message);
       office?.reseating.onHeard(from);
     } else if (message.type === "vote") {
+      if (from !== this.#host.self) this.#divergence.advance(true);
       this.#election.onVote(from, message);
       // The seats are to hear that there is a leader.
       office?.leader.wantRound();
@@ -220,6 +252,7 @@ export class Group {
       );
       this.#office = { leader, service, reseating: new Reseating(replica, leader) };
     } else if (message.type === "news") {
+      if (this.#divergence.onNews(from, message)) return this.#beginEra();
       replica.onNews(from, message);
       office?.reseating.onChange(from, message.isHolding);
       // A former member is not greeted, but needs the leader to hand in its items. A holder is dismissed instead.
@@ -228,29 +261,46 @@ export class Group {
     }
   }
 
+  #beginEra(): void {
+    this.replica.beginEra();
+    this.#election.stand();
+    this.#announce();
+  }
+
   /** Does all that follows from the events of this step. */
   settle(): void {
     const { replica } = this;
     do {
       for (const message of replica.inbox.splice(0)) this.onMessage(this.#host.self, message);
-      if (this.#founding.advance()) {
-        replica.beginEra();
-        this.#election.stand();
-      }
+      if (this.#founding.advance()) this.#beginEra();
       for (const [request, plan] of this.#recovery.advance())
         this.#requests.onResult(this.#host.self, request, { outcome: "plan", plan });
+      this.#divergence.advance();
+      // A leader that has just become doubtful must not judge itself to be leading again.
+      this.#leaveOffice();
       this.#office?.leader.judge();
       this.#leaveOffice();
       this.#followChanges();
+      // A restored leader has to see this node's history before it serves one of this node's requests.
+      if (this.#isGreeting && replica.log.hasRows && !replica.leads) this.#greet();
       this.#requests.advance();
-      this.#office?.service.advance(this.#office.reseating.isHandingOver);
-      this.#office?.reseating.advance();
+      this.#serve();
       this.#leaveOffice();
+      this.#resignation.advance(this.#office?.reseating);
       this.#office?.leader.send();
       this.#election.advance();
     } while (replica.inbox.length > 0 || this.#was.leader !== replica.leader || this.#was.era !== replica.era);
     if (this.#isGreeting) this.#greet();
     replica.disk.flush(() => JSON.stringify(replica.saved));
+  }
+
+  #serve(): void {
+    if (this.#office === undefined) return;
+    const { leader, service, reseating } = this.#office;
+    this.#divergence.compareGreetings(leader);
+    if (leader.isDisputed || this.#divergence.isPausing) return;
+    service.advance(reseating.isHandingOver);
+    reseating.advance();
   }
 
   #leaveOffice(): void {
@@ -262,7 +312,7 @@ export class Group {
   }
 
   #followChanges(): void {
-    const { era, leader, log, leads, left, reachesLeader } = this.replica;
+    const { era, leader, log, leads, isDoubtful, rule } = this.replica;
     const was = this.#was;
     const isSeated = log.seats.old === undefined && log.seats.index <= log.committed;
     const seatsIndex = isSeated ? log.seats.index : was.seatsIndex;
@@ -276,17 +326,15 @@ export class Group {
     if (hasLeaderChanged) {
       this.#election.via = undefined;
       this.#requests.reroute();
-      if (this.#handIn === "failed") this.#handIn = "due";
+      this.#own.retry();
     }
-    if (left.length === 0 || this.#handIn !== "due" || !reachesLeader) return;
-    this.#handIn = "under way";
-    this.#requests.start({ kind: "own" }, { kind: "hand-in", items: left.at(-1)! }, HAND_IN_MS);
-  }
-
-  #onHandedIn(ask: TableAsk, result: TableResult): void {
-    const isLate = result.outcome === "failed" && result.failure.code === "no-majority" && this.replica.reachesLeader;
-    this.#handIn = result.outcome === "written" || isLate ? "due" : "failed";
-    if (ask.kind === "hand-in" && result.outcome === "written") this.replica.onHandedIn(ask.items);
+    const state = isDoubtful ? "doubtful" : leads && rule === "servers" ? rule : "";
+    if (state !== this.#announced) {
+      this.#announced = state;
+      this.#announce();
+      this.#office?.reseating.onChange();
+    }
+    this.#own.advance();
   }
 
   #announce(): void {
@@ -306,11 +354,7 @@ export class Group {
     }
   }
 
-  /** Another node knows a later start of this one than its disk does. */
   #onIncarnation(known: number): void {
-    if (known <= this.#host.incarnation || this.#hasGoneBack || this.replica.era === "") return;
-    this.#hasGoneBack = true;
-    this.replica.doubt();
-    this.#announce();
+    if (known > this.#host.incarnation && this.replica.era !== "") this.#divergence.onGoneBack();
   }
 }

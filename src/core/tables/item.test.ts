@@ -17,7 +17,7 @@ const NOW = 1_800_000_000_000;
 /** The table "t". Each method returns the fault if its request is refused. */
 class TestTable {
   wall = NOW;
-  readonly rows = new Rows();
+  readonly rows = new Rows(1);
   readonly #settings: TableSettings;
   #index = 0;
 

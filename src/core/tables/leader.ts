@@ -42,6 +42,8 @@ interface Follower {
   toldCommitted: number;
   copy: { readonly snapshot: Snapshot; page: number } | undefined;
   isDoubtful: boolean;
+  /** Whether it has accepted the leader's history on this link. "disputed": its greeting contradicts that history. */
+  history: "unchecked" | "disputed" | "accepted";
   mayLead: boolean;
   /** Its wall clock minus the leader's monotonic one. */
   wallOffsetMs: Millis;
@@ -65,9 +67,7 @@ export class Leader {
     this.#replica = replica;
     this.term = replica.term;
     this.#leaseOverAt = leaseOverAt;
-    replica.role = "waiting";
-    replica.leader = replica.host.self;
-    replica.note("elected");
+    replica.lead();
     for (const node of votersOf(replica.log.seats)) this.add(node);
     // Entries of earlier terms count as committed only through one of its own.
     this.#firstIndex = this.append({ rows: [] });
@@ -89,6 +89,18 @@ export class Leader {
     return [...this.#followers.keys()];
   }
 
+  /** Another copy may have writes that this leader lacks, so no request is served until that copy has answered. */
+  get isDisputed(): boolean {
+    for (const [node, { history }] of this.#followers)
+      if (history === "disputed" && this.#replica.host.reachable(node) && !this.isUseless(node)) return true;
+    return false;
+  }
+
+  dispute(node: NodeId): void {
+    this.add(node);
+    Object.assign(this.#followers.get(node)!, { history: "disputed", isDoubtful: false, toldCommitted: -1 });
+  }
+
   /** Returns its index. */
   append(entry: Omit<Entry, "term" | "wall">): number {
     const { log, host } = this.#replica;
@@ -106,6 +118,7 @@ export class Leader {
       toldCommitted: 0,
       copy: undefined,
       isDoubtful: false,
+      history: "unchecked",
       mayLead: false,
       wallOffsetMs: 0,
     });
@@ -120,6 +133,7 @@ export class Leader {
     const follower = this.#followers.get(node);
     if (follower === undefined) return;
     follower.flight = follower.copy = undefined;
+    if (follower.history === "accepted") follower.history = "unchecked";
     follower.toldCommitted = -1;
   }
 
@@ -188,6 +202,7 @@ export class Leader {
     if (follower === undefined || flight === undefined || round < flight.round.number) return;
     follower.flight = undefined;
     follower.isDoubtful = state === "doubtful";
+    follower.history = state === "doubtful" ? "unchecked" : "accepted";
     follower.mayLead = mayLead;
     if (state === "doubtful") return void (follower.match = follower.answered = undefined);
     follower.answered = flight.round;
@@ -273,13 +288,14 @@ export class Leader {
       const { pages, ...whole } = snapshot;
       const page = { page: pages[number]!, number, count: pages.length };
       follower.toldCommitted = -1;
-      return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page });
+      return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
     }
     const entries = log.entriesFrom(follower.next, BATCH_WEIGHT);
     const { committed } = log;
     const clock = this.clockOf(this.votesOfLease() ?? []);
     follower.toldCommitted = Math.min(committed, index + entries.length);
     const before = { index, term: term! };
-    replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock });
+    const unchecked = follower.history !== "accepted" && { history: log.history };
+    replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock, ...unchecked });
   }
 }

@@ -10,12 +10,11 @@
 import type { Shape } from "../protocol/shapes.ts";
 import { type Entry, type LogPlace, type Page, entryWeight, runsOf } from "./entry.ts";
 import * as shapes from "./group-message.ts";
+import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./history.ts";
 import { PAGE_WEIGHT, Rows } from "./rows.ts";
 import type { TableDisk } from "./table-disk.ts";
 
 const LOG_WEIGHT_MAX = 4 * 1_048_576;
-/** A copy brings this many entries along, so that streams of changes go on if its node comes to lead. */
-const COPIED_ENTRIES_MAX = 1_024;
 
 export interface SavedLog {
   /** The entry before the first. Without rows: the newest entry that this node may have acknowledged. */
@@ -27,6 +26,11 @@ export interface SavedLog {
   readonly pages: number;
   readonly committed: number;
   readonly lastIndex: number;
+  /**
+   * The key "history" has the terms up to `base`. A build of protocol 3 drops this field when it writes the state, so
+   * a key that such a build has left out of date is never trusted.
+   */
+  readonly hasHistory?: boolean | undefined;
 }
 
 export interface Snapshot {
@@ -43,25 +47,35 @@ export class Log {
   base = START;
   hasRows = false;
   committed = 0;
-  rows = new Rows();
+  rows: Rows;
   /** The latest in the log. They count from when they are appended, committed or not. */
   seats = NO_SEATS;
   committedSeats = NO_SEATS;
   readonly #disk: TableDisk;
+  readonly #operationsMax: number;
   #entries: Entry[] = [];
+  /** The terms that began up to `base`, and those that began among the entries. */
+  #compacted = NO_HISTORY;
+  #starts: TermStart[] = [];
   /** Of the committed entries. */
   #weight = 0;
   #snapshot = 0;
   #pages = 0;
 
-  constructor(disk: TableDisk) {
+  constructor(disk: TableDisk, operationsMax: number) {
     this.#disk = disk;
+    this.#operationsMax = operationsMax;
+    this.rows = new Rows(operationsMax);
   }
 
   /** False if something is damaged or missing. The log then has what could be read before the first lost entry. */
   restore(saved: SavedLog, read: <T>(shape: Shape<T>, key: string) => T | undefined): boolean {
     const pages = Array.from({ length: saved.pages }, (_, i) => read(shapes.page, `page/${i}`));
-    this.rows = new Rows(pages.filter((page) => page !== undefined));
+    this.rows = new Rows(
+      this.#operationsMax,
+      pages.filter((page) => page !== undefined),
+    );
+    this.#compacted = (saved.hasHistory && read(shapes.history, "history")) || unknownUpTo(saved.base.index);
     this.hasRows = saved.hasRows;
     this.#pages = saved.pages;
     this.base = saved.base;
@@ -77,17 +91,24 @@ export class Log {
     const isWhole = this.last.index === saved.lastIndex && !pages.includes(undefined);
     const hasAllEntries = this.#entries.every(({ wall }) => wall > 0);
     this.#apply(Math.min(saved.committed, this.last.index));
+    // A lost entry may have begun a term.
+    if (!hasAllEntries) [this.#compacted, this.#starts] = [unknownUpTo(saved.lastIndex), []];
     return isWhole && hasAllEntries;
   }
 
   get saved(): SavedLog {
     const { base, hasRows, committed } = this;
     const [seats, snapshot, pages] = [this.committedSeats, this.#snapshot, this.#pages];
-    return { base, seats, hasRows, snapshot, pages, committed, lastIndex: this.last.index };
+    const hasHistory = this.#compacted.from < base.index;
+    return { base, seats, hasRows, snapshot, pages, committed, lastIndex: this.last.index, hasHistory };
+  }
+
+  get history(): History {
+    return { from: this.#compacted.from, starts: [...this.#compacted.starts, ...this.#starts] };
   }
 
   get memory(): unknown {
-    return [this.saved, this.#entries, this.rows.memory];
+    return [this.saved, this.#compacted, this.#entries, this.rows.memory];
   }
 
   get last(): LogPlace {
@@ -123,6 +144,7 @@ export class Log {
     for (let index = this.last.index; index >= from; index--) this.#disk.set(`log/${index}`, null);
     const kept = this.#entries.slice(0, from - this.base.index - 1);
     this.#entries = [];
+    this.#starts = [];
     this.seats = this.committedSeats;
     for (const entry of kept) this.#push(entry);
   }
@@ -138,26 +160,32 @@ export class Log {
       this.#weight -= entryWeight(oldest);
       this.base = { index: this.base.index + 1, term: oldest.term };
       this.#disk.set(`log/${this.base.index}`, null);
+      if (this.#starts[0]?.[0] === this.base.index || this.#compacted.from === this.base.index - 1) {
+        this.#storeHistory(this.history);
+        this.#starts = this.#starts.filter((start) => start[0] > this.base.index);
+      }
     }
   }
 
-  /** Only what is committed. It has one page at least. */
+  /**
+   * Only what is committed, in one page at least. It includes the whole log, so that cursors of changes stay valid if
+   * the receiver becomes the leader.
+   */
   snapshot(): Snapshot {
-    const index = Math.max(this.base.index, this.committed - COPIED_ENTRIES_MAX);
-    const entries = this.#entries.slice(index - this.base.index, this.committed - this.base.index);
+    const entries = this.#entries.slice(0, this.committed - this.base.index);
     const runs = entries.length === 0 ? [[]] : runsOf(entries, entryWeight, PAGE_WEIGHT);
     return {
       at: { index: this.committed, term: this.termAt(this.committed)! },
-      base: { index, term: this.termAt(index)! },
+      base: this.base,
       seats: this.committedSeats,
       pages: [...this.rows.pages(), ...runs.map((run) => ({ rows: [], outcomes: [], entries: run }))],
     };
   }
 
-  install({ base, seats, pages }: Omit<Snapshot, "at">): void {
-    this.clear(base, seats);
+  install({ base, seats, pages }: Omit<Snapshot, "at">, history: History | undefined): void {
+    this.clear(base, seats, history);
     this.hasRows = true;
-    this.rows = new Rows(pages);
+    this.rows = new Rows(this.#operationsMax, pages);
     for (const entry of pages.flatMap(({ entries }) => entries)) {
       this.append(entry);
       this.#weight += entryWeight(entry);
@@ -166,33 +194,44 @@ export class Log {
     this.#storeSnapshot(this.rows.pages());
   }
 
-  /** Drops all rows and entries. `base` stays as the last entry, so that this node elects nobody who lacks it. */
-  clear(base: LogPlace, seats: shapes.KnownSeats): void {
+  /**
+   * Drops all rows and entries. `base` stays as the last entry, so that this node elects nobody who lacks it. A leader
+   * of protocol 3 sends no `history`.
+   */
+  clear(base: LogPlace, seats: shapes.KnownSeats, history: History | undefined): void {
     for (let index = this.last.index; index > this.base.index; index--) this.#disk.set(`log/${index}`, null);
     this.base = base;
     this.hasRows = false;
     this.committed = base.index;
-    this.rows = new Rows();
+    this.rows = new Rows(this.#operationsMax);
     this.seats = this.committedSeats = seats;
     this.#entries = [];
+    this.#starts = [];
+    this.#storeHistory(history ?? unknownUpTo(base.index));
     this.#weight = 0;
     this.#storeSnapshot([]);
     this.#disk.changed("strict");
   }
 
   #push(entry: Entry): void {
+    if (entry.term !== this.last.term) this.#starts.push([this.last.index + 1, entry.term, entry.wall]);
     const index = this.base.index + this.#entries.push(entry);
     if (entry.seats !== undefined && index > this.seats.index) this.seats = { ...entry.seats, index };
   }
 
-  #apply(upTo: number): void {
-    while (this.committed < upTo) {
+  #apply(last: number): void {
+    while (this.committed < last) {
       const entry = this.entry(++this.committed)!;
       this.rows.apply(this.committed, entry);
       this.#weight += entryWeight(entry);
       if (entry.seats !== undefined && this.committed > this.committedSeats.index)
         this.committedSeats = { ...entry.seats, index: this.committed };
     }
+  }
+
+  #storeHistory(history: History): void {
+    this.#compacted = lastTerms(upTo(history, this.base.index), TERMS_MAX);
+    this.#disk.set("history", this.#compacted.from < this.base.index ? JSON.stringify(this.#compacted) : null);
   }
 
   #storeSnapshot(pages: readonly Page[]): void {

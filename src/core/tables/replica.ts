@@ -12,21 +12,25 @@
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Shape } from "../protocol/shapes.ts";
-import { LEFT_BEHIND, parseAddress } from "./address.ts";
-import { type LogPlace, type Page, type Row, runsOf } from "./entry.ts";
+import { type LogPlace, type Page, runsOf } from "./entry.ts";
 import { eraAfter, sharedUpTo } from "./era.ts";
 import type { GroupHost } from "./group-host.ts";
 import type { Body, GroupMessage, KnownSeats, MessageOf } from "./group-message.ts";
 import * as shapes from "./group-message.ts";
+import { type History, NO_HISTORY, TERMS_MAX, agreedUpTo, hasDiverged, lastTerms } from "./history.ts";
+import { changedAfter } from "./left-behind.ts";
 import { Log, NO_SEATS, START } from "./log.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
 import { isQuorum, votersOf } from "./seats.ts";
 import { DISK_PREFIX, TableDisk } from "./table-disk.ts";
-import type { GroupChange, LeftItem } from "./table-request.ts";
+import type { GroupChange, LeftItem, TableVotes } from "./table-request.ts";
+import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
 /** A new era counts on from far above, so that a version of the old one does not come again. */
 const ERA_GAP = 2 ** 20;
+/** A greeting has the last committed term, and perhaps one that is not committed yet. */
+const GREETING_TERMS = 2;
 
 export type Role = "following" | "asking" | "standing" | "waiting" | "leading";
 /** The rows of a group on a disk, by key; undefined where one is damaged. */
@@ -42,6 +46,10 @@ export class Replica {
   readonly left: (readonly LeftItem[])[] = [];
   /** The nodes whose last message has said that they want no seat. At most all members. */
   readonly spares = new Set<NodeId>();
+  /** The nodes whose last message has said that they are doubtful. At most all members. */
+  readonly suspended = new Set<NodeId>();
+  /** The node to whose branch this one has yielded in this era; see `divergence.ts`. */
+  concededTo: NodeId | undefined;
   era = "";
   term = 0;
   vote: NodeId | undefined;
@@ -59,12 +67,16 @@ export class Replica {
   clockOffsetMs: Millis = 0;
   /** The newest committed seats that others have told of. They only show requests the way. */
   #rumour = NO_SEATS;
+  /** The last term whose leader has told its seats and its rule, and that rule. */
+  #told: { readonly term: number; readonly rule: TableVotes } | undefined;
+  /** The history of the previous era that this era continues; undefined if this node has not been told. */
+  #origin: History | undefined;
   #copy: { readonly at: LogPlace; readonly term: number; readonly pages: Page[] } | undefined;
 
   constructor(host: GroupHost, saved: SavedTables) {
     this.host = host;
     this.disk = new TableDisk(host);
-    this.log = new Log(this.disk);
+    this.log = new Log(this.disk, host.operationsMax);
     this.answeredAt = host.now;
     if (host.isSpare === true) this.spares.add(host.self);
     if (saved.size > 0) this.#restore(saved);
@@ -77,6 +89,8 @@ export class Replica {
     ({ era: this.era, term: this.term, vote: this.vote, served: this.served, promised: this.promised } = state);
     ({ isDoubtful: this.isDoubtful, rumour: this.#rumour } = state);
     for (let i = 0; i < state.left; i++) this.left.push(read(shapes.leftItems, `left/${i}`) ?? []);
+    const origin = read(shapes.origin, "origin");
+    if (origin?.era === this.era) this.#origin = origin.history;
     if (!this.log.restore(state.log, read)) this.doubt();
     // It has waited out all other leases, and has answered no leader since.
     if (this.term > 0 && this.served === this.term) this.answeredAt = -Infinity;
@@ -90,7 +104,16 @@ export class Replica {
 
   get memory(): unknown {
     const { role, leader, answeredAt, heardAt, clockOffsetMs, left } = this;
-    const parts = [this.#copy, this.spares, this.log.memory, this.disk.memory];
+    const parts = [
+      this.#copy,
+      this.spares,
+      this.suspended,
+      this.concededTo,
+      this.#told,
+      this.#origin,
+      this.log.memory,
+      this.disk.memory,
+    ];
     return [this.saved, role, leader, answeredAt, heardAt, clockOffsetMs, left, parts];
   }
 
@@ -101,6 +124,11 @@ export class Replica {
   get knownSeats(): KnownSeats {
     const { seats } = this.log;
     return this.#rumour.index > seats.index || seats.now.length === 0 ? this.#rumour : seats;
+  }
+
+  /** Undefined if this node has no copy and has not heard it from a leader. */
+  get rule(): TableVotes | undefined {
+    return this.#told?.rule ?? (this.log.hasRows ? ruleIn(this.log.rows) : undefined);
   }
 
   /** A node whose removal is not committed still has to stand: it may be the only one with that entry. */
@@ -116,6 +144,16 @@ export class Replica {
 
   get reachesLeader(): boolean {
     return this.leader !== undefined && this.host.reachable(this.leader);
+  }
+
+  /** Whether the node can be reached and its vote counts. */
+  canVote(node: NodeId): boolean {
+    return node === this.host.self ? !this.isDoubtful : this.host.reachable(node) && !this.suspended.has(node);
+  }
+
+  /** Whether this node's log cannot be followed by that of a leader with this history. */
+  contradicts(leaders: History | undefined): boolean {
+    return leaders !== undefined && hasDiverged(this.log.history, this.log.committed, leaders);
   }
 
   note(change: GroupChange): void {
@@ -146,7 +184,8 @@ export class Replica {
       era: this.era,
       term: this.term,
       incarnation,
-      ...(this.host.isSpare && { isSpare: true }),
+      ...(this.spares.has(this.host.self) && { isSpare: true }),
+      ...(this.isDoubtful && { isSuspended: true }),
     };
   }
 
@@ -156,7 +195,26 @@ export class Replica {
     const { committedSeats } = this.log;
     const seats =
       this.#rumour.index > committedSeats.index || committedSeats === NO_SEATS ? this.#rumour : committedSeats;
-    this.send(to, { type: "news", leads: this.leads, isHolding, seats });
+    const { leads, log } = this;
+    this.send(to, {
+      type: "news",
+      leads,
+      isHolding,
+      seats,
+      ...(log.hasRows && !leads && { history: lastTerms(log.history, GREETING_TERMS), committed: log.committed }),
+      ...(leads && { seatsIndex: log.seats.index, rule: this.rule }),
+      ...(this.#origin && { origin: this.#origin }),
+      ...(this.concededTo === to && { concedes: true }),
+    });
+  }
+
+  /** This node has won the election. Its log has all committed seats, so a later rumour is of another branch. */
+  lead(): void {
+    this.role = "waiting";
+    this.leader = this.host.self;
+    this.#rumour = NO_SEATS;
+    this.#told = undefined;
+    this.note("elected");
   }
 
   follow(leader?: NodeId): void {
@@ -183,14 +241,17 @@ export class Replica {
   // Eras
 
   /** Another node has a greater era. What this one has beyond their common past is kept to be handed in. */
-  enterEra(era: string): void {
-    const surplus = this.#surplus(sharedUpTo(this.era, era));
+  enterEra(era: string, origin: History | undefined): void {
+    const { log } = this;
+    // The era may continue another branch than this node's, with other entries at the same indexes.
+    const agreed = origin === undefined ? Infinity : agreedUpTo(log.history, log.last.index, origin);
+    const surplus = this.surplus(Math.min(agreed, sharedUpTo(this.era, era)));
     for (const items of runsOf(surplus, (item) => JSON.stringify(item).length, PAGE_WEIGHT))
       this.disk.set(`left/${this.left.push(items) - 1}`, JSON.stringify(items));
     if (surplus.length > 0) this.note("left-behind");
     // A doubt stays: a disk that went back to before this era may have lost promises of it.
-    this.#setEra(era);
-    this.log.clear(START, NO_SEATS);
+    this.#setEra(era, origin);
+    this.log.clear(START, NO_SEATS, NO_HISTORY);
   }
 
   /** Founds the group, or recovers it, with all that this node has and a single seat. */
@@ -202,33 +263,33 @@ export class Replica {
     const index = isFirst ? 0 : Math.max(log.last.index, this.#rumour.index) + ERA_GAP;
     log.commit(log.last.index);
     const seats = { now: [{ node: host.self, votes: 1 }], index };
-    this.#setEra(era);
-    log.install({ base: { index, term: 0 }, seats, pages: log.rows.pages() });
+    const rule = ruleRow(host.tableVotes ?? defaultRule(host.members()), 0);
+    const pages = log.hasRows ? log.rows.pages() : [{ rows: [rule], outcomes: [], entries: [] }];
+    this.#setEra(era, isSound ? lastTerms(log.history, TERMS_MAX) : undefined);
+    log.install({ base: { index, term: 0 }, seats, pages }, NO_HISTORY);
     this.isDoubtful = false;
     this.answeredAt = -Infinity;
     this.note(isFirst ? "founded" : "recovered");
   }
 
-  #setEra(era: string): void {
+  #setEra(era: string, origin: History | undefined): void {
     this.enterTerm(0);
     this.era = era;
     this.served = 0;
     this.#rumour = NO_SEATS;
-    this.#copy = this.promised = undefined;
+    this.#copy = this.promised = this.concededTo = this.#told = this.#origin = undefined;
+    this.#keepOrigin(origin);
   }
 
-  /** The last state of each item that changed after this index, committed or not. */
-  #surplus(after: number): LeftItem[] {
-    const { log, era } = this;
-    const rows = new Map<string, Row>(log.rows.all().map((row) => [row[0], row]));
-    for (let index = log.base.index + 1; index <= log.last.index; index++)
-      for (const row of log.entry(index)!.rows) if (row[2] === index) rows.set(row[0], row);
-    return [...rows.values()].flatMap(([address, text, version]) => {
-      if (version <= after) return [];
-      const { table, key } = parseAddress(address);
-      if (table === LEFT_BEHIND) return shapes.parsed(shapes.leftItem, text) ?? [];
-      return { era, table, key, version, item: shapes.parsed(shapes.item, text) ?? null };
-    });
+  #keepOrigin(history: History | undefined): void {
+    if (history === undefined || this.#origin !== undefined) return;
+    this.#origin = history;
+    this.disk.set("origin", JSON.stringify({ era: this.era, history }));
+  }
+
+  /** The items that this node would lose if its entries after this index were dropped. */
+  surplus(after: number): LeftItem[] {
+    return changedAfter(this.log, this.era, after);
   }
 
   /** The leader has the last page of `left`. */
@@ -240,17 +301,45 @@ export class Replica {
 
   // Following
 
-  onNews(from: NodeId, { term, leads, seats }: MessageOf<"news">): void {
-    if (seats.index > this.knownSeats.index || this.knownSeats.now.length === 0) {
-      this.#rumour = seats;
-      this.disk.changed("lazy");
-    }
+  onNews(from: NodeId, news: MessageOf<"news">): void {
+    const { term, leads, seats } = news;
+    this.#keepOrigin(news.origin);
+    this.#hearSeats(from, news);
+    if (this.#hasLostSeat()) this.doubt();
     if (term !== this.term || this.leads) return;
     if (leads) this.follow(from);
     else if (this.leader === from) this.leader = undefined;
     // The leader may not know that there is something to dismiss.
     const isSpare = this.log.hasRows && !votersOf(seats).includes(this.host.self);
     if (leads && (isSpare || this.isDoubtful)) this.sendNews(from);
+  }
+
+  /** Seats from a branch that has lost can have any index, so the present leader's word outranks all rumours. */
+  #hearSeats(from: NodeId, { term, leads, seats, seatsIndex, rule }: MessageOf<"news">): void {
+    const wasTold = this.#told?.term === this.term;
+    if (this.leads || (wasTold && this.reachesLeader && from !== this.leader)) return;
+    if (leads && term === this.term && seatsIndex !== undefined && rule !== undefined) {
+      if (!wasTold && this.#rumour.index >= seatsIndex) this.#rumour = NO_SEATS;
+      this.#told = { term, rule };
+    }
+    if (seats.index > this.knownSeats.index || this.knownSeats.now.length === 0) {
+      this.#rumour = seats;
+      this.disk.changed("lazy");
+    }
+  }
+
+  /**
+   * Whether committed seats prove that this node's disk once had more: a node gets a seat only after it has flushed a
+   * copy, and no entry is committed without a vote that the majority needs.
+   */
+  #hasLostSeat(): boolean {
+    const { log, host } = this;
+    const seats = this.#rumour;
+    if (!seats.now.some(({ node }) => node === host.self)) return false;
+    if (log.seats.now.length === 0) return true;
+    // A node that can lead alone compares histories with the other copies instead.
+    if (seats.index <= log.last.index || isQuorum(log.seats, (node) => node === host.self)) return false;
+    return !log.hasRows || !isQuorum(seats, (node) => node !== host.self);
   }
 
   onAppend(from: NodeId, message: MessageOf<"append">): void {
@@ -285,18 +374,20 @@ export class Replica {
     if (number === pages.length) pages.push(message.page);
     if (pages.length < message.count) return this.#reply(from, message, "empty", pages.length);
     this.#copy = undefined;
-    log.install({ ...message, pages });
+    log.install({ ...message, pages }, message.history);
     this.#reply(from, message, "has", log.committed);
   }
 
-  onDismiss(from: NodeId, { term, at, lastIndex, seats }: MessageOf<"dismiss">): void {
+  onDismiss(from: NodeId, { term, at, lastIndex, seats, history }: MessageOf<"dismiss">): void {
     const { last, committed } = this.log;
-    // It is late: the same leader has sent more since.
-    if (term < this.term || committed > at.index || (last.term === term && last.index > lastIndex)) return;
+    // The leader has sent more since, unless those entries are of another branch.
+    const isLate = committed > at.index || (last.term === term && last.index > lastIndex);
+    if (term < this.term || (isLate && !this.contradicts(history))) return;
     const { isDoubtful } = this;
     this.follow(from);
-    this.log.clear(at, seats);
-    this.#copy = undefined;
+    if (this.contradicts(history)) this.#rumour = NO_SEATS;
+    this.log.clear(at, seats, history);
+    this.#copy = this.concededTo = undefined;
     this.isDoubtful = false;
     if (isDoubtful) this.sendNews(from);
   }

@@ -8,6 +8,7 @@ import type { ItemWrite, TableAsk } from "./table-request.ts";
  * types, takes a path for the name of one attribute, and adds in binary floating point.
  */
 export function protocolOf(ask: TableAsk): 3 | 4 {
+  if (ask.kind === "set-votes") return 4;
   if (ask.kind === "define") return (ask.settings.partitionType ?? ask.settings.sortType) === undefined ? 3 : 4;
   return ask.kind === "write" && ask.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;
 }

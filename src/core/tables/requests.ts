@@ -15,6 +15,7 @@ import type { MessageOf } from "./group-message.ts";
 import { read } from "./reading.ts";
 import type { Recovery } from "./recovery.ts";
 import type { Replica } from "./replica.ts";
+import { protocolOf } from "./request-protocol.ts";
 import { isEnough, votersOf, weakestCount } from "./seats.ts";
 import type { Service } from "./serving.ts";
 import type { TableAsk, TableFailure, TableResult, VoteCount } from "./table-request.ts";
@@ -96,8 +97,9 @@ export class Requests {
   }
 
   get count(): VoteCount {
-    const { era, knownSeats, host } = this.#replica;
-    return era === "" ? this.#parts.founding.count : weakestCount(knownSeats, (node) => host.reachable(node));
+    const replica = this.#replica;
+    if (replica.era === "") return this.#parts.founding.count;
+    return weakestCount(replica.knownSeats, (node) => replica.canVote(node));
   }
 
   start(caller: Caller, ask: TableAsk, timeoutMs: Millis, hops = 0): void {
@@ -134,6 +136,11 @@ export class Requests {
     request.open.delete(number);
     this.#byTry.delete(number);
     const failure = result.outcome === "failed" ? result.failure : undefined;
+    if (failure?.code === "forgotten") {
+      const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
+      return this.#end(request, failed({ ...failure, mayTakeEffect }));
+    }
+    if (failure?.code === "older-node") return this.#refuseAsOlder(request, failure.node);
     if (failure?.code !== "no-majority" && failure?.code !== "not-ready" && failure?.code !== "overloaded") {
       if ("report" in result && result.report.proof !== "copy") this.#answerer = result.report.by;
       return this.#end(request, result);
@@ -142,7 +149,7 @@ export class Requests {
     if (failure.code === "overloaded" && !this.#mayTakeEffect(request)) return this.#end(request, result);
     if (failure.code === "no-majority") {
       request.mayTakeEffect ||= failure.mayTakeEffect;
-      if (from !== this.#replica.host.self) request.refusal = failure;
+      if (from !== this.#replica.host.self) request.refusal = { ...failure, countedBy: failure.countedBy ?? from };
     }
     this.#wake(request, this.#replica.host.now);
   }
@@ -192,6 +199,8 @@ export class Requests {
     if (ask.kind === "plan-recovery" && !host.isLight)
       return this.#parts.recovery.survey(this.#try(request, host.self));
     if (ask.kind === "recover") return this.#recover(request, ask);
+    // `Group` answers it for its own node, and no peer may ask for it.
+    if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
     if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
       request.tried.add(host.self);
@@ -205,13 +214,20 @@ export class Requests {
     // It waits for changes at the leader, so silence means nothing.
     if (ask.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#answerer!))
       return this.#wake(request, Infinity);
+    const isReadable = (node: NodeId): boolean => protocolOf(ask) === 3 || !host.isOlder(node);
+    const targets = this.#targets(hops, isReadable);
+    if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(request, replica.leader!);
+    const isFounder = replica.era === "" && !host.isLight && founding.founder === host.self;
+    const mayBeServed = host.isLight || isEnough(this.count);
+    const [older] = targets.length === 0 && mayBeServed && !replica.mayLead && !isFounder ? this.#targets(hops) : [];
+    if (older !== undefined && host.now >= this.#linkedAt) return this.#refuseAsOlder(request, older);
     const waitedMs = host.now - request.startedAt;
     if (replica.era === "" && !host.isLight) founding.want();
     else election.want(waitedMs >= INSIST_MS && ask.kind !== "changes");
     // This node is about to found the group or to stand, so other nodes are not asked in the first moments.
     const canServe = replica.era === "" ? founding.wakeAt < Infinity : replica.mayLead && !replica.reachesLeader;
     const isAlone = hops > 0 || (waitedMs < AGAIN_MS && election.via === undefined) || replica.era === "";
-    const target = canServe && isAlone ? undefined : this.#targets(hops).find((node) => !request.tried.has(node));
+    const target = canServe && isAlone ? undefined : targets.find((node) => !request.tried.has(node));
     if (target !== undefined) return this.#send(request, target);
     const isEarly = hops === 0 && (host.now < this.#linkedAt || waitedMs < EARLIEST_MS);
     const isHopeless = !canServe && open.size === 0 && (hops > 0 || !isEnough(request.refusal ?? this.count));
@@ -221,11 +237,18 @@ export class Requests {
     this.#wake(request, host.now + AGAIN_MS);
   }
 
-  #targets(hops: number): NodeId[] {
+  /** A node of protocol 3 would drop a part of the request and serve the rest, so it is never sent one. */
+  #refuseAsOlder(request: Request, node: NodeId): void {
+    // This failure says that nothing was written.
+    if (this.#mayTakeEffect(request)) this.#wake(request, this.#replica.host.now + AGAIN_MS);
+    else this.#end(request, failed({ code: "older-node", node }));
+  }
+
+  #targets(hops: number, suits = (_node: NodeId) => true): NodeId[] {
     const { host, leader, knownSeats, era } = this.#replica;
     if (hops >= HOPS_MAX) return [];
     const isOthers = (node: NodeId | undefined): node is NodeId =>
-      node !== undefined && node !== host.self && host.reachable(node);
+      node !== undefined && node !== host.self && host.reachable(node) && suits(node);
     const seats = votersOf(knownSeats);
     const first = era === "" && !host.isLight ? this.#parts.founding.founder : leader;
     if (hops > 1 || (hops === 1 && seats.includes(host.self))) return [first].filter(isOthers);
@@ -300,8 +323,11 @@ export class Requests {
 
   #fail(request: Request): void {
     const mayTakeEffect = this.#mayTakeEffect(request);
-    // A light client knows the seats only from members.
-    const told = this.#replica.host.isLight ? request.refusal : undefined;
+    // A light client knows the seats only from members. And the count that explains the failure is the one that falls
+    // short, which may be that of a seat with fewer links than this node.
+    const { refusal } = request;
+    const isBetter = refusal !== undefined && !isEnough(refusal) && isEnough(this.count);
+    const told = this.#replica.host.isLight || isBetter ? refusal : undefined;
     this.#end(request, told === undefined ? this.#noMajority(mayTakeEffect) : failed({ ...told, mayTakeEffect }));
   }
 

@@ -13,7 +13,8 @@ import type { GroupMember } from "./group-host.ts";
 import type { Leader } from "./leader.ts";
 import type { Replica } from "./replica.ts";
 import { seatingOf } from "./seating.ts";
-import { sameSeats, votersOf } from "./seats.ts";
+import { isQuorum, sameSeats, votersOf } from "./seats.ts";
+import { ruleIn } from "./vote-rule.ts";
 
 const HANDING_OVER_MS = 1_000;
 /** After an heir that did not catch up, the next is chosen at the first occasion after this time. */
@@ -42,6 +43,14 @@ export class Reseating {
 
   get wakeAt(): Millis {
     return this.#heir?.until ?? Infinity;
+  }
+
+  /** Whether another server could take a vote that the group cannot do without. */
+  get hasSuccessor(): boolean {
+    const { host, log } = this.#replica;
+    if (this.isHandingOver || log.seats.old !== undefined || !votersOf(log.seats).includes(host.self)) return true;
+    const isNeeded = !isQuorum(log.seats, (node) => node !== host.self && host.reachable(node));
+    return isNeeded && this.#fit().some(({ node, isServer }) => isServer && node !== host.self);
   }
 
   get isHandingOver(): boolean {
@@ -84,15 +93,21 @@ export class Reseating {
     if (heir !== undefined && role === "leading") this.#release(heir.node);
   }
 
+  #fit(): GroupMember[] {
+    const { host, spares } = this.#replica;
+    const staying = host.members().filter(({ node, isLeaving }) => !isLeaving && !spares.has(node));
+    return staying.filter(({ node }) => host.reachable(node) && !this.#unfit.has(node));
+  }
+
   #reseat(): void {
     const leader = this.#leader;
-    const { host, log, spares } = this.#replica;
+    const { host, log } = this.#replica;
     const members = host.members();
-    const staying = members.filter(({ node, isLeaving }) => !isLeaving && !spares.has(node));
-    const fit = staying.filter(({ node }) => host.reachable(node) && !this.#unfit.has(node));
+    const fit = this.#fit();
     const incumbents = [host.self, ...votersOf(log.seats), ...leader.followers];
-    const { seats, copy } = fit.length > 0 ? seatingOf(fit, incumbents) : { seats: log.seats.now, copy: undefined };
-    const wanted = [...seats.map(({ node }) => node), ...(copy === undefined ? [] : [copy])];
+    const { seats, copies } =
+      fit.length > 0 ? seatingOf(fit, incumbents, ruleIn(log.rows)) : { seats: log.seats.now, copies: [] };
+    const wanted = [...seats.map(({ node }) => node), ...copies];
     for (const node of wanted) leader.add(node);
     if (!sameSeats(seats, log.seats.now)) {
       if (seats.every(({ node }) => leader.hasCaughtUp(node)))
@@ -103,9 +118,9 @@ export class Reseating {
       if (!wanted.includes(node)) this.#dismiss(node);
     this.#holders.clear();
     const own = members.find(({ node }) => node === host.self);
-    // A phone may stop a hidden tab, and a server outlasts all tabs.
-    const isBetter = ({ isServer, isHidden }: GroupMember): boolean =>
-      isServer || (own?.isHidden === true && !isHidden);
+    // A phone may stop a hidden tab, and a server outlasts all tabs. An older build cannot serve all requests.
+    const isBetter = ({ isServer, isHidden, isOlder }: GroupMember): boolean =>
+      !isOlder && (isServer || (own?.isHidden === true && !isHidden));
     const hasBetter = own?.isServer !== true && host.now >= this.#heirAgainAt && this.#heirs().some(isBetter);
     if (hasBetter) this.#chooseHeir(isBetter);
     // Whether a seat may inherit is known once it has the entry of its seat.
@@ -116,13 +131,15 @@ export class Reseating {
     const { log } = this.#replica;
     const at = { index: log.committed, term: log.termAt(log.committed)! };
     this.#leader.remove(node);
-    this.#replica.sendNow(node, { type: "dismiss", at, lastIndex: log.last.index, seats: log.seats });
+    const { seats, history } = log;
+    this.#replica.sendNow(node, { type: "dismiss", at, lastIndex: log.last.index, seats, history });
   }
 
   /** The best first. */
   #heirs(): GroupMember[] {
     const { host, log } = this.#replica;
-    const merit = ({ isServer, isHidden }: GroupMember): number => 2 * Number(isServer) + Number(!isHidden);
+    const merit = ({ isOlder, isServer, isHidden }: GroupMember): number =>
+      4 * Number(!isOlder) + 2 * Number(isServer) + Number(!isHidden);
     return host
       .members()
       .filter(({ node }) => votersOf(log.seats).includes(node) && this.#leader.mayInherit(node))

@@ -1,9 +1,8 @@
-/** The items of a group after its last committed entry, and the outcomes of its last OUTCOMES_MAX operations. */
+/** The items of a group after its last committed entry, and the outcomes of its last operations. */
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, runsOf } from "./entry.ts";
 
-const OUTCOMES_MAX = 16_384;
 const OUTCOME_WEIGHT = 64;
 /** Chromium puts a value of 64 KiB into a file of its own. */
 export const PAGE_WEIGHT = 48_000;
@@ -26,13 +25,22 @@ export class Rows {
   /** Those that expire: by that time, then by address. */
   readonly #expiring: Row[] = [];
   /** Oldest first. */
-  readonly #outcomes = new Map<string, Outcome>();
+  readonly #outcomes = new Map<string, { readonly outcome: Outcome; readonly digest: number }>();
+  readonly #outcomesMax: number;
+  /** The index of the oldest outcome. */
+  #oldest = Infinity;
 
-  constructor(pages: readonly Page[] = []) {
-    for (const { rows, outcomes } of pages) {
+  constructor(outcomesMax: number, pages: readonly Page[] = []) {
+    this.#outcomesMax = outcomesMax;
+    for (const { rows, outcomes, digests } of pages) {
       for (const row of rows) this.#set(row);
-      for (const outcome of outcomes) this.#outcomes.set(outcome[0], outcome);
+      for (const [i, outcome] of outcomes.entries()) this.#remember(outcome, digests?.[i]);
     }
+  }
+
+  /** Operations up to this index may have been forgotten. */
+  get forgottenUpTo(): number {
+    return this.#outcomes.size < this.#outcomesMax ? 0 : this.#oldest - 1;
   }
 
   get size(): number {
@@ -68,17 +76,23 @@ export class Rows {
   }
 
   outcomeOf(operation: string): Outcome | undefined {
-    return this.#outcomes.get(operation);
+    return this.#outcomes.get(operation)?.outcome;
   }
 
-  apply(index: number, { rows, operation, failed = WRITTEN, failure }: Entry): void {
+  /** 0 if the operation is unknown, or has passed through a build of protocol 3. */
+  digestOf(operation: string): number {
+    return this.#outcomes.get(operation)?.digest ?? 0;
+  }
+
+  apply(index: number, { rows, operation, digest, failed = WRITTEN, failure }: Entry): void {
     for (const row of rows) if (row[2] === index) this.#set(row);
     if (operation === undefined) return;
-    this.#outcomes.set(operation, [operation, index, failure === undefined ? failed : INVALID]);
+    this.#remember([operation, index, failure === undefined ? failed : INVALID], digest);
     // Many at once, because a map finds its first entry slowly after deletes.
-    if (this.#outcomes.size < OUTCOMES_MAX + 256) return;
-    for (const oldest of this.#outcomes.keys()) {
-      if (this.#outcomes.size === OUTCOMES_MAX) break;
+    if (this.#outcomes.size < this.#outcomesMax * (1 + 1 / 64)) return;
+    for (const [oldest, { outcome }] of this.#outcomes) {
+      this.#oldest = outcome[1];
+      if (this.#outcomes.size === this.#outcomesMax) break;
       this.#outcomes.delete(oldest);
     }
   }
@@ -88,8 +102,18 @@ export class Rows {
     const ofOutcomes = runsOf(this.#outcomes.values(), () => OUTCOME_WEIGHT, PAGE_WEIGHT);
     return [
       ...runsOf(this.#rows, rowWeight, PAGE_WEIGHT).map((rows) => ({ rows, outcomes: [], entries: [] })),
-      ...ofOutcomes.map((outcomes) => ({ rows: [], outcomes, entries: [] })),
+      ...ofOutcomes.map((run) => ({
+        rows: [],
+        outcomes: run.map(({ outcome }) => outcome),
+        digests: run.map(({ digest }) => digest),
+        entries: [],
+      })),
     ];
+  }
+
+  #remember(outcome: Outcome, digest = 0): void {
+    this.#outcomes.set(outcome[0], { outcome, digest });
+    this.#oldest = Math.min(this.#oldest, outcome[1]);
   }
 
   #set(row: Row): void {

@@ -42,5 +42,6 @@ export const savedState: Shape<SavedState> = object({
     pages: count,
     committed: count,
     lastIndex: count,
+    hasHistory: or(undefined, flag),
   }),
 });

@@ -2,7 +2,7 @@
  * Serves requests at the leader. All wait until it leads.
  *
  *   a write  is decided against the latest state, committed or not, becomes an entry, and is answered when that is
- *            committed. A known operation gets its old answer
+ *            committed. A known operation gets its old answer, unless its id has been used for another write
  *   a read   waits for the lease or for a round that began after it, and is answered from what is committed
  *
  * Expired items are deleted by entries before a request sees them: the next leader's clocks must not bring them back.
@@ -10,26 +10,27 @@
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import { LEFT_BEHIND, tablePrefix } from "./address.ts";
 import { define } from "./define.ts";
 import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, runsOf } from "./entry.ts";
 import { Refused, decide } from "./item.ts";
 import type { Leader } from "./leader.ts";
+import { leftRows } from "./left-behind.ts";
+import { digestOf } from "./operations.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
 import { viewOf } from "./row-view.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
 import { votersOf } from "./seats.ts";
 import { GROUP_BYTES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
+import { ruleRow } from "./vote-rule.ts";
 
 const PENDING_WEIGHT_MAX = 1_048_576;
-const LEFT_KEPT_MS = 30 * 24 * 3_600_000;
 /** A read renews a lease of which less than this share is left. */
 const RENEW_SHARE = 0.5;
 /** A request for changes waits for them for this share of its time. */
 const WATCH_SHARE = 0.75;
 
-export type ServedAsk = Exclude<TableAsk, { kind: "plan-recovery" }>;
+export type ServedAsk = Exclude<TableAsk, { kind: "plan-recovery" | "resign" }>;
 type WriteAsk = Exclude<ServedAsk, ReadAsk>;
 type Decision = Omit<Entry, "term" | "wall">;
 
@@ -38,11 +39,18 @@ interface Served {
   /** The first round that shows that this node led after the request came. */
   readonly round: number;
   readonly watchUntil: Millis;
+  /** Of a write; see `operations.ts`. */
+  readonly digest: number | undefined;
   /** The time by which it sees items expire. */
   clock?: Millis;
   /** The entry that a write waits for, or the last one in which a watcher found no changes. */
   index?: number;
 }
+
+const REUSED: TableResult = {
+  outcome: "failed",
+  failure: { code: "invalid", fault: "The operation id was already used for a different write", isReused: true },
+};
 
 const isRead = (ask: ServedAsk): ask is ReadAsk =>
   ask.kind === "get" || ask.kind === "query" || ask.kind === "changes" || ask.kind === "left-behind";
@@ -79,7 +87,8 @@ export class Service {
 
   take(request: RequestId, ask: ServedAsk, ttlMs: Millis): void {
     const watchUntil = this.#replica.host.now + WATCH_SHARE * ttlMs;
-    this.#served.set(request, { ask, round: this.#leader.nextRound, watchUntil });
+    const digest = ask.kind === "write" ? digestOf(ask.writes) : undefined;
+    this.#served.set(request, { ask, round: this.#leader.nextRound, watchUntil, digest });
   }
 
   drop(request: RequestId): void {
@@ -112,8 +121,11 @@ export class Service {
         continue;
       }
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
-      if (!isRead(ask)) served.index = this.#write(ask, served.clock);
-      else this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
+      if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
+      else if (this.#mayHaveForgotten(ask)) {
+        const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.committed } as const;
+        this.#end(request, { outcome: "failed", failure });
+      } else served.index = this.#write(ask, served);
     }
     // An operation that is repeated may be committed already.
     this.#answerWrites();
@@ -132,8 +144,14 @@ export class Service {
     this.#end(request, result);
   }
 
+  /** Whether an earlier try of this write may have been applied so long ago that its outcome is gone. */
+  #mayHaveForgotten(ask: WriteAsk): boolean {
+    if (ask.kind !== "write" || this.#indexOf(ask.operation) !== undefined) return false;
+    return (ask.since ?? Infinity) < this.#replica.log.rows.forgottenUpTo;
+  }
+
   /** Returns the index of its entry. */
-  #write(ask: WriteAsk, clock: Millis): number {
+  #write(ask: WriteAsk, { clock = 0, digest }: Served): number {
     const { log } = this.#replica;
     const operation = "operation" in ask ? ask.operation : undefined;
     this.#sweep(clock);
@@ -143,14 +161,14 @@ export class Service {
     try {
       decision = this.#decide(ask, log.last.index + 1, clock);
       const growth = decision.rows.reduce((sum, row) => sum + weightOf(row) - weightOf(this.#rowAt(row[0])), 0);
-      // What was left behind must find room in a full group, too.
-      const bytesMax = (ask.kind === "hand-in" ? 3 : 1) * GROUP_BYTES_MAX;
+      // What was left behind, and the group's own settings, must find room in a full group too.
+      const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
       if (growth > 0 && log.rows.bytes + this.#pendingWeight + growth > bytesMax) throw new Refused({ code: "full" });
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       decision = { rows: [], failure: error.failure };
     }
-    return this.#append({ ...decision, operation });
+    return this.#append({ ...decision, operation, digest });
   }
 
   #decide(ask: WriteAsk, index: number, clock: Millis): Decision {
@@ -159,13 +177,8 @@ export class Service {
     if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
     if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
     if (ask.kind === "recover") return { rows: [] };
-    const expiresAt = Math.max(clock, host.wall) + LEFT_KEPT_MS;
-    const rows = ask.items.map((item): Row => {
-      // With the version, so that two nodes that hand in different states of an item both keep theirs.
-      const address = tablePrefix(LEFT_BEHIND) + item.era + JSON.stringify([item.table, item.key, item.version]);
-      return [address, JSON.stringify(item), index, expiresAt];
-    });
-    return { rows };
+    if (ask.kind === "set-votes") return { rows: [ruleRow(ask.rule, index)] };
+    return { rows: leftRows(ask.items, index, Math.max(clock, host.wall)) };
   }
 
   #sweep(clock: Millis): void {
@@ -208,9 +221,12 @@ export class Service {
       this.#operations.delete(entry.operation ?? "");
       this.#count(entry, -1);
     }
-    for (const [request, { ask, index = Infinity }] of this.#served)
-      if (index <= log.committed && !isRead(ask))
-        this.#end(request, this.#resultOf(ask, index, done.get(index) ?? log.entry(index)));
+    for (const [request, { ask, digest, index = Infinity }] of this.#served)
+      if (index <= log.committed && !isRead(ask)) {
+        const entry = done.get(index) ?? log.entry(index);
+        const first = entry?.digest ?? (ask.kind === "write" ? log.rows.digestOf(ask.operation) : 0);
+        this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry));
+      }
   }
 
   #resultOf(ask: WriteAsk, index: number, entry: Entry | undefined): TableResult {

@@ -77,11 +77,22 @@ export interface ItemWrite {
   readonly knowsPaths?: boolean | undefined;
 }
 
+/** Who votes for the tables: only servers, or servers and tabs. */
+export type TableVotes = "servers" | "shared";
+
 export type TableAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
-  /** All or none. Answered by "written". */
-  | { readonly kind: "write"; readonly writes: readonly ItemWrite[]; readonly operation: string }
+  /**
+   * All or none. Answered by "written". `since` is an index that was committed before the operation was first sent. If
+   * the leader no longer remembers all operations after that index, it refuses an unknown one as "forgotten".
+   */
+  | {
+      readonly kind: "write";
+      readonly writes: readonly ItemWrite[];
+      readonly operation: string;
+      readonly since?: number | undefined;
+    }
   /** All as they were at one moment. Answered by "read", with an item for each key. */
   | {
       readonly kind: "get";
@@ -109,6 +120,10 @@ export type TableAsk =
   | { readonly kind: "left-behind"; readonly after?: string | undefined }
   /** A node that returns from an earlier era gives the leader what the present one may lack. */
   | { readonly kind: "hand-in"; readonly items: readonly LeftItem[] }
+  /** Sets the cluster's `tableVotes`. Answered by "written". */
+  | { readonly kind: "set-votes"; readonly rule: TableVotes }
+  /** For a server that is about to stop. Answered by "written" once no other server should take its vote. */
+  | { readonly kind: "resign" }
   /** Answered by "plan". */
   | { readonly kind: "plan-recovery" }
   /** Answered by "written" once the new era is durable, or by "invalid" if the plan is out of date. */
@@ -128,7 +143,7 @@ export interface ItemChanged extends FoundItem {
   readonly cursor: string;
 }
 
-/** The last state of an item in an era that a recovery has ended. It is kept for 30 days. */
+/** The last state of an item in a history that has lost, after a recovery or a restore. It is kept for 30 days. */
 export interface LeftItem {
   readonly era: string;
   readonly table: string;
@@ -184,10 +199,25 @@ export interface RecoveryPlan extends VoteCount {
 }
 
 export type TableFailure =
-  /** `mayTakeEffect` is false for reads, and for a write that no leader can have got. */
-  | ({ readonly code: "no-majority"; readonly mayTakeEffect: boolean; readonly hasTables: boolean } & VoteCount)
-  /** `fault` is a sentence without its full stop. Nothing was written. */
-  | { readonly code: "invalid"; readonly fault: string }
+  /**
+   * `mayTakeEffect` is false for reads, and for a write that no leader can have got. `countedBy` is the node that has
+   * counted the votes, if that is not the caller's own.
+   */
+  | ({
+      readonly code: "no-majority";
+      readonly mayTakeEffect: boolean;
+      readonly hasTables: boolean;
+      readonly countedBy?: NodeId | undefined;
+    } & VoteCount)
+  /**
+   * `fault` is a sentence without its full stop. Nothing was written. A reused operation id has no code of its own,
+   * because a caller of protocol 3 would drop the reply.
+   */
+  | { readonly code: "invalid"; readonly fault: string; readonly isReused?: boolean | undefined }
+  /** `mayTakeEffect`: another try of this request may have been applied. `index` is the leader's last committed one. */
+  | { readonly code: "forgotten"; readonly mayTakeEffect: boolean; readonly index: number }
+  /** The request needs protocol 4, which this node does not speak. Nothing was written. */
+  | { readonly code: "older-node"; readonly node: NodeId }
   | { readonly code: "no-table"; readonly table: string }
   | { readonly code: "full" | "overloaded" | "changes-gone" | "not-ready" };
 
@@ -226,6 +256,7 @@ export interface TablesView extends VoteCount {
   readonly lastIndex: number;
   /** The terms of the last entries up to `lastIndex`, at most 32. */
   readonly terms: readonly number[];
+  readonly tableVotes: TableVotes | undefined;
   readonly hasLease: boolean;
   /** No timer is set and nothing is under way. */
   readonly isAsleep: boolean;
@@ -244,6 +275,7 @@ export type GroupChange =
   | "seats"
   | "left-behind"
   | "doubtful"
+  | "diverged"
   | "recovered";
 
 /** A cursor of changes is `era:index:row`, and names the next row of the log to look at. */

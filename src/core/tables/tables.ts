@@ -3,6 +3,7 @@
  * of each step. Until something concerns tables, it does nothing. Pages load this folder on demand.
  */
 
+import { isAcquainted, isServer } from "../membership/acquaintance.ts";
 import { type View, isGone, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
@@ -18,9 +19,6 @@ import type { SavedTables } from "./replica.ts";
 
 export type { SavedTables } from "./replica.ts";
 
-/** The zone of a server that keeps no data of buckets. */
-const SEED_ZONE = "seed";
-
 export interface TablesNode {
   readonly isLight: boolean;
   /** Of this start, by the node's own disk. */
@@ -28,6 +26,8 @@ export interface TablesNode {
   wall(): Millis;
   /** It has flushed its start, and with it all that an earlier one had stored. */
   isStarted(): boolean;
+  /** The protocol version in which this node talks to the peer. */
+  versionWith(peer: NodeId): number;
 }
 
 export class Tables {
@@ -122,7 +122,10 @@ export class Tables {
       .map((member) => ({
         node: member.node,
         zone: member.zone,
-        isServer: isKeeper(member) || (member.capacity === 0 && member.zone === SEED_ZONE),
+        isServer: isServer(member),
+        isKeeper: isKeeper(member),
+        isOlder: member.protocolMax < 4,
+        isAcquainted: isAcquainted(member),
         isHidden: member.hidden,
         isLeaving: member.departure !== undefined,
       }));
@@ -144,6 +147,8 @@ export class Tables {
         return Math.floor(node.wall());
       },
       leaseMs: env.config.tableLeaseMs,
+      operationsMax: env.config.tableOperationsMax,
+      tableVotes: env.config.tableVotes,
       isLight: node.isLight,
       isSpare: env.config.isSpare,
       incarnation: node.incarnation,
@@ -151,6 +156,7 @@ export class Tables {
       members: () => this.#membersNow(),
       hasDeparted,
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
+      isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
       random: (below) => env.random.below(below),
       nextRequest: () => env.nextRequest(),
       send(to, message) {

@@ -1,0 +1,54 @@
+/**
+ * The requests that a node sends to the leader without a caller: it hands in the items that it has left behind, and
+ * sets the `tableVotes` that its operator has chosen. Limits: one request at a time.
+ */
+
+import type { Replica } from "./replica.ts";
+import type { Requests } from "./requests.ts";
+import type { TableAsk, TableResult, TableVotes } from "./table-request.ts";
+
+const TIMEOUT_MS = 5_000;
+
+export class OwnRequests {
+  readonly #replica: Replica;
+  readonly #requests: Requests;
+  #state: "due" | "in flight" | "failed" = "due";
+  /** Set once after each start. If it were set again, two servers with different options would undo each other. */
+  #rule: TableVotes | undefined;
+
+  constructor(replica: Replica, requests: Requests) {
+    this.#replica = replica;
+    this.#requests = requests;
+    this.#rule = replica.host.tableVotes;
+  }
+
+  get memory(): unknown {
+    return [this.#state, this.#rule];
+  }
+
+  /** The leader or the members have changed, so a request that has failed may succeed now. */
+  retry(): void {
+    if (this.#state === "failed") this.#state = "due";
+  }
+
+  advance(): void {
+    const { left, reachesLeader, role, rule } = this.#replica;
+    if (role === "leading" && rule === this.#rule) this.#rule = undefined;
+    if (this.#state !== "due" || !reachesLeader) return;
+    if (left.length > 0) this.#start({ kind: "hand-in", items: left.at(-1)! });
+    else if (this.#rule !== undefined && role !== "waiting") this.#start({ kind: "set-votes", rule: this.#rule });
+  }
+
+  onEnded(ask: TableAsk, result: TableResult): void {
+    const isLate = result.outcome === "failed" && result.failure.code === "no-majority" && this.#replica.reachesLeader;
+    this.#state = result.outcome === "written" || isLate ? "due" : "failed";
+    if (result.outcome !== "written") return;
+    if (ask.kind === "hand-in") this.#replica.onHandedIn(ask.items);
+    else this.#rule = undefined;
+  }
+
+  #start(ask: TableAsk): void {
+    this.#state = "in flight";
+    this.#requests.start({ kind: "own" }, ask, TIMEOUT_MS);
+  }
+}
