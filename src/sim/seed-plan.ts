@@ -77,6 +77,8 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
     loadFromPerSecond: drawLoad(seed, plan, without),
     ...(tables?.hasLease === false && { tableLeaseMs: 0 }),
+    ...(tables?.tableVotes !== undefined && { tableVotes: tables.tableVotes }),
+    ...(tables?.operationsMax !== undefined && { tableOperationsMax: tables.operationsMax }),
   };
   const drawnLights = drawLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
   const lights = without.includes("lights") ? { ...drawnLights, opens: [], faults: [], share: 0 } : drawnLights;

@@ -55,7 +55,7 @@ test("after the log has been cut, a restart and a seat that was far behind have 
     { id: 59, text: text + 59 },
   ]);
   expect(viewOf(c).items).toBe(61);
-  expect(put(c, { id: 0 }, first)).toMatchObject({ outcome: "written", items: [] });
+  expect(put(c, { id: 0, text }, first)).toMatchObject({ outcome: "written", items: [] });
   expect(get(c, 0)).toEqual({ id: 0, text: text + 60 });
 });
 

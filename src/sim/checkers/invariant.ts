@@ -82,6 +82,7 @@ export type Invariant =
   // A term has one leader; whoever could be elected has all that is committed; items expire by more than one clock; a
   // recovery loses no more than its plan has named (group-checker.ts).
   | "one-leader"
+  | "nothing-overwritten"
   | "seats-meet"
   | "expiry"
   | "recovery"

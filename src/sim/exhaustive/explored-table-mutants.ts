@@ -74,8 +74,8 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       trap: SOLD_TWICE,
       bug: "A condition sees only what is committed.",
       caughtBy: ["linearizable"],
-      find: "this.#latest.get(address) ?? this.#replica.log.rows.get(address)",
-      replace: "this.#replica.log.rows.get(address)",
+      find: "viewOf(log.rows, this.#latest)",
+      replace: "viewOf(log.rows)",
     },
     "finished-twice-by-the-next-leader": {
       world: "table-write-and-crash",
@@ -99,8 +99,8 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       trap: LOST,
       bug: "A node that learns of a recovery drops what only the earlier era had.",
       caughtBy: ["recovery"],
-      find: "this.#surplus(sharedUpTo(this.era, era));",
-      replace: "this.#surplus(Infinity);",
+      find: "this.surplus(Math.min(agreed, sharedUpTo(this.era, era)));",
+      replace: "this.surplus(Infinity);",
     },
   },
   "core/tables/seats.ts": {
@@ -119,8 +119,8 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       trap: "A copy takes entries for committed that may yet be replaced.",
       bug: "A snapshot also has the entries that are not committed.",
       caughtBy: ["durable-before-ack", "linearizable"],
-      find: "this.#entries.slice(index - this.base.index, this.committed - this.base.index)",
-      replace: "this.#entries.slice(index - this.base.index)",
+      find: "this.#entries.slice(0, this.committed - this.base.index)",
+      replace: "this.#entries.slice(0)",
     },
   },
   "core/tables/founding.ts": {

@@ -5,13 +5,14 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
+import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { GroupHost, GroupMember } from "../../core/tables/group-host.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import { Group } from "../../core/tables/group.ts";
 import type { Log } from "../../core/tables/log.ts";
 import { Replica } from "../../core/tables/replica.ts";
-import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 
 const WALL_AT_START = 1_700_000_000_000;
 export const TIMEOUT_MS = 5_000;
@@ -26,6 +27,7 @@ export interface GroupNodeOptions {
   readonly leaseMs: Millis;
   readonly members: readonly GroupMember[];
   readonly disk?: GroupDisk | undefined;
+  readonly tableVotes?: TableVotes | undefined;
   readonly random: (below: number) => number;
 }
 
@@ -51,10 +53,17 @@ export type GroupEffect =
   | { readonly kind: "store" }
   | { readonly kind: "answer"; readonly request: RequestId; readonly result: TableResult };
 
+/** A visible tab or a server, with the current build, that has met the cluster. */
+export function plainMember(zone: string, isServer = false): Omit<GroupMember, "node"> {
+  return { zone, isServer, isKeeper: false, isOlder: false, isAcquainted: true, isHidden: false, isLeaving: false };
+}
+
 export class GroupNode implements GroupHost {
   readonly self: NodeId;
   readonly leaseMs: Millis;
   readonly random: (below: number) => number;
+  readonly operationsMax = defaultConfig.tableOperationsMax;
+  readonly tableVotes: TableVotes | undefined;
   readonly isLight = false;
   readonly isSpare = false;
   readonly incarnation = 1;
@@ -71,7 +80,8 @@ export class GroupNode implements GroupHost {
   #requests = 0;
   #effects: GroupEffect[] = [];
 
-  constructor({ id, leaseMs, members, disk, random }: GroupNodeOptions) {
+  constructor({ id, leaseMs, members, disk, tableVotes, random }: GroupNodeOptions) {
+    this.tableVotes = tableVotes;
     this.self = id;
     this.leaseMs = leaseMs;
     this.random = random;
@@ -179,6 +189,10 @@ export class GroupNode implements GroupHost {
 
   reachable(node: NodeId): boolean {
     return node === this.self || this.#reached.has(node);
+  }
+
+  isOlder(): boolean {
+    return false;
   }
 
   nextRequest(): RequestId {

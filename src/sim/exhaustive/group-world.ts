@@ -20,7 +20,7 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Explorable } from "./explorer.ts";
 import { type Fingerprint, Numbering } from "./fingerprint.ts";
 import { type Floor, GroupJudge } from "./group-judge.ts";
-import type { GroupDisk, GroupEvent } from "./group-node.ts";
+import { type GroupDisk, type GroupEvent, plainMember } from "./group-node.ts";
 import {
   type GroupNodes,
   type GroupView,
@@ -132,7 +132,7 @@ export class GroupWorld implements Explorable<State, Action> {
     const inspector = new Inspector();
     this.#options = options;
     this.#places = [...Array(options.tabs).keys()];
-    const tab = { zone: "", isServer: false, isHidden: false, isLeaving: false };
+    const tab = plainMember("");
     this.#members = this.#places.map((place) => ({ ...tab, node: idOf(place) }));
     this.#locals = new NodeStates<GroupNodes>((node) => inspector.nodeOf(node), NODE_STATES_MAX, verifies);
   }

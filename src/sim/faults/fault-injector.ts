@@ -20,6 +20,7 @@ import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ambush, Distance } from "./focused-faults.ts";
 import type { CutShape, FaultAction } from "./fault-plan.ts";
 import type { Simulator } from "../world/simulator.ts";
+import type { DiskPicture } from "../world/virtual-storage.ts";
 
 export const NEWCOMERS_MAX = 3;
 /** No node has this id. */
@@ -47,6 +48,8 @@ export class FaultInjector {
   readonly #departing = new Set<NodeId>();
   /** Nodes whose departure was accepted, and the node that accepted it. */
   readonly #accepted = new Map<NodeId, NodeId>();
+  /** If it is set, a restored disk also gets its old rows of tables, and this is told. */
+  onTablesRestored: ((node: NodeId) => void) | undefined;
   #newcomers = 0;
   /** No node starts or ends while the computer sleeps. */
   #asleepUntil = 0;
@@ -126,6 +129,30 @@ export class FaultInjector {
     });
   }
 
+  /** Undefined if there are NEWCOMERS_MAX already. `pick` chooses its zone. */
+  addNewcomer(pick: number, via: NodeId): NodeId | undefined {
+    if (this.#newcomers >= NEWCOMERS_MAX) return undefined;
+    const { simulator, plan, founder } = this.#world;
+    const zone = plan.joins[pick % Math.max(1, plan.joins.length)]?.zone ?? "zone-0";
+    const config: Config = { ...plan.config, capacity: 1, zone };
+    return simulator.add({ name: `m${++this.#newcomers}`, config, seeds: [...new Set([via, founder])] });
+  }
+
+  /** Crashes the node, puts this older picture on its disk if the budget allows, and starts it again. */
+  restore(node: NodeId, picture: DiskPicture, downMs: Millis): void {
+    const { simulator, budget } = this.#world;
+    if (this.#ended || simulator.stateOf(node) === "wiped" || picture.meta === undefined) return;
+    simulator.crash(node);
+    // A restored era is judged by weaker rules, so most seeds leave the rows of tables as they are.
+    const disk = simulator.diskOf(node);
+    const tables = this.onTablesRestored ? (picture.tables ?? []) : [...disk.tables];
+    if (budget.turnBack(node, { ...picture, tables })) this.#turnedBack(node);
+    // The budget is that of the buckets. If it forbids the old records, the rows of tables go back alone.
+    else if (this.onTablesRestored) disk.goBackTo({ ...disk.picture(), tables });
+    this.onTablesRestored?.(node);
+    if (!this.#absent.has(node)) this.#later(downMs, () => simulator.restart(node));
+  }
+
   /** From now on nothing that was scheduled has any effect. */
   end(): void {
     this.#ended = true;
@@ -200,17 +227,8 @@ export class FaultInjector {
         simulator.network.makeGray(node, action.delayMs === 0 ? Infinity : action.delayMs);
         this.#later(action.durationMs, () => simulator.network.makeGray(node, 0));
         return true;
-      case "newcomer": {
-        if (this.#newcomers >= NEWCOMERS_MAX) return false;
-        const { config, joins } = this.#world.plan;
-        const like: Config = {
-          ...config,
-          capacity: 1,
-          zone: joins[action.pick % Math.max(1, joins.length)]?.zone ?? "zone-0",
-        };
-        simulator.add({ name: `m${++this.#newcomers}`, config: like, seeds: [this.#world.founder] });
-        return true;
-      }
+      case "newcomer":
+        return this.addNewcomer(action.pick, this.#world.founder) !== undefined;
       case "leave": {
         const leaver = nodeAt(this.#dispensable(running), action.pick);
         if (leaver === undefined) return false;
@@ -266,20 +284,12 @@ export class FaultInjector {
   }
 
   #scheduleOldDisk(action: FaultAction & { readonly kind: "old-disk" }): void {
-    const { simulator, budget } = this.#world;
+    const { simulator } = this.#world;
     simulator.after(Math.max(0, action.at - action.ageMs), () => {
       const node = nodeAt(simulator.running, action.pick);
       if (node === undefined || this.#ended) return;
       const picture = simulator.diskOf(node).picture();
-      simulator.after(action.ageMs, () => {
-        const state = simulator.stateOf(node);
-        if (this.#ended || state === "wiped" || picture.meta === undefined) return;
-        simulator.crash(node);
-        // Tables promise nothing if a seat forgets its votes and cannot tell, so their rows stay as they are.
-        const tables = [...simulator.diskOf(node).tables];
-        if (budget.turnBack(node, { ...picture, tables })) this.#turnedBack(node);
-        if (!this.#absent.has(node)) this.#later(action.downMs, () => simulator.restart(node));
-      });
+      simulator.after(action.ageMs, () => this.restore(node, picture, action.downMs));
     });
   }
 

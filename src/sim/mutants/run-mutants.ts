@@ -14,6 +14,7 @@
 
 import { availableParallelism } from "node:os";
 import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
+import { historyMutants } from "./history-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import type { Mutant } from "./mutants.ts";
 import { quickFirst } from "./quick-first.ts";
@@ -141,7 +142,8 @@ const control = line.has("tables") ? [] : quickFirst(firstSeed, controlSeeds);
 const unfit = (await runSeeds(undefined, ["--each", ...control.map(String)])).failed;
 for (const { seed, message } of unfit) noteUnfit(seed, message);
 if (unfit.length > 0) process.exit(1);
-const hunted = chosen.length > 0 ? chosen : line.has("tables") ? [...tableMutants, ...itemMutants] : mutants;
+const hunted =
+  chosen.length > 0 ? chosen : line.has("tables") ? [...tableMutants, ...itemMutants, ...historyMutants] : mutants;
 const findings: Finding[] = [];
 // All workers take the next mutant from one queue.
 const queue = hunted.entries();

@@ -100,8 +100,8 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: LOST,
       bug: "A node trusts its old disk again when it enters a later era, in which it may have had a seat.",
       ...by("backup-from-an-earlier-era"),
-      find: "this.log.clear(START, NO_SEATS);",
-      replace: "this.log.clear(START, NO_SEATS);\nthis.isDoubtful = false;",
+      find: "this.log.clear(START, NO_SEATS, NO_HISTORY);",
+      replace: "this.log.clear(START, NO_SEATS, NO_HISTORY);\nthis.isDoubtful = false;",
     },
     "versions-begin-anew": {
       trap: "A condition on a version of the old era holds for another item of the new one.",
@@ -129,7 +129,8 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: SOLD_TWICE,
       bug: "A condition does not see the writes that are still under way.",
       ...by("two-at-once"),
-      find: "this.#latest.get(address) ?? ",
+      find: "viewOf(log.rows, this.#latest)",
+      replace: "viewOf(log.rows)",
     },
     "retry-adds-twice": {
       trap: "A write counts twice.",

@@ -84,6 +84,7 @@ export class ScenarioCluster {
       recentWritesMax: numbers.get("log") ?? defaultConfig.recentWritesMax,
       cachedRecordsMax: numbers.get("cache") ?? defaultConfig.cachedRecordsMax,
       tableLeaseMs: numbers.get("lease") ?? defaultConfig.tableLeaseMs,
+      tableOperationsMax: numbers.get("operations") ?? defaultConfig.tableOperationsMax,
       history: numbers.has("history") ? { carts: { keepMs: numbers.get("history")! * 1_000 } } : {},
     };
     const simulator = new Simulator(numbers.get("seed") ?? 1, {
@@ -228,6 +229,7 @@ export class ScenarioCluster {
   /** Its disk has gone back in time, so it may repeat a start. */
   onOldDisk(node: NodeId): void {
     this.durability.onOldDisk(node);
+    this.#tables.onRestored(node);
     this.#answers = new AnswerChecker(this.simulator);
   }
 

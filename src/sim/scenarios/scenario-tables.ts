@@ -30,12 +30,14 @@ export class ScenarioTables {
   readonly #clients: ScenarioClients;
   readonly #settings = new Map<string, TableSettings>();
   /** The ids of writes that the script names by `op=`. */
-  readonly #operations = new Map<string, string>();
+  readonly #operations = new Map<string, { readonly operation: string; readonly since: number }>();
   readonly #pictures = new Map<NodeId, DiskPicture>();
   /** The last answer of each node. */
   readonly #results = new Map<NodeId, TableResult | undefined>();
   readonly #drawn = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
+  /** The index of the last answer. */
+  #committed = 0;
 
   constructor(cluster: ScenarioCluster, clients: ScenarioClients) {
     this.#cluster = cluster;
@@ -118,6 +120,20 @@ export class ScenarioTables {
     this.#cluster.onOldDisk(node);
   }
 
+  /** Starts the node again with this rule as its option. */
+  setVotes(node: NodeId, tableVotes: string | undefined): void {
+    const { simulator } = this.#cluster;
+    if (tableVotes !== "servers" && tableVotes !== "shared") throw new ScenarioError("the rule is servers or shared");
+    simulator.close(node);
+    simulator.reconfigure(node, { ...simulator.configOf(node), tableVotes });
+    simulator.restart(node);
+  }
+
+  resign(node: NodeId): void {
+    this.#ask(node, { kind: "resign" });
+    this.#cluster.simulator.closeInOrder(node);
+  }
+
   damage(node: NodeId, key = ""): void {
     const disk = this.#cluster.simulator.diskOf(node);
     if (!disk.tables.has(DISK_PREFIX + key)) throw new ScenarioError(`the tables have no row ${key} on this disk`);
@@ -176,9 +192,9 @@ export class ScenarioTables {
     const { table, key } = this.#keyOf(path);
     const what = kind === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
     const name = all.find((word) => word.startsWith("op="));
-    const operation = this.#operations.get(name ?? "") ?? this.#drawn.hex(16);
+    const operation = this.#operations.get(name ?? "") ?? { operation: this.#drawn.hex(16), since: this.#committed };
     if (name !== undefined) this.#operations.set(name, operation);
-    this.#ask(node, { kind: "write", writes: [{ table, kind, ...what, condition: tests }], operation }, all);
+    this.#ask(node, { kind: "write", writes: [{ table, kind, ...what, condition: tests }], ...operation }, all);
   }
 
   #valueOf(word: string): Json {
@@ -195,6 +211,7 @@ export class ScenarioTables {
     this.#clients.awaitAnswer(node, words.includes("later"), (answer) =>
       simulator.table(node, ask, TIMEOUT_MS, (result) => {
         this.#results.set(node, result);
+        if (result !== undefined && "report" in result) this.#committed = result.report.index;
         const shown = !showsItems && result?.outcome === "read" ? { ...result, items: [] } : result;
         answer(
           outcomeOf(result),

@@ -117,6 +117,8 @@ class Scenario {
       close: () => cluster.several(rest).forEach((node) => world.closeInOrder(node)),
       backup: () => tables.keepPicture(cluster.node(rest[0])),
       restore: () => tables.restore(cluster.node(rest[0])),
+      votes: () => tables.setVotes(cluster.node(rest[0]), rest[1]),
+      resign: () => tables.resign(cluster.node(rest[0])),
       damage: () => tables.damage(cluster.node(rest[0]), rest[1]),
       sleep: () => world.sleep(cluster.node(rest[0]), duration(rest[1])),
       wall: () => world.jumpWallClock(cluster.node(rest[0]), signedDuration(rest[1])),

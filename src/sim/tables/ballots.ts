@@ -26,6 +26,11 @@ export function isMajority({ now, old = now }: Seats, agrees: (node: NodeId) => 
   return [now, old].every((set) => set.reduce((sum, { node, votes }) => sum + (agrees(node) ? votes : -votes), 0) > 0);
 }
 
+function grants(voter: Ballot | undefined, { era, last }: Ballot): boolean {
+  if (voter === undefined || voter.isVoid || voter.era > era) return false;
+  return voter.era < era || (voter.last.term - last.term || voter.last.index - last.index) <= 0;
+}
+
 export class Ballots {
   readonly #simulator: Simulator;
   readonly #tree: LogTree;
@@ -60,16 +65,22 @@ export class Ballots {
     return { era, term, vote, last: log.last, hasRows: log.hasRows, isVoid: isDoubtful };
   }
 
+  /** Whether one of these nodes could be elected by them, by what they have in memory. */
+  canElect(era: string, nodes: readonly NodeId[]): boolean {
+    const ballots = new Map(nodes.map((node) => [node, this.inMemory(node)]));
+    return [...ballots].some(([node, own]) => {
+      const seats = this.#simulator.tablesOf(node)?.group?.replica.log.seats;
+      const isFit = own.era === era && own.hasRows && !own.isVoid;
+      return isFit && seats !== undefined && isMajority(seats, (voter) => grants(ballots.get(voter), own));
+    });
+  }
+
   /** The nodes that could be elected in this era if only these had a say, each with the end of its log. */
   electable(era: string, ballots: ReadonlyMap<NodeId, Ballot>): (readonly [NodeId, Logged])[] {
     return [...ballots].flatMap(([node, own]) => {
       const last = own.era === era && own.hasRows && !own.isVoid ? this.#tree.at(era, own.last) : undefined;
-      const grants = (voter: NodeId): boolean => {
-        const ballot = ballots.get(voter);
-        if (ballot === undefined || ballot.isVoid || ballot.era > era) return false;
-        return ballot.era < era || (ballot.last.term - own.last.term || ballot.last.index - own.last.index) <= 0;
-      };
-      return last !== undefined && isMajority(last.seats, grants) ? [[node, last] as const] : [];
+      const wins = last !== undefined && isMajority(last.seats, (voter) => grants(ballots.get(voter), own));
+      return wins ? [[node, last] as const] : [];
     });
   }
 }

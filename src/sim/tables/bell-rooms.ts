@@ -10,8 +10,8 @@ import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { GroupMember } from "../../core/tables/group-host.ts";
 import type { Group } from "../../core/tables/group.ts";
-import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
-import { type GroupEvent, GroupNode, TIMEOUT_MS } from "../exhaustive/group-node.ts";
+import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
+import { type GroupEvent, GroupNode, TIMEOUT_MS, plainMember } from "../exhaustive/group-node.ts";
 import { EventQueue } from "../world/event-queue.ts";
 import type { Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
@@ -30,8 +30,8 @@ export type Answered = (result: TableResult | undefined) => void;
 
 export interface Room {
   readonly time: EventQueue;
-  /** Starts nodes, and waits until they are members. */
-  open(zones: readonly string[]): NodeId[];
+  /** Starts nodes, and waits until they are members. A server among them chooses `tableVotes`. */
+  open(zones: readonly string[], tableVotes?: TableVotes): NodeId[];
   /** `isSilent`: it crashes; otherwise it closes with a goodbye. */
   leave(node: NodeId, isSilent: boolean): void;
   ask(node: NodeId, ask: TableAsk, answered: Answered): void;
@@ -52,12 +52,12 @@ export class RoomOfNodes implements Room {
     });
   }
 
-  open(zones: readonly string[]): NodeId[] {
+  open(zones: readonly string[], tableVotes: TableVotes = "shared"): NodeId[] {
     const simulator = this.time;
     const nodes = zones.map((zone) =>
       simulator.add({
         name: zone,
-        config: { ...defaultConfig, zone, capacity: zone === SERVER_ZONE ? 0 : 1 },
+        config: { ...defaultConfig, zone, ...(zone === SERVER_ZONE && { capacity: 0, tableVotes }) },
         found: simulator.nodes.length === 0 ? parametersFrom({ n: 3, r: 2, w: 2, partitions: 4 }) : undefined,
         seeds: simulator.nodes.slice(0, 1),
       }),
@@ -106,17 +106,18 @@ export class RoomOfGroups implements Room {
     this.time = time;
   }
 
-  open(zones: readonly string[]): NodeId[] {
+  open(zones: readonly string[], tableVotes: TableVotes = "shared"): NodeId[] {
     const prng = this.#prng;
     const present = [...this.#desks.keys()];
     const added = zones.map((zone) => {
       const node = prng.hex(16) as NodeId;
-      return { node, zone, isServer: zone === SERVER_ZONE, isHidden: false, isLeaving: false };
+      return { node, ...plainMember(zone, zone === SERVER_ZONE) };
     });
     const members = (this.#members = [...this.#members, ...added].sort((a, b) => (a.node < b.node ? -1 : 1)));
     const nodes = added.map(({ node }) => node);
-    for (const id of nodes) {
-      const node = new GroupNode({ id, members, leaseMs: defaultConfig.tableLeaseMs, random: (n) => prng.below(n) });
+    for (const { node: id, isServer } of added) {
+      const options = { id, members, leaseMs: defaultConfig.tableLeaseMs, ...(isServer && { tableVotes }) };
+      const node = new GroupNode({ ...options, random: (n) => prng.below(n) });
       this.#desks.set(id, { node, awayMs: Math.round(this.#draw(LATENCY_MS) / 2), wakeAt: Infinity });
       this.#step(id, { kind: "start", reached: [...present, ...nodes] });
     }

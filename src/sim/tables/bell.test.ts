@@ -4,6 +4,7 @@ import { RoomOfGroups, RoomOfNodes, SERVER_ZONE } from "./bell-rooms.ts";
 import { type Lesson, Pupils, runClass, sleepingCost, tallyOf } from "./bell.ts";
 
 const TABS = 8;
+const POLITE = { tabs: TABS, leavingMs: 120_000, silent: 0.2, atOnce: 0 };
 const rooms = [
   ["bare groups", RoomOfGroups],
   ["whole nodes", RoomOfNodes],
@@ -14,8 +15,8 @@ function classes(count: number, lesson: Lesson) {
 }
 
 test("a class that leaves seldom needs a recovery with a server, and often without", () => {
-  const server = classes(20, { hasServer: true, tabs: TABS, atOnce: 0 });
-  const alone = classes(20, { hasServer: false, tabs: TABS, atOnce: 0 });
+  const server = classes(20, { ...POLITE, server: "shared" });
+  const alone = classes(20, { ...POLITE, server: undefined });
   expect(server).toMatchObject({ recoveries: 0, lostWithoutRecovery: 0 });
   expect(server.answered).toBeGreaterThan(20 * TABS);
   expect(alone.recoveries).toBeGreaterThan(5);
@@ -23,8 +24,14 @@ test("a class that leaves seldom needs a recovery with a server, and often witho
 });
 
 test.each(rooms)("a class that leaves at once is recovered from its server: %s", (_, Room) => {
-  const outcome = runClass(new Room(1), 1, { hasServer: true, tabs: TABS, atOnce: 1 });
+  const outcome = runClass(new Room(1), 1, { ...POLITE, server: "shared", atOnce: 1 });
   expect(outcome).toMatchObject({ isRecovered: true, open: 0, lost: 0 });
+  expect(outcome.answered).toBeGreaterThan(TABS);
+});
+
+test.each(rooms)('with "servers", a class that falls silent at once needs no recovery: %s', (_, Room) => {
+  const outcome = runClass(new Room(1), 1, { ...POLITE, server: "servers", silent: 1, atOnce: 1 });
+  expect(outcome).toMatchObject({ isRecovered: false, open: 0, lost: 0 });
   expect(outcome.answered).toBeGreaterThan(TABS);
 });
 

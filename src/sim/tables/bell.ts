@@ -1,6 +1,7 @@
 /**
- * The bell rings: the tabs of a class, which all write to a table, leave within two minutes. One in five crashes; the
- * others say goodbye. Do the seats move fast enough, or does somebody have to recover the tables?
+ * The bell rings: the tabs of a class, which all write to a table, leave. Some say goodbye; the others just fall
+ * silent, as a closed lid or a locked phone does. Do the seats move fast enough, or does somebody have to recover the
+ * tables?
  *
  *   with a server  it needs a recovery if, after all have left, a new tab on a new device cannot write
  *   without        it needs one if the tabs that are still open could not write, however long they stayed
@@ -13,13 +14,11 @@ import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { isNewer } from "../../core/tables/entry.ts";
 import { isQuorum } from "../../core/tables/seats.ts";
-import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 import { EventQueue } from "../world/event-queue.ts";
 import { type Room, RoomOfGroups, SERVER_ZONE } from "./bell-rooms.ts";
 
 export const TABS = 30;
-export const LEAVING_MS = 120_000;
-export const SILENT_SHARE = 0.2;
 /** Each tab writes this often, on average. */
 export const WRITE_EVERY_MS = 20_000;
 /** Enough for every crash to be noticed, and for an election. */
@@ -28,9 +27,14 @@ const HOUR_MS = 3_600_000;
 const TABLE = "answers";
 
 export interface Lesson {
-  readonly hasServer: boolean;
+  /** The server's `tableVotes`; undefined if there is no server. */
+  readonly server: TableVotes | undefined;
   readonly tabs: number;
-  /** The share of the tabs that leave in one instant, after one minute. */
+  /** All tabs leave within this time. */
+  readonly leavingMs: Millis;
+  /** The share of the tabs that leave without a goodbye. */
+  readonly silent: number;
+  /** The share of the tabs that leave in one instant, after half of the time. */
   readonly atOnce: number;
 }
 
@@ -128,14 +132,14 @@ interface Happening {
 }
 
 /** It depends on the seed alone, so both kinds of room see the same class. */
-function happeningsOf(seed: number, { tabs, atOnce }: Lesson): Happening[] {
+function happeningsOf(seed: number, { tabs, leavingMs, silent, atOnce }: Lesson): Happening[] {
   const prng = Prng.fromNumber(seed).fork();
   const all = prng.shuffled([...Array(tabs).keys()]).flatMap((tab, i): Happening[] => {
-    const leavesAt = i < atOnce * tabs ? LEAVING_MS / 2 : prng.below(LEAVING_MS);
+    const leavesAt = i < atOnce * tabs ? leavingMs / 2 : prng.below(leavingMs);
     const writes: Happening[] = [];
     for (let at = prng.below(WRITE_EVERY_MS); at < leavesAt; at += 1 + prng.below(2 * WRITE_EVERY_MS))
       writes.push({ at, tab, what: "writes" });
-    return [...writes, { at: leavesAt, tab, what: prng.chance(SILENT_SHARE) ? "crashes" : "closes" }];
+    return [...writes, { at: leavesAt, tab, what: prng.chance(silent) ? "crashes" : "closes" }];
   });
   return all.sort((a, b) => a.at - b.at);
 }
@@ -148,9 +152,9 @@ function seemStuck(room: Room, open: ReadonlySet<NodeId>): boolean {
 }
 
 export function runClass(room: Room, seed: number, lesson: Lesson): ClassOutcome {
-  const { hasServer } = lesson;
+  const hasServer = lesson.server !== undefined;
   const zones = Array.from({ length: lesson.tabs }, (_, i) => `device-${i}`);
-  const tabs = room.open(hasServer ? [SERVER_ZONE, ...zones] : zones).slice(-lesson.tabs);
+  const tabs = room.open(hasServer ? [SERVER_ZONE, ...zones] : zones, lesson.server).slice(-lesson.tabs);
   const open = new Set(tabs);
   const pupils = new Pupils(room);
   const end = (node: NodeId, isRecovered: boolean): ClassOutcome => {

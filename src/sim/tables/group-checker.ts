@@ -1,16 +1,21 @@
 /**
  * Watches every step of the tables' group, and passes questions and answers to the judge of the history. It checks:
- * - `one-leader`: one for each term and era; members that know each other found one group
+ * - `one-leader`: one for each term and era; a member that knows the founder of a group founds no other
  * - `committed-stays`: a new leader has all that earlier ones have committed
  * - `durable-before-ack`: a vote is flushed before it is sent, and an entry on most seats before it is committed
  * - `seats-meet`: no node that lacks a committed entry could be elected, even after a power failure
  * - `expiry`: one clock that is ahead deletes nothing, and no strong read shows what has expired by all clocks
  * - `recovery`: a new era lacks no more than its plan has named
+ *
+ * Once a disk has been restored with older rows of an era, that era may branch, which no consensus protocol can
+ * prevent. It is then judged by `branch-checker.ts` alone. Eras that begin later are judged in full again.
  */
 
 import type { Effect, Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { MERGE_MARK } from "../../core/membership/buckets.ts";
+import { isGone } from "../../core/membership/membership.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
@@ -18,13 +23,16 @@ import type { RecoveryPlan, TableResult } from "../../core/tables/table-request.
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { Ballots, isMajority } from "./ballots.ts";
-import { type Call, HistoryJudge, momentAt } from "./history-judge.ts";
+import { BranchChecker } from "./branch-checker.ts";
+import { type Call, HistoryJudge, momentAt, placeOf } from "./history-judge.ts";
 import { LogTree, type Logged, contains, differenceOf, placeText } from "./log-tree.ts";
 import { type ModelItem, type ModelState, find, nameOfItem } from "./table-model.ts";
 import { formatAsk } from "./table-transcript.ts";
 
 /** A leader knows the clocks of its seats only from their last replies. */
 const CLOCK_SLACK_MS: Millis = 10_000;
+
+const BEGINNINGS = ["founded", "recovered"];
 
 /** A replica after its last step. */
 interface Seen {
@@ -47,6 +55,11 @@ export class GroupChecker {
   readonly #leaders = new Map<string, NodeId>();
   /** By the members that each knew. A founder may try again, after a crash that left nothing on its disk. */
   readonly #founders = new Map<string, NodeId>();
+  readonly #branches = new BranchChecker();
+  /** The eras of which a disk has lost rows by going back in time. */
+  readonly #restored = new Set<string>();
+  /** A node has run a build of protocol 3, which neither compares histories nor knows who is acquainted. */
+  #hasOlderBuild = false;
   /** Those that operators have accepted. */
   readonly #plans: RecoveryPlan[] = [];
   readonly #committedAt = new Map<Logged, Millis>();
@@ -62,12 +75,26 @@ export class GroupChecker {
     this.ballots = new Ballots(simulator, this.tree);
   }
 
+  /** Whether the era may have several histories; without one, whether any era may. */
+  mayBranch(era?: string): boolean {
+    return era === undefined ? this.#restored.size > 0 : this.#restored.has(era);
+  }
+
+  /** Call it when this node's disk has been replaced by an older one, with its rows of tables. */
+  onRestored(node: NodeId): void {
+    const { era: since } = this.ballots.flushed(node);
+    for (const era of this.tree.committed.keys()) if (era >= since) this.#restored.add(era);
+    // It may also have forgotten whom it has promised the founding.
+    if (since === "") this.#restored.add("");
+  }
+
   onBatch(events: number): void {
     this.#batched = events - 1;
   }
 
   onStep(node: NodeId, event: NodeEvent, own: readonly Effect[]): void {
     const simulator = this.#simulator;
+    this.#hasOlderBuild ||= simulator.configOf(node).protocolMax < 4;
     if (event.kind === "client-table") {
       const { ask, request } = event;
       const call = this.#judge.begin(ask, `#${request} (${formatAsk(ask)}) at ${simulator.nameOf(node)}`);
@@ -82,6 +109,10 @@ export class GroupChecker {
       this.#noteClock(node);
       for (const effect of effects) if (effect.kind === "note") this.#onEra(node, replica, effect.note);
       this.#readLog(node, replica);
+      const hasBegunEra = effects.some(
+        (effect) => effect.kind === "note" && effect.note.what === "table" && BEGINNINGS.includes(effect.note.change),
+      );
+      if (!this.#hasOlderBuild) this.#branches.onStep(node, this.#name(node), replica, hasBegunEra);
     }
     for (const effect of effects)
       if (effect.kind === "note" && effect.note.what === "table") this.#onNote(node, replica!, effect.note);
@@ -105,7 +136,7 @@ export class GroupChecker {
 
   #readLog(node: NodeId, replica: Replica): void {
     const { era, log } = replica;
-    if (!log.hasRows || replica.isDoubtful) return void this.#seen.delete(node);
+    if (!log.hasRows || replica.isDoubtful || this.mayBranch(era)) return void this.#seen.delete(node);
     const seen = this.#seen.get(node);
     const { rows, committed, last: place } = log;
     const isSame = seen?.rows === rows && seen.last.index === place.index && seen.last.term === place.term;
@@ -151,6 +182,7 @@ export class GroupChecker {
 
   #onVote(node: NodeId, to: NodeId, message: GroupMessage): void {
     if (!("isTrial" in message) || message.isTrial || (message.type === "vote-reply" && !message.isGranted)) return;
+    if (this.mayBranch(message.era)) return;
     const { era, term, vote, isVoid } = this.ballots.flushed(node);
     const isLater = era > message.era || (era === message.era && term > message.term);
     const isKept = era === message.era && term === message.term && vote === (message.type === "vote" ? node : to);
@@ -163,6 +195,9 @@ export class GroupChecker {
 
   #onNote(node: NodeId, replica: Replica, { change, era, term }: Note & { what: "table" }): void {
     this.#count(`table ${change}`);
+    if (this.mayBranch(era)) return;
+    if (change === "diverged")
+      throw new InvariantViolation("same-log", `${this.#name(node)} finds two histories, but no disk was restored`);
     if (change !== "elected") return;
     const other = this.#leaders.get(`${era} ${term}`);
     if (other !== undefined)
@@ -178,6 +213,7 @@ export class GroupChecker {
     const call = this.#calls.get(`${node} ${request}`);
     if (call === undefined) throw new InvariantViolation("answered", `${this.#name(node)} answered #${request} twice`);
     this.#calls.delete(`${node} ${request}`);
+    if (this.#mayBeOfBranch(result)) return;
     this.#judge.end(call, result);
     if (result.outcome !== "read" || call.ask.kind !== "get" || result.report.proof === "copy") return;
     const { state } = momentAt(this.tree.committed.get(result.report.era), result.report.index)!;
@@ -185,6 +221,14 @@ export class GroupChecker {
     for (const { table, key } of call.ask.keys)
       if (expiryOf(state, find(state, table, key)) < slowest - CLOCK_SLACK_MS)
         throw new InvariantViolation("expiry", `${call.name} shows an item that has expired by all clocks`);
+  }
+
+  #mayBeOfBranch(result: TableResult): boolean {
+    if (result.outcome === "changes") return this.mayBranch(placeOf(result.cursor).era);
+    if (!("report" in result)) return this.mayBranch();
+    // A later era remembers operations of the one that it continues.
+    const { era, index } = result.report;
+    return this.mayBranch(era) || (this.mayBranch() && momentAt(this.tree.committed.get(era), index)?.index !== index);
   }
 
   // Clocks
@@ -222,19 +266,32 @@ export class GroupChecker {
     const { now } = this.#simulator;
     if (note.change === "founded") {
       const members = replica.host.members().map((member) => this.#name(member.node));
-      const isPlanned = this.#plans.some(({ era, source }) => era === "" && source === node);
+      const isPlanned = this.mayBranch("") || this.#plans.some(({ era, source }) => era === "" && source === node);
+      if (!isPlanned) this.#judgeFounding(node);
       if ((this.#founders.get(members.join()) ?? node) !== node && !isPlanned)
         throw new InvariantViolation("one-leader", `${members.join(" ")} have founded two groups`);
       if (!isPlanned) this.#founders.set(members.join(), node);
       this.tree.beginEra(replica, undefined, now);
     } else if (note.change === "recovered") {
+      // The winner of two branches begins an era without a plan, and a plan can say nothing about a branch.
       const seen = this.#seen.get(node);
+      if (seen === undefined ? this.mayBranch() : this.mayBranch(seen.era))
+        return this.tree.beginEra(replica, undefined, now);
       const plans = this.#plans.filter(({ source, era }) => source === node && era === (seen?.era ?? era));
       const faults = plans.map((plan) => this.#faultOf(plan, replica, seen));
       if (!faults.includes(undefined))
         throw new InvariantViolation("recovery", `${this.#name(node)} has recovered ${faults[0] ?? "without a plan"}`);
       this.tree.beginEra(replica, seen?.last, now);
     }
+  }
+
+  /** To remove members, or to found one cluster twice, gives up the tables that the other side may have. */
+  #judgeFounding(node: NodeId): void {
+    const { members, buckets } = this.#simulator.viewOf(node)!;
+    if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
+    for (const [era, { index }] of this.tree.committed)
+      if (index > 0 && members.some((member) => era.includes(member.node)))
+        throw new InvariantViolation("one-leader", `${this.#name(node)} founds a second group`);
   }
 
   /** In what the new era falls short of this plan. `seen`: the source before, unless it had no sound rows. */

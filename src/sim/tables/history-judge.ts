@@ -118,8 +118,13 @@ export class HistoryJudge {
   #onFailure(call: Call, failure: TableFailure): void {
     const { ask, shown } = call;
     const operation = "operation" in ask ? this.#operations.get(ask.operation) : undefined;
+    const isReuse = ask.kind === "write" && operation?.first.ask.kind === "write" && differ(ask, operation.first.ask);
+    if (failure.code === "invalid" && failure.isReused === true) {
+      if (isReuse) return;
+      throw new InvariantViolation("once", `${call.name} was told that its operation id belongs to another write`);
+    }
     // Other failures are entries of the log, so that the operation cannot be committed again.
-    const isUnlogged = ["no-majority", "overloaded", "not-ready"].includes(failure.code);
+    const isUnlogged = ["no-majority", "overloaded", "not-ready", "forgotten", "older-node"].includes(failure.code);
     if (operation !== undefined && isUnlogged && !("mayTakeEffect" in failure && failure.mayTakeEffect)) {
       operation.open--;
       this.#judgeRefusal(operation);
@@ -138,6 +143,9 @@ export class HistoryJudge {
   }
 
   #judgeWrite(call: Call, ask: WriteAsk, { report, failed, items }: Answer<"written">): void {
+    const first = this.#operations.get(ask.operation)!.first.ask;
+    if (ask.kind === "write" && first.kind === "write" && differ(ask, first))
+      throw new InvariantViolation("once", `${call.name} was given the answer of another write with its operation id`);
     // An era that began from doubtful rows has no known past here, but may remember operations of it.
     const isBeforeAll = momentAt(this.#committed.get(report.era), report.index) === undefined;
     if (isBeforeAll && this.#operations.get(ask.operation)?.indexes.includes(report.index) === true) return;
@@ -209,6 +217,9 @@ export class HistoryJudge {
     if (moment.index > (this.#shown.get(era)?.index ?? -1)) this.#shown = new Map(this.#shown).set(era, moment);
   }
 }
+
+const differ = (a: { writes: unknown }, b: { writes: unknown }): boolean =>
+  JSON.stringify(a.writes) !== JSON.stringify(b.writes);
 
 /** A cursor names the next entry to look at. */
 export function placeOf(cursor: string): { readonly era: string; readonly index: number } {

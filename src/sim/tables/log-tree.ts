@@ -5,11 +5,11 @@
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { KEY_TYPES, LEFT_BEHIND, SETTINGS, parseAddress } from "../../core/tables/address.ts";
+import { SETTINGS, parseAddress, tablePrefix } from "../../core/tables/address.ts";
 import type { Entry, LogPlace, Row } from "../../core/tables/entry.ts";
 import type { KnownSeats } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
-import type { Item, TableSettings } from "../../core/tables/table-request.ts";
+import { type Item, TABLE_NAME, type TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type HistoryJudge, type Moment, momentAt } from "./history-judge.ts";
 import { type ModelItem, type ModelState, afterChanges, describeItem, nameOfItem } from "./table-model.ts";
@@ -127,7 +127,7 @@ function stateOf(rows: readonly Row[]): ModelState {
 
 function* itemsOf(rows: readonly Row[]): Generator<ModelItem> {
   for (const [address, text, version] of rows)
-    if (!address.startsWith(LEFT_BEHIND) && !address.startsWith(KEY_TYPES))
+    if (address.startsWith(tablePrefix(SETTINGS)) || TABLE_NAME.test(parseAddress(address).table))
       yield { ...parseAddress(address), version, item: text === null ? undefined : (JSON.parse(text) as Item) };
 }
 

@@ -2,16 +2,15 @@
  * `npm run tables:bell -- [--classes N] [--whole N] [--json]`
  *
  * Counts how many classes that leave need a recovery (`bell.ts`), and what sleeping groups cost. The classes run on
- * bare groups; the first `--whole` of each kind run on whole nodes too, to compare. Classes that leave in one instant
- * are a fifth as many. The exit code is 1 if a target is missed or a write is lost without a recovery.
+ * bare groups; the first `--whole` of one kind run on whole nodes too, to compare. Classes that leave in one instant
+ * are a fifth as many. The exit code is 1 if a class needs a recovery although only servers vote, if a write is lost
+ * without a recovery, or if a sleeping group does anything.
  */
 
 import { CommandLine } from "../run-arguments.ts";
 import { type Room, RoomOfGroups, RoomOfNodes } from "./bell-rooms.ts";
 import { type ClassOutcome, type Lesson, TABS, type Tally, runClass, sleepingCost, tallyOf } from "./bell.ts";
 
-/** The share of the classes with a server that may need a recovery. */
-const TARGET = 0.03;
 const SLEEPING_GROUPS = 256;
 
 const options = new CommandLine("npm run tables:bell -- [--classes N] [--whole N] [--json]", process.argv.slice(2), {
@@ -24,7 +23,7 @@ const say = (text: string): void => void (options.has("json") || process.stdout.
 
 const columns = ["classes", "recoveries", "early", "answered", "lost", "losingClasses"] as const;
 const line = (name: string, cells: readonly (string | number)[]): string =>
-  name.padEnd(40) + cells.map((cell) => String(cell).padStart(14)).join("");
+  name.padEnd(46) + cells.map((cell) => String(cell).padStart(14)).join("");
 
 const rows: (Tally & { readonly name: string })[] = [];
 
@@ -44,32 +43,41 @@ function run(name: string, count: number, lesson: Lesson, Kind: new (seed: numbe
 }
 
 const startedAt = performance.now();
-const [server, alone] = [true, false].map((hasServer) => ({ hasServer, tabs: TABS, atOnce: 0 })) as [Lesson, Lesson];
 const fewer = Math.ceil(classes / 5);
+const usual = { tabs: TABS, leavingMs: 120_000, silent: 1, atOnce: 0 };
+const LEAVINGS: readonly (readonly [name: string, count: number, lesson: Omit<Lesson, "server">])[] = [
+  ["within 2 min, 4 in 5 say goodbye", classes, { ...usual, silent: 0.2 }],
+  ["within 2 min, no goodbyes", classes, usual],
+  ["within 30 s, no goodbyes", classes, { ...usual, leavingMs: 30_000 }],
+  ["half in one instant, no goodbyes", fewer, { ...usual, atOnce: 0.5 }],
+  ["all in one instant, no goodbyes", fewer, { ...usual, atOnce: 1 }],
+];
+let recoveriesWithServers = 0;
 say(line("", columns));
-const { recoveries } = run("server", classes, server, RoomOfGroups);
-run("server, half in one instant", fewer, { ...server, atOnce: 0.5 }, RoomOfGroups);
-run("server, all in one instant", fewer, { ...server, atOnce: 1 }, RoomOfGroups);
-run("no server", classes, alone, RoomOfGroups);
-run("no server, half in one instant", fewer, { ...alone, atOnce: 0.5 }, RoomOfGroups);
-if (whole > 0) {
-  run("server, whole nodes", whole, server, RoomOfNodes);
-  run("no server, whole nodes", whole, alone, RoomOfNodes);
+for (const server of ["servers", "shared", undefined] as const) {
+  const rule = server ?? "no server";
+  // Without a server, nobody is left to notice that all have gone.
+  const leavings = LEAVINGS.filter(([, , { atOnce }]) => server !== undefined || atOnce < 1);
+  const tallies = leavings.map(([name, count, lesson]) =>
+    run(`${rule}: ${name}`, count, { ...lesson, server }, RoomOfGroups),
+  );
+  if (whole > 0)
+    tallies.push(run(`${rule}: 2 min, no goodbyes, whole nodes`, whole, { ...usual, server }, RoomOfNodes));
+  if (server === "servers") recoveriesWithServers = tallies.reduce((sum, { recoveries }) => sum + recoveries, 0);
 }
 const sleeping = { groups: SLEEPING_GROUPS, ...sleepingCost(SLEEPING_GROUPS) };
 
-const share = recoveries / classes;
 const lostWithoutRecovery = rows.reduce((sum, row) => sum + row.lostWithoutRecovery, 0);
 const sleeps = Object.values(sleeping.asleep).every((count) => count === 0) && sleeping.woke === SLEEPING_GROUPS;
-const passed = share < TARGET && lostWithoutRecovery === 0 && sleeps;
+const passed = recoveriesWithServers === 0 && lostWithoutRecovery === 0 && sleeps;
 const seconds = Math.round((performance.now() - startedAt) / 1_000);
 const costs = Object.entries(sleeping.asleep).map(([name, count]) => `${count} ${name}`);
 say("\nearly: while three tabs or more were open. lost: answered writes that a recovery lost.");
-say(`With a server, ${(100 * share).toFixed(1)}% needed a recovery; the target is under ${100 * TARGET}%.`);
+say(`Recoveries with tableVotes "servers": ${recoveriesWithServers}.`);
 say(`Writes lost without a recovery: ${lostWithoutRecovery}.`);
 say(`${SLEEPING_GROUPS} groups asleep for an hour: ${costs.join(", ")}; ${sleeping.woke} served again afterwards.`);
 if (options.has("json")) {
-  const summary = { rows, shareWithServer: share, target: TARGET, lostWithoutRecovery, sleeping, passed, seconds };
+  const summary = { rows, recoveriesWithServers, lostWithoutRecovery, sleeping, passed, seconds };
   process.stdout.write(`${JSON.stringify(summary)}\n`);
 }
 process.exitCode = passed ? 0 : 1;

@@ -40,6 +40,8 @@ export class TableCallers {
   readonly #count: (what: string) => void;
   /** The last version that any caller has seen of each item of the stock, by its text. */
   readonly #versions = new Map<number, number>();
+  /** The index of the last answer that any caller has got. */
+  #committed = 0;
   #values = 0;
   #largeItems = 0;
   #isStopped = false;
@@ -120,12 +122,15 @@ export class TableCallers {
     } else if (result.outcome === "failed") {
       const { failure } = result;
       // Of an operation that found no table, only the refusal is known once its entry has left the log.
-      const isRepeated = failure.code === "invalid" && failure.fault.includes("refused before");
+      const isRepeated = failure.code === "invalid" && (failure.fault.includes("refused before") || failure.isReused);
+      if (failure.code === "invalid" && failure.isReused === true) this.#count("table operation reused");
+      if (failure.code === "forgotten") this.#committed = failure.index;
       if (ask.kind !== "recover" && !isRepeated && (outcome === "invalid" || outcome === "full"))
         throw new InvariantViolation("answered", `${formatAsk(ask)} failed: ${JSON.stringify(failure)}`);
       if (failure.code === "no-majority" && ask.kind === "write")
         this.#count(failure.mayTakeEffect ? "table write in doubt" : "table write surely not made");
     } else {
+      this.#committed = result.report.index;
       if (result.outcome === "read") this.#count(`table read by ${result.report.proof}`);
       if (ask.kind === "write" && ask.writes.length > 1 && outcome === "written") this.#count("table transaction");
       if (this.#simulator.isLight(node)) this.#count("table light client answered");
@@ -155,11 +160,24 @@ export class TableCallers {
         this.#count("table write repeated");
         this.#simulator.after(prng.below(PAUSE_MS), () => this.#call(prng.pick(this.#nodes()), ask));
       } else if (failure?.code === "no-table") this.#call(node, this.define(failure.table));
+      else if (ask.kind === "write" && result?.outcome === "written" && this.#mayReuse() && prng.chance(0.03))
+        this.#reuse(node, ask);
       else if (ask.kind === "query" && result?.outcome === "read" && result.next !== undefined) {
         this.#count("table query paged");
         this.#call(node, { ...ask, after: result.next });
       } else this.#think(node, failure === undefined ? 0 : PAUSE_MS);
     });
+  }
+
+  /** After a recovery the first write under an id may be gone, and the second is then rightly applied. */
+  #mayReuse(): boolean {
+    return !this.#plan.hasRashOperator && !this.#plan.classes.has("restored-table-disks");
+  }
+
+  /** Sends another write under the id of one that was answered. */
+  #reuse(node: NodeId | undefined, { operation, since }: TableAsk & { kind: "write" }): void {
+    const writes = [{ table: "stock", kind: "put", item: { ...this.#key(), value: ++this.#values } }] as const;
+    this.ask(node, { kind: "write", writes, operation, since }, 300, () => this.#think(node));
   }
 
   #follow(table: string): void {
@@ -245,6 +263,6 @@ export class TableCallers {
   }
 
   #write(...writes: readonly ItemWrite[]): TableAsk {
-    return { kind: "write", writes, operation: this.operation() };
+    return { kind: "write", writes, operation: this.operation(), since: this.#committed };
   }
 }

@@ -1,9 +1,8 @@
 /**
  * Faults that aim at the tables' leader and seats; `table-plan.ts` draws their classes.
  *
- * The budget of disks: any may be lost or damaged, because its node is then gone or knows it. But none goes back in
- * time: a seat that has forgotten its vote and cannot tell is outside the promise. `fault-injector.ts` keeps the rows
- * of tables when it restores an old disk; a scenario has the case that other nodes can tell.
+ * The budget of disks: any may be lost or damaged, because its node is then gone or knows it. With the class
+ * "restored-table-disks", disks also go back in time with their rows of tables.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -58,12 +57,17 @@ export class TableFaults {
       "ended-leaders": ofLeader((node) => this.#end(node)),
       "ended-seats": () => this.#hit(this.#someSeat(), (node) => this.#end(node)),
       "damaged-table-rows": () => prng.chance(0.5) && this.#hit(this.#someSeat(), (node) => this.#damage(node)),
+      "restored-table-disks": () =>
+        this.#hit(prng.chance(0.7) ? leaderIn(simulator) : this.#someSeat(), (node) => this.#backUp(node)),
     };
+    if (plan.classes.has("late-founders")) this.#hit(prng.pick(simulator.running), (node) => this.#missFounding(node));
     const repeat = (name: string, fault: () => boolean): void =>
       this.#later(prng.below(2 * plan.faultMs), () => {
         if (fault()) this.#world.count(`fault ${name}`);
         repeat(name, fault);
       });
+    // A backup has to be taken early to be restored before the faults end.
+    if (plan.classes.has("restored-table-disks")) this.#later(2_000, faults["restored-table-disks"]!);
     for (const name of plan.classes) if (faults[name] !== undefined) repeat(name, faults[name]);
   }
 
@@ -152,6 +156,46 @@ export class TableFaults {
     const key = prng.pick(keys.filter((each) => each.includes(kind))) ?? prng.pick(keys);
     if (key !== undefined) disk.damageTable(key);
     this.#restartLater(node);
+  }
+
+  /** Copies the disk of a stopped or a running node, lets the node go on, and restores the copy later. */
+  #backUp(node: NodeId): void {
+    const { simulator, injector, prng } = this.#world;
+    const isCold = prng.chance(0.6);
+    if (isCold) simulator.crash(node);
+    const picture = simulator.diskOf(node).picture();
+    if (isCold) simulator.restart(node);
+    this.#later(prng.between(2_000, 8_000), () => {
+      injector.restore(node, picture, prng.pick([50, 1_000])!);
+      // Alone, the restored node takes writes before it meets a newer copy.
+      if (prng.chance(0.5)) this.#isolate([node], this.#durationMs());
+    });
+  }
+
+  /** The node is cut off while the others create the tables. Newcomers then join it, and all of them use tables. */
+  #missFounding(node: NodeId): void {
+    const { injector, prng, callers } = this.#world;
+    this.#isolate([node], 12_000);
+    this.#later(4_000, () => {
+      const newcomers = [0, 1, 2].flatMap((pick) => injector.addNewcomer(pick, node) ?? []);
+      this.#isolate([node, ...newcomers], 8_000);
+      for (const afterMs of [2_000, 4_000, 6_000])
+        this.#later(afterMs, () =>
+          callers.ask(
+            prng.pick([node, ...newcomers].filter((each) => callers.members.includes(each))),
+            callers.define("stock"),
+            2_000,
+            () => {},
+          ),
+        );
+      this.#world.count("fault late-founders");
+    });
+  }
+
+  #isolate(nodes: readonly NodeId[], durationMs: Millis): void {
+    const { simulator } = this.#world;
+    simulator.partition([nodes]);
+    this.#later(durationMs, () => simulator.heal());
   }
 
   #restartLater(node: NodeId): void {

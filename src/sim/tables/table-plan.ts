@@ -5,11 +5,13 @@
 
 import { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { TableVotes } from "../../core/tables/table-request.ts";
 import { type ClusterPlan, drawCluster } from "../faults/cluster-plan.ts";
 import { faultClasses } from "../faults/fault-plan.ts";
 
 export const BUCKET_CALLERS_MAX = 2;
 const TABLES = 0x7a_b1e5;
+const MORE_TABLES = 0x4e_5704;
 const SMALL_CLUSTERS = 0x5a_a115;
 /** A fifth faster or slower, in steps that are exact in binary. Their ratio is just within the lease's 1.5. */
 const TOLERATED_RATES = [103 / 128, 153 / 128];
@@ -20,7 +22,7 @@ const CRAWLING_RATE = 42 / 128;
 export type TableMode = "sound-clocks" | "fast-clocks";
 
 /** Besides those of `fault-plan.ts`. Most aim at the leader, which faults by chance hit too seldom. */
-export const tableFaultClasses = [
+const tableFaultClasses = [
   "sleeping-leaders",
   "cut-off-leaders",
   "ended-leaders",
@@ -29,7 +31,9 @@ export const tableFaultClasses = [
   "table-ambushes",
   "wrong-clock-rates",
 ] as const;
-export type TableFaultClass = (typeof tableFaultClasses)[number];
+/** Drawn less often, because an era with a restored disk is judged by weaker rules, and newcomers cost time. */
+const rareFaultClasses = ["restored-table-disks", "late-founders"] as const;
+export type TableFaultClass = (typeof tableFaultClasses | typeof rareFaultClasses)[number];
 
 export interface TablePlan {
   readonly classes: ReadonlySet<TableFaultClass>;
@@ -50,6 +54,10 @@ export interface TablePlan {
   /** Items are so large that logs are cut, and copies have several pages. */
   readonly hasLargeItems: boolean;
   readonly hasLease: boolean;
+  /** Undefined leaves the rule to the kind of server. */
+  readonly tableVotes: TableVotes | undefined;
+  /** With few remembered operations, late retries find theirs forgotten. */
+  readonly operationsMax: number | undefined;
   /** An operator recovers whenever a plan says so, also in the middle of a partition. */
   readonly hasRashOperator: boolean;
   /** For the callers and the faults. */
@@ -60,7 +68,9 @@ export function drawTablePlan(seed: number, mode: TableMode, without: readonly s
   const prng = Prng.fromNumber(seed ^ TABLES);
   const isFast = mode === "fast-clocks";
   const drawn = tableFaultClasses.filter((name) => prng.chance(0.4) || (isFast && name === "cut-off-leaders"));
-  const classes = new Set(drawn.filter((name) => !without.includes(name)));
+  const more = Prng.fromNumber(seed ^ MORE_TABLES);
+  const rare = rareFaultClasses.filter(() => more.chance(0.25) && !isFast);
+  const classes = new Set([...drawn, ...rare].filter((name) => !without.includes(name)));
   const sparedShare = prng.pick([0, 0.5, 0.8])!;
   return {
     classes,
@@ -75,6 +85,8 @@ export function drawTablePlan(seed: number, mode: TableMode, without: readonly s
     retryProbability: prng.between(20, 100) / 100,
     hasLargeItems: prng.chance(0.06) && !without.includes("large-items"),
     hasLease: prng.chance(0.8) || isFast,
+    tableVotes: more.pick([undefined, "servers", "shared"] as const),
+    operationsMax: more.chance(0.3) ? 16 : undefined,
     hasRashOperator: prng.chance(0.25) && !without.includes("recoveries"),
     seed: prng.uint32(),
   };

@@ -43,6 +43,7 @@ export class TableRun {
   readonly #checker: GroupChecker;
   readonly #callers: TableCallers;
   readonly #faults: TableFaults;
+  readonly #started = new Set<NodeId>();
   /** Infinity while there are faults. */
   #healedAt: Millis = Infinity;
   #isOperating = false;
@@ -59,6 +60,7 @@ export class TableRun {
     this.#checker = new GroupChecker(simulator, count);
     const callers = (this.#callers = new TableCallers(simulator, plan, prng.fork(), count));
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
+    if (plan.classes.has("restored-table-disks")) injector.onTablesRestored = (node) => this.#checker.onRestored(node);
   }
 
   onBatch(events: number): void {
@@ -67,6 +69,11 @@ export class TableRun {
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     this.#checker.onStep(node, event, effects);
+    if (!this.#started.has(node)) {
+      this.#started.add(node);
+      if (this.#checker.tree.committed.size > 0 && !this.#simulator.isLight(node))
+        this.#count("table joined after the tables");
+    }
     for (const effect of effects)
       if (effect.kind === "note" && effect.note.what === "table") this.#faults.onChange(node, effect.note.change);
   }
@@ -89,7 +96,8 @@ export class TableRun {
   /** These nodes are healthy and reach each other, and no others. */
   onCore(core: readonly NodeId[]): void {
     const nodes = this.#callers.members.filter((node) => core.includes(node));
-    if (this.#hasMajority(nodes)) this.#demandService(nodes, "in the healthy core");
+    // Copies of two branches may turn out to have no majority when they compare their histories.
+    if (!this.#checker.mayBranch() && this.#hasMajority(nodes)) this.#demandService(nodes, "in the healthy core");
   }
 
   /** Call it about once a second after all has healed: a member with a seat cannot leave until there is a leader. */
@@ -135,14 +143,15 @@ export class TableRun {
     const { ballots } = this.#checker;
     const all = new Map(nodes.map((node) => [node, ballots.inMemory(node)]));
     const era = [...all.values()].reduce((latest, ballot) => (ballot.era > latest ? ballot.era : latest), "");
-    return ballots.electable(era, all).length > 0;
+    return this.#checker.mayBranch(era) ? ballots.canElect(era, nodes) : ballots.electable(era, all).length > 0;
   }
 
   /** Before the first era, the first request founds one, unless that needs a member that is lost. */
   *#awaitMajority(): Phase {
     const simulator = this.#simulator;
     const until = simulator.now + REST_MS_MAX;
-    while (!this.#hasMajority(this.#callers.members)) {
+    // Branches are compared only under a leader, and only a request has one elected.
+    for (let rounds = this.#checker.mayBranch() ? 2 : 0; rounds-- > 0 || !this.#hasMajority(this.#callers.members);) {
       if (simulator.now > until) throw new InvariantViolation("recovery", "no recovery brings back a majority");
       this.#callers.ask(this.#prng.pick(this.#callers.members), this.#callers.get(), 2_000, () => this.#operate());
       yield simulator.now + 5_000;
@@ -165,6 +174,9 @@ export class TableRun {
         // A member that was leaving may have departed.
         isServed = ["written", "read", "no-table"].includes(outcomeOf(result)) || simulator.stateOf(node) === "wiped";
         last = result;
+        // The write names an index that is too old. A new one gets the index of this answer.
+        if (result?.outcome === "failed" && result.failure.code === "forgotten" && ask.kind === "write")
+          ask = this.#callers.add();
         if (!isServed) return simulator.after(AGAIN_MS, attempt);
         this.#owed--;
         this.servedMsMax = Math.max(this.servedMsMax, simulator.now - from);
@@ -235,7 +247,11 @@ export class TableRun {
     }
     for (const node of this.#callers.members) {
       const { replica } = simulator.tablesOf(node)!.group!;
-      if (replica.log.hasRows) this.#checker.checkRows(node, replica);
+      if (!replica.log.hasRows) continue;
+      const leaders = simulator.tablesOf(leaderIn(simulator)!)!.group!.replica.log.rows.all();
+      if (!this.#checker.mayBranch(replica.era)) this.#checker.checkRows(node, replica);
+      else if (JSON.stringify(replica.log.rows.all()) !== JSON.stringify(leaders))
+        throw new InvariantViolation("convergence", `${simulator.nameOf(node)} has other rows than the leader`);
     }
   }
 

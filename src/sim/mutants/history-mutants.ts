@@ -1,0 +1,153 @@
+/** Deliberate bugs in what keeps one history across restored disks, late founders, old retries and stopping servers. */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+const SOLD_TWICE = "A seat is sold twice, and nobody is told.";
+const VANISHES = "An acknowledged write vanishes without being listed as left behind.";
+const STUCK = "The tables stop although a server is up.";
+
+const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
+
+export const historyMutants = mutantsIn<Mutant>({
+  "core/tables/history.ts": {
+    "terms-compared-by-number": {
+      trap: SOLD_TWICE,
+      bug: "Two terms with the same number and first index count as the same.",
+      ...by("restored-server-sells-again"),
+      find: "a.every((part, i) => part === b?.[i])",
+      replace: "a[0] === b?.[0] && a[1] === b[1]",
+    },
+    "reused-term-unnoticed": {
+      trap: SOLD_TWICE,
+      bug: "Only committed entries are compared.",
+      ...by("restored-before-the-commit-was-told"),
+      find: "own[1] === other[1] && !isSame(own, other)",
+      replace: "false",
+    },
+    "missing-commit-unnoticed": {
+      trap: VANISHES,
+      bug: "A leader that lacks a committed entry is followed unless it has reused a term.",
+      ...by("restored-from-a-running-server"),
+      find: "firstDifference(follower, leader).index <= committed",
+      replace: "false",
+    },
+  },
+  "core/tables/divergence.ts": {
+    "restored-leader-always-wins": {
+      trap: "A fresh restore replaces the newer copy.",
+      bug: "The leader's branch continues whatever the other one has.",
+      ...by("restored-server-sells-again"),
+      find: "branch.isDoubtful || items > branch.items",
+      replace: "true",
+    },
+    "forgotten-tab-always-wins": {
+      trap: "A tab that returns undoes all that was written since a restore.",
+      bug: "The leader yields to any other branch.",
+      ...by("restored-server-has-gone-on"),
+      find: " || items > branch.items",
+    },
+  },
+  "core/tables/group.ts": {
+    "serves-while-disputed": {
+      trap: "A restored server sells a seat again although it has just met the first sale.",
+      bug: "The leader serves before the other copy has answered.",
+      ...by("restored-server-meets-a-newer-copy"),
+      find: "leader.isDisputed || ",
+    },
+    "serves-after-going-back": {
+      trap: SOLD_TWICE,
+      bug: "The only voter goes on serving although gossip has told it that its disk went back in time.",
+      ...by("restored-server-meets-no-copy"),
+      find: " || this.#divergence.isPausing",
+    },
+  },
+  "core/tables/replica.ts": {
+    "surplus-by-index-alone": {
+      trap: VANISHES,
+      bug: "A node takes an era to have all its entries up to the index at which the era began.",
+      ...by("restored-server-has-gone-on"),
+      find: "Math.min(agreed, sharedUpTo(this.era, era))",
+      replace: "sharedUpTo(this.era, era)",
+    },
+    "lost-seat-unnoticed": {
+      trap: "The tables stop, and the plan says that no recovery is needed.",
+      bug: "A node that has a seat but no copy trusts its disk.",
+      ...by("restored-from-before-the-tables"),
+      find: "if (this.#hasLostSeat()) this.doubt();",
+    },
+  },
+  "core/tables/founding.ts": {
+    "newcomers-elect-a-founder": {
+      trap: SOLD_TWICE,
+      bug: "Any majority of the members may create tables.",
+      ...by("newcomers-found-no-second-group"),
+      find: "({ isAcquainted }) => isAcquainted",
+      replace: "() => true",
+    },
+  },
+  "core/membership/acquaintance.ts": {
+    "acquainted-by-one-member": {
+      trap: SOLD_TWICE,
+      bug: "A newcomer is acquainted as soon as it reaches any elector.",
+      ...by("new-server-founds-no-second-group"),
+      find: ".length > electors.length",
+      replace: ".length > 0",
+    },
+  },
+  "core/tables/serving.ts": {
+    "forgotten-retry-applied": {
+      trap: "A write counts twice.",
+      bug: "An operation that is not remembered is taken for a new one.",
+      ...by("retry-after-its-outcome-is-forgotten"),
+      find: "this.#mayHaveForgotten(ask))",
+      replace: "false)",
+    },
+    "reused-id-gets-the-first-answer": {
+      trap: "A write is acknowledged and stored nowhere.",
+      bug: "The leader does not compare a request with the first one under its id.",
+      ...by("operation-id-used-twice"),
+      find: "first !== 0 && first !== digest",
+      replace: "false",
+    },
+  },
+  "core/tables/rows.ts": {
+    "snapshot-without-digests": {
+      trap: "A write is acknowledged and stored nowhere.",
+      bug: "A snapshot drops the digests of its operations.",
+      ...by("operation-id-used-twice"),
+      find: "digests: run.map(({ digest }) => digest),",
+    },
+  },
+  "core/tables/seating.ts": {
+    "tabs-vote-beside-servers": {
+      trap: STUCK,
+      bug: 'The rule "servers" is ignored.',
+      ...by("only-servers-vote"),
+      find: 'rule === "servers" && servers.length > 0',
+      replace: "false",
+    },
+    "one-browser-outvotes-the-server": {
+      trap: STUCK,
+      bug: "Three tabs get votes beside a server although they are in one zone.",
+      ...by("one-browser-holds-no-majority"),
+      find: "tabs[0]!.zone !== tabs[1]!.zone",
+      replace: "true",
+    },
+  },
+  "core/tables/own-requests.ts": {
+    "rule-not-switched": {
+      trap: "The option `tableVotes` has no effect on existing tables.",
+      bug: "A server does not ask for its rule.",
+      ...by("operator-switches-the-votes"),
+      find: "this.#rule = replica.host.tableVotes;",
+    },
+  },
+  "core/tables/resignation.ts": {
+    "vote-stops-with-its-server": {
+      trap: STUCK,
+      bug: "A server that stops keeps its vote although another server is there.",
+      ...by("first-of-two-servers-stops"),
+      find: "spares.add(host.self);",
+    },
+  },
+});
