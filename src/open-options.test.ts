@@ -33,6 +33,10 @@ describe("refused with a TypeError, and nothing was opened:", () => {
   });
 });
 
+test("forgetCluster refuses an unknown option before it deletes anything", async () => {
+  await expect(forgetCluster("shop", { dryRun: true } as never)).rejects.toThrow(/no option `dryRun`/);
+});
+
 test("forgetCluster refuses a cluster id that is undefined", async () => {
   const forgotten = forgetCluster(undefined as unknown as string);
   await expect(forgotten).rejects.toThrow("The cluster to forget is undefined, but must be text. Nothing was deleted.");

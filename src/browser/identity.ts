@@ -14,7 +14,7 @@ import type { NodeMeta } from "../core/protocol/effect.ts";
 import { StorageError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { memberOf } from "../core/membership/membership.ts";
-import { TEXT, takeArgument } from "../driver/arguments.ts";
+import { ANY, TEXT, takeArgument, takeOptions } from "../driver/arguments.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
@@ -77,6 +77,8 @@ export interface IdentityHost {
   readonly session?: Pick<Storage, "getItem" | "setItem"> | undefined;
   readonly reloaded?: boolean;
 }
+
+const HOST_OPTIONS = { locks: ANY, subtle: ANY, session: ANY, reloaded: ANY };
 
 type Host = { readonly locks: LockManager; readonly subtle: SubtleCrypto } & IdentityHost;
 
@@ -356,6 +358,7 @@ export async function localSecret(cluster: string, draw: () => string, options: 
  * ```
  */
 export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
+  takeOptions("knownClusters", options, HOST_OPTIONS);
   usable(options);
   return [...(await clusterSlots()).keys()].sort();
 }
@@ -374,6 +377,8 @@ export async function forgetCluster(
   options: IdentityHost = {},
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
   takeArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
+  // Deleting cannot be undone, so an option such as `dryRun` must not be ignored.
+  takeOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
   const host = usable(options);
   const deleted: number[] = [];
   const held: number[] = [];

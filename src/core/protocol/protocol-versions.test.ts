@@ -27,9 +27,9 @@ describe("forms", () => {
     }
   });
 
-  test("every released version adds a form", () => {
+  test("every version adds a form", () => {
     const versions = new Set(kinds.flatMap((kind) => FORMS[kind]));
-    for (let released = 1; released < PROTOCOL_VERSION; released++) expect(versions).toContain(released);
+    for (let version = 1; version <= PROTOCOL_VERSION; version++) expect(versions).toContain(version);
   });
 
   test("greetings and gossip are in the first version, so that builds of any age can tell each other theirs", () => {

@@ -15,7 +15,8 @@ const textOf = (value: unknown): string => JSON.stringify(canonical(value as Jso
 
 /** Equal for requests that ask for the same. Never 0, which stands for an unknown digest. */
 export function digestOf(writes: readonly ItemWrite[]): number {
-  const texts = writes.map(({ condition, ...rest }) => [
+  // `knowsPaths` describes the caller's build, which a reload between two tries may change.
+  const texts = writes.map(({ condition, knowsPaths: _, ...rest }) => [
     textOf(rest),
     typeof condition === "object" ? condition.map(textOf).sort() : condition,
   ]);
