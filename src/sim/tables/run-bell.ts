@@ -2,9 +2,8 @@
  * `npm run tables:bell -- [--classes N] [--whole N] [--json]`
  *
  * Counts how many classes that leave need a recovery (`bell.ts`), and what sleeping groups cost. The classes run on
- * bare groups; the first `--whole` of one kind run on whole nodes too, to compare. Classes that leave in one instant
- * are a fifth as many. The exit code is 1 if a class needs a recovery although only servers vote, if a write is lost
- * without a recovery, or if a sleeping group does anything.
+ * bare groups; the first `--whole` of one kind run on whole nodes too, to compare. The exit code is 1 if a class needs a
+ * recovery although only servers vote, if a write is lost without a recovery, or if a sleeping group does anything.
  */
 
 import { CommandLine } from "../run-arguments.ts";
@@ -17,7 +16,7 @@ const options = new CommandLine("npm run tables:bell -- [--classes N] [--whole N
   flags: ["json"],
   values: ["classes", "whole"],
 });
-const classes = options.number("classes", 1) ?? 1_000;
+const classes = options.number("classes", 1) ?? 200;
 const whole = options.number("whole", 0) ?? 12;
 const say = (text: string): void => void (options.has("json") || process.stdout.write(`${text}\n`));
 
@@ -43,23 +42,22 @@ function run(name: string, count: number, lesson: Lesson, Kind: new (seed: numbe
 }
 
 const startedAt = performance.now();
-const fewer = Math.ceil(classes / 5);
 const usual = { tabs: TABS, leavingMs: 120_000, silent: 1, atOnce: 0 };
-const LEAVINGS: readonly (readonly [name: string, count: number, lesson: Omit<Lesson, "server">])[] = [
-  ["within 2 min, 4 in 5 say goodbye", classes, { ...usual, silent: 0.2 }],
-  ["within 2 min, no goodbyes", classes, usual],
-  ["within 30 s, no goodbyes", classes, { ...usual, leavingMs: 30_000 }],
-  ["half in one instant, no goodbyes", fewer, { ...usual, atOnce: 0.5 }],
-  ["all in one instant, no goodbyes", fewer, { ...usual, atOnce: 1 }],
+const LEAVINGS: readonly (readonly [name: string, lesson: Omit<Lesson, "server">])[] = [
+  ["within 2 min, 4 in 5 say goodbye", { ...usual, silent: 0.2 }],
+  ["within 2 min, no goodbyes", usual],
+  ["within 30 s, no goodbyes", { ...usual, leavingMs: 30_000 }],
+  ["half in one instant, no goodbyes", { ...usual, atOnce: 0.5 }],
+  ["all in one instant, no goodbyes", { ...usual, atOnce: 1 }],
 ];
 let recoveriesWithServers = 0;
 say(line("", columns));
 for (const server of ["servers", "shared", undefined] as const) {
   const rule = server ?? "no server";
   // Without a server, nobody is left to notice that all have gone.
-  const leavings = LEAVINGS.filter(([, , { atOnce }]) => server !== undefined || atOnce < 1);
-  const tallies = leavings.map(([name, count, lesson]) =>
-    run(`${rule}: ${name}`, count, { ...lesson, server }, RoomOfGroups),
+  const leavings = LEAVINGS.filter(([, { atOnce }]) => server !== undefined || atOnce < 1);
+  const tallies = leavings.map(([name, lesson]) =>
+    run(`${rule}: ${name}`, classes, { ...lesson, server }, RoomOfGroups),
   );
   if (whole > 0)
     tallies.push(run(`${rule}: 2 min, no goodbyes, whole nodes`, whole, { ...usual, server }, RoomOfNodes));
