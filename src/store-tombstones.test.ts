@@ -44,3 +44,12 @@ test("a server that keeps data is named while it is down", async () => {
   await cluster.clock.pass(40_000);
   expect(keptBy()).toEqual([{ node: nodeId(1), why: "unreachable" }]);
 });
+
+test("a tombstone that the server has reaped causes no second round", async () => {
+  const { cluster, isReaped } = await clusterWith(KEEPER);
+  let rounds = 0;
+  cluster.stores[0]!.on("trace", ({ note }) => void (note.what === "epochs-renewed" && rounds++));
+  await cluster.clock.pass(90_000);
+  expect(await isReaped()).toBe(true);
+  expect(rounds).toBe(1);
+});

@@ -623,7 +623,10 @@ export class MemberNode {
     "reap-watch-reply": (message, from) => this.#parts.reaping?.onWatchReply(from, message),
     "reap-proof-request": (message, from) => this.#parts.reapWatch.onProofRequest(from, message),
     "reap-proof-reply": (message, from) => this.#parts.reaping?.onProofReply(from, message),
-    "reap-drop": (message) => this.#parts.reapWatch.onDrop(message),
+    "reap-drop": (message) => {
+      this.#parts.reaping?.onDrop(message);
+      this.#parts.reapWatch.onDrop(message);
+    },
     "statistics-request": ({ request }, from) => {
       const statistics = this.#parts.recorder.snapshot();
       this.#parts.sender.send(from, { kind: "statistics-reply", request, statistics }, "background");

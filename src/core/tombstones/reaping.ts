@@ -177,6 +177,16 @@ export class Reaping {
     this.#arm();
   }
 
+  /** Another node's round has succeeded. A second round for the same records would disturb an idle cluster. */
+  onDrop({ records }: ReapDrop): void {
+    for (const { key, digest } of records) {
+      if (this.#candidates.get(key)?.digest !== digest) continue;
+      this.#candidates.delete(key);
+      this.#blockedBy.clear();
+    }
+    this.#arm();
+  }
+
   onWatchReply(from: NodeId, { request, watch, quiet }: ReapWatchReply): void {
     const round = this.#round;
     if (round?.request !== request || round.phase !== "watching" || !round.missing.has(from)) return;
