@@ -231,7 +231,9 @@ export class Requests {
     if (target !== undefined) return this.#send(request, target);
     const isEarly = hops === 0 && (host.now < this.#linkedAt || waitedMs < EARLIEST_MS);
     const isHopeless = !canServe && open.size === 0 && (hops > 0 || !isEnough(request.refusal ?? this.count));
-    if (isHopeless && !isEarly) return this.#fail(request);
+    // The node to which this one has conceded is about to lead.
+    const awaitsWinner = replica.concededTo !== undefined && host.reachable(replica.concededTo);
+    if (isHopeless && !isEarly && !awaitsWinner) return this.#fail(request);
     request.tried.clear();
     if (request.caller.kind === "peer") request.tried.add(request.caller.from);
     this.#wake(request, host.now + AGAIN_MS);

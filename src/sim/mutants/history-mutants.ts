@@ -17,19 +17,21 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "a.every((part, i) => part === b?.[i])",
       replace: "a[0] === b?.[0] && a[1] === b[1]",
     },
-    "reused-term-unnoticed": {
-      trap: SOLD_TWICE,
-      bug: "Only committed entries are compared.",
-      ...by("restored-before-the-commit-was-told"),
-      find: "own[1] === other[1] && !isSame(own, other)",
-      replace: "false",
-    },
     "missing-commit-unnoticed": {
       trap: VANISHES,
       bug: "A leader that lacks a committed entry is followed unless it has reused a term.",
       ...by("restored-from-a-running-server"),
       find: "firstDifference(follower, leader).index <= committed",
       replace: "false",
+    },
+  },
+  "core/tables/left-behind.ts": {
+    "untold-commit-dropped": {
+      trap: VANISHES,
+      bug: "A branch consists only of the entries that its node knows to be committed.",
+      ...by("restored-before-the-commit-was-told"),
+      find: "index <= log.last.index",
+      replace: "index <= log.committed",
     },
   },
   "core/tables/divergence.ts": {

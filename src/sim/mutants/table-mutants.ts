@@ -102,6 +102,8 @@ export const tableMutants = mutantsIn<Mutant>({
       ...by("backup-from-an-earlier-era"),
       find: "this.log.clear(START, NO_SEATS, NO_HISTORY);",
       replace: "this.log.clear(START, NO_SEATS, NO_HISTORY);\nthis.isDoubtful = false;",
+      // News of its seat would make the node doubt again.
+      also: [{ file: "core/tables/replica.ts", find: "if (this.#hasLostSeat()) this.doubt();" }],
     },
     "versions-begin-anew": {
       trap: "A condition on a version of the old era holds for another item of the new one.",
@@ -115,6 +117,10 @@ export const tableMutants = mutantsIn<Mutant>({
       ...by("seats-that-were-never-committed"),
       find: "const { committedSeats } = this.log;",
       replace: "const committedSeats = this.log.seats;",
+      // The next leader's news would correct the rumour.
+      also: [
+        { file: "core/tables/replica.ts", find: "!wasTold && this.#rumour.index >= seatsIndex", replace: "false" },
+      ],
     },
   },
   "core/tables/serving.ts": {
