@@ -95,10 +95,12 @@ test.each([
       await expect(put("meanwhile")).rejects.toBeInstanceOf(QuorumError);
       await server.printed(new RegExp(`(cannot be written: the disk is ${state})`));
       expect((await client.get("before" as Key)).set.siblings).toHaveLength(1);
-      expect((await fetch(`${await server.printed(/Tabring is at (\S+)\n/)}health`)).status).toBe(200);
+      const health = async () => (await fetch(`${await server.printed(/Tabring is at (\S+)\n/)}health`)).status;
+      expect(await health()).toBe(503);
       await rm(fault);
       await put("afterwards");
       await server.printed(/(can be written again)/);
+      expect(await health()).toBe(200);
       expect(server.output.match(/cannot be written/g)).toHaveLength(1);
       expect(await server.ended("SIGTERM")).toBe(0);
       expect(server.errors).toBe("");

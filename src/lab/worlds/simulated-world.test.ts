@@ -321,6 +321,7 @@ describe("an action", () => {
       { do: "move", node: "c", swaps: [[0, 1]], planned: 0 },
     ];
     for (const act of script) {
+      while ("flight" in act && !of.flights.some(({ fate }) => fate === "under-way")) of.runUntil(of.now + 1);
       const recordsBefore = of.traceCount;
       expect(
         codeOf(() => of.act(aimed(act, of))),

@@ -2,8 +2,8 @@
  * `npm run tables:bell -- [--classes N] [--whole N] [--json]`
  *
  * Counts how many classes that leave need a recovery (`bell.ts`), and what sleeping groups cost. The classes run on
- * bare groups; the first `--whole` of one kind run on whole nodes too, to compare. The exit code is 1 if a class needs a
- * recovery although only servers vote, if a write is lost without a recovery, or if a sleeping group does anything.
+ * bare groups; the first `--whole` of one kind run on whole nodes too, to compare. The exit code is 1 if a class needs
+ * a recovery although only servers vote, if a write is lost without a recovery, or if a sleeping group does anything.
  */
 
 import { CommandLine } from "../run-arguments.ts";
