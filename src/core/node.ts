@@ -52,6 +52,7 @@ export class MemberNode {
   readonly #incarnation: number;
   /** Undefined until the host has added them. */
   tables: Tables | undefined;
+  readonly #hasTableRows: boolean;
 
   #now: Millis = 0;
   /** The wall clock of the present step, if the host has told it. */
@@ -77,13 +78,14 @@ export class MemberNode {
     // A late reply to an earlier start must not match a request of this one, so request numbers begin anywhere.
     if (options.meta !== undefined) this.#lastRequest = this.#random.below(REQUESTS_FROM);
 
+    this.#hasTableRows = options.hasTables === true;
     this.#env = this.#environment();
     this.#parts = new NodeParts(this.#env, options, {
       phase: () => this.#phase,
       wall: () => this.#wallAtZero + this.#now,
       ringChanged: () => (this.#ringChanged = true),
       ownPage: (page) => this.#ownPages.push(page),
-      isSeated: () => this.tables?.isNeeded() ?? options.hasTables === true,
+      isSeated: () => this.tables?.isNeeded() ?? this.#hasTableRows,
     });
     this.#incarnation = this.#parts.membership.incarnation;
   }
@@ -341,7 +343,7 @@ export class MemberNode {
     "slow-peers": () => this.#parts.slowPeers.onTimer(),
     admission: () => this.#parts.admission.onTimer(),
     gossip: () => {
-      this.#parts.membership.onGossipRound();
+      this.#parts.membership.onGossipRound(this.tables ? this.tables.isKnown : this.#hasTableRows ? undefined : false);
       this.#parts.gossip.onTimer();
       this.#parts.load.onRound();
     },

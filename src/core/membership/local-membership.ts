@@ -12,7 +12,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import { isAcquainted, reachesElectors, withAcquaintance } from "./acquaintance.ts";
+import { type Acquaintance, acquaintanceOf, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
   BUCKET_VERSION_MAX,
@@ -138,7 +138,7 @@ export class LocalMembership {
     }
     const departure = before?.departure;
     const kept = { holders: before?.holders ?? noHolders(view.parameters.partitions), ...(departure && { departure }) };
-    const entry = before === undefined ? [] : [{ ...this.#newEntry(view, isAcquainted(before)), ...kept }];
+    const entry = before === undefined ? [] : [{ ...this.#newEntry(view, acquaintanceOf(before)), ...kept }];
     this.#ring = new Ring(mergeView(view, entry, undefined));
     for (const partition of meta?.unopened ?? []) this.#unopened.set(partition, this.self?.version ?? Infinity);
   }
@@ -258,7 +258,10 @@ export class LocalMembership {
         : unclaimed(partitions);
     this.#founded = true;
     const founded = { parameters, members: [], claims, buckets: [] };
-    this.#setView({ ...founded, members: [{ ...this.#newEntry(founded, true), holders: allHolders(partitions) }] });
+    this.#setView({
+      ...founded,
+      members: [{ ...this.#newEntry(founded, "acquainted"), holders: allHolders(partitions) }],
+    });
   }
 
   /**
@@ -445,10 +448,11 @@ export class LocalMembership {
     if (claims !== view.claims) this.#setView({ ...view, claims });
   }
 
-  /** Publishes that this node is acquainted, unless another change of its entry has done so already. */
-  onGossipRound(): void {
-    const [own, view] = [this.self, this.#ring?.view];
-    if (own !== undefined && !isAcquainted(own) && this.#reachesElectors(view!)) this.#updateSelf({});
+  /** Publishes a change of this node's acquaintance. `knowsTables` is undefined while that is not known. */
+  onGossipRound(knowsTables: boolean | undefined): void {
+    const own = this.self;
+    if (own === undefined || own.protocolMax < 4) return;
+    if (this.#nextAcquaintance(own, knowsTables) !== acquaintanceOf(own)) this.#updateSelf({}, knowsTables);
   }
 
   onPersistTimer(): void {
@@ -529,7 +533,7 @@ export class LocalMembership {
   }
 
   /** The entry for this start, before it holds any partition. A node draws its tokens once and keeps them. */
-  #newEntry(view: View, acquainted: boolean): Member {
+  #newEntry(view: View, acquaintance: Acquaintance): Member {
     const { capacity, zone } = this.#env.config;
     const { parameters } = view;
     const before = memberOf(view, this.#env.self)?.tokens ?? [];
@@ -546,7 +550,7 @@ export class LocalMembership {
       protocolMax: Math.min(PROTOCOL_VERSION, this.#env.config.protocolMax),
       hidden: this.#hidden,
     };
-    return withAcquaintance(entry, acquainted);
+    return withAcquaintance(entry, acquaintance);
   }
 
   #join(view: View): void {
@@ -556,7 +560,7 @@ export class LocalMembership {
       return;
     }
     if (before !== undefined && before.incarnation >= this.#incarnation) this.#incarnation = before.incarnation + 1;
-    const joined = mergeView(view, [this.#newEntry(view, false)], undefined);
+    const joined = mergeView(view, [this.#newEntry(view, "newcomer")], undefined);
     this.#setView(
       view.parameters.placement === 3 ? { ...joined, claims: claimsAfterJoin(joined, this.#env.self) } : joined,
     );
@@ -573,18 +577,17 @@ export class LocalMembership {
     if (claims !== view.claims) this.#setView({ ...view, claims });
   }
 
-  #updateSelf(change: Partial<Member>): void {
+  #updateSelf(change: Partial<Member>, knowsTables?: boolean): void {
     const view = this.#ring?.view;
     const own = this.self;
     if (view === undefined || own === undefined) return;
     const entry = { ...own, ...change };
-    const acquainted = isAcquainted(own) || this.#reachesElectors(view);
-    const next = withAcquaintance({ ...entry, version: entry.version + 1 }, acquainted);
+    const next = withAcquaintance({ ...entry, version: entry.version + 1 }, this.#nextAcquaintance(own, knowsTables));
     this.#setView(mergeView(view, [next], undefined));
   }
 
-  #reachesElectors(view: View): boolean {
-    return reachesElectors(view, (node) => this.#env.reachable(node));
+  #nextAcquaintance(own: Member, knowsTables: boolean | undefined): Acquaintance {
+    return nextAcquaintance(acquaintanceOf(own), knowsTables, this.#ring!.view, (node) => this.#env.reachable(node));
   }
 
   #setHolders(partitions: readonly Partition[], held: boolean): void {

@@ -13,7 +13,7 @@
  *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other;
  *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
  *   4   reused operation ids are refused. In the JSON of tables: term histories, paths, key types and `tableVotes`.
- *       The version of a member's entry says whether it is acquainted (`membership/acquaintance.ts`)
+ *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`)
  */
 
 import type { NodeId } from "./identifiers.ts";

@@ -11,7 +11,7 @@ import { electorsAmong } from "../membership/acquaintance.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { GroupMember } from "./group-host.ts";
 import type { Replica } from "./replica.ts";
-import { type Seats, isEnough, isQuorum, weakestCount } from "./seats.ts";
+import { type Seats, countOf, isEnough, isQuorum, weakestCount } from "./seats.ts";
 import type { Seat, VoteCount } from "./table-request.ts";
 
 /** How long the founder also waits for members that need not agree: one of them may know of a group. */
@@ -32,7 +32,12 @@ export class Founding {
   }
 
   get count(): VoteCount {
-    return weakestCount(this.#electors(), (node) => this.#replica.host.reachable(node));
+    const reachable = (node: NodeId): boolean => this.#replica.host.reachable(node);
+    const witnesses = this.#witnesses().map(({ node }) => ({ node, votes: 1 }));
+    // Any one of them can tell this node of the group.
+    return witnesses.length > 0
+      ? { ...countOf(witnesses, reachable), needed: 1 }
+      : weakestCount(this.#electors(), reachable);
   }
 
   /** The node that should found the group, as far as this one knows. A server does, because it can decide alone. */
@@ -48,6 +53,7 @@ export class Founding {
     const { host } = replica;
     // A disk whose state is damaged may have had tables.
     if (replica.isDoubtful || this.wakeAt < Infinity || this.founder !== host.self || !isEnough(this.count)) return;
+    if (this.#witnesses().length > 0) return;
     this.#promise(host.self);
     this.wakeAt = host.now + PATIENCE_MS;
     for (const { node } of host.members().filter((member) => host.reachable(member.node))) {
@@ -73,7 +79,7 @@ export class Founding {
   advance(): boolean {
     const { host, era, promised } = this.#replica;
     if (this.wakeAt === Infinity) return false;
-    const isOpen = era === "" && promised === host.self;
+    const isOpen = era === "" && promised === host.self && this.#witnesses().length === 0;
     const isOver = host.now >= this.wakeAt;
     const hasAll = [...this.#replies].every(([node, reply]) => reply !== undefined || !host.reachable(node));
     const founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#backs(node));
@@ -107,9 +113,15 @@ export class Founding {
     this.#replica.disk.changed("strict");
   }
 
+  /** The other members that have published that a group exists. */
+  #witnesses(): GroupMember[] {
+    const { host } = this.#replica;
+    return host.members().filter(({ node, acquaintance }) => acquaintance === "knows-tables" && node !== host.self);
+  }
+
   #electors(): Seats {
     const members = this.#replica.host.members();
-    const acquainted = members.filter(({ isAcquainted }) => isAcquainted);
+    const acquainted = members.filter(({ acquaintance }) => acquaintance !== "newcomer");
     return { now: seatsOf(members), old: acquainted.length > 0 ? seatsOf(acquainted) : undefined };
   }
 }

@@ -1,5 +1,6 @@
 /** All that a group needs of its node. It is narrow, so that groups can be explored without the rest of a node. */
 
+import type { Acquaintance } from "../membership/acquaintance.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { GroupMessage } from "./group-message.ts";
 import type { GroupChange, TableResult, TableVotes } from "./table-request.ts";
@@ -13,8 +14,8 @@ export interface GroupMember {
   readonly isKeeper: boolean;
   /** Its build reads protocol 3 at most. */
   readonly isOlder: boolean;
-  /** It may elect the founder of the tables; see `membership/acquaintance.ts`. */
-  readonly isAcquainted: boolean;
+  /** Its part in founding the tables. */
+  readonly acquaintance: Acquaintance;
   readonly isHidden: boolean;
   readonly isLeaving: boolean;
 }

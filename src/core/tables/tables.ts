@@ -3,7 +3,7 @@
  * of each step. Until something concerns tables, it does nothing. Pages load this folder on demand.
  */
 
-import { isAcquainted, isServer } from "../membership/acquaintance.ts";
+import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
 import { type View, isGone, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
@@ -53,6 +53,13 @@ export class Tables {
 
   get memory(): unknown {
     return this.group?.memory;
+  }
+
+  /** Whether this node knows that its cluster has tables. Undefined if its rows are not read yet, or are damaged. */
+  get isKnown(): boolean | undefined {
+    const replica = this.group?.replica;
+    if (replica !== undefined && replica.era !== "") return true;
+    return this.#saved !== undefined || replica?.isDoubtful === true ? undefined : false;
   }
 
   /** Whether this node must not depart yet. */
@@ -125,7 +132,7 @@ export class Tables {
         isServer: isServer(member),
         isKeeper: isKeeper(member),
         isOlder: member.protocolMax < 4,
-        isAcquainted: isAcquainted(member),
+        acquaintance: acquaintanceOf(member),
         isHidden: member.hidden,
         isLeaving: member.departure !== undefined,
       }));

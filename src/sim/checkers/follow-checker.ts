@@ -12,7 +12,7 @@ import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identif
 import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
 import { positionOf, recordAddress } from "../../core/ring/address.ts";
 import { ringOf } from "../../core/ring/ring.ts";
-import type { History } from "../clients/client-history.ts";
+import type { History, Operation } from "../clients/client-history.ts";
 import { isOlder } from "../faults/mixed-versions.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { InvariantViolation } from "./invariant.ts";
@@ -23,6 +23,8 @@ const FOLLOWERS_MAX = 3;
 const SHARE = 0.25;
 /** Prefixes of the keys that clients use, and one that none has. */
 const PREFIXES = ["", "carts/", "sessions/", "none/"];
+
+const EMPTY: DvvSet = { siblings: [], clock: [] };
 
 interface Following {
   readonly node: NodeId;
@@ -124,11 +126,17 @@ export class FollowChecker {
     if (view === undefined || older || simulator.nodes.some((each) => simulator.stateOf(each) === "wiped"))
       return undefined;
     if (!complete) return "does not know whether it has everything";
-    for (const key of this.#history.keys.keys()) {
+    for (const [key, history] of this.#history.keys) {
       if (!key.startsWith(prefix)) continue;
       const [owner] = ringOf(view).listOf(key).owners;
       if (owner === undefined) continue;
       const held = simulator.diskOf(owner).get("records", recordAddress(key, positionOf(key)))?.set;
+      // A follower may have been shown a write whose only copy was on a disk that has since been restored.
+      const isLost = (operation: Operation): boolean =>
+        operation.copiesLost > 0 &&
+        history.shows(known.get(key) ?? EMPTY, operation) &&
+        !history.shows(held ?? EMPTY, operation);
+      if (history.operations.some(isLost)) continue;
       if (valuesOf(held) !== valuesOf(known.get(key))) return `has other versions of ${key} than its owners`;
     }
     return undefined;

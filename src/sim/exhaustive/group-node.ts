@@ -55,7 +55,15 @@ export type GroupEffect =
 
 /** A visible tab or a server, with the current build, that has met the cluster. */
 export function plainMember(zone: string, isServer = false): Omit<GroupMember, "node"> {
-  return { zone, isServer, isKeeper: false, isOlder: false, isAcquainted: true, isHidden: false, isLeaving: false };
+  return {
+    zone,
+    isServer,
+    isKeeper: false,
+    isOlder: false,
+    acquaintance: "acquainted",
+    isHidden: false,
+    isLeaving: false,
+  };
 }
 
 export class GroupNode implements GroupHost {

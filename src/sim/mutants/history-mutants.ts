@@ -83,8 +83,15 @@ export const historyMutants = mutantsIn<Mutant>({
       trap: SOLD_TWICE,
       bug: "Any majority of the members may create tables.",
       ...by("newcomers-found-no-second-group"),
-      find: "({ isAcquainted }) => isAcquainted",
-      replace: "() => true",
+      find: 'acquaintance !== "newcomer"',
+      replace: "true",
+    },
+    "founded-against-gossip": {
+      trap: SOLD_TWICE,
+      bug: "A member that has missed every greeting founds tables although the view says that some exist.",
+      ...by("greetings-of-a-group-are-lost"),
+      find: 'acquaintance === "knows-tables"',
+      replace: "false",
     },
   },
   "core/membership/acquaintance.ts": {

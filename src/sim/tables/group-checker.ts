@@ -288,6 +288,8 @@ export class GroupChecker {
   /** To remove members, or to found one cluster twice, gives up the tables that the other side may have. */
   #judgeFounding(node: NodeId): void {
     const { members, buckets } = this.#simulator.viewOf(node)!;
+    // An operator who recovers before any tables are known accepts that others may be founding some.
+    if (this.#plans.some(({ era }) => era === "")) return;
     if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
     for (const [era, { index }] of this.tree.committed)
       if (index > 0 && members.some((member) => era.includes(member.node)))
