@@ -53,8 +53,8 @@ export class GroupChecker {
   readonly #calls = new Map<string, Call & { readonly at: Millis }>();
   readonly #seen = new Map<NodeId, Seen>();
   readonly #leaders = new Map<string, NodeId>();
-  /** By the members that each knew. A founder may try again, after a crash that left nothing on its disk. */
-  readonly #founders = new Map<string, NodeId>();
+  /** The era that was founded last, by the members that its founder knew. */
+  readonly #founded = new Map<string, string>();
   readonly #branches = new BranchChecker();
   /** The eras of which a disk has lost rows by going back in time. */
   readonly #restored = new Set<string>();
@@ -268,9 +268,10 @@ export class GroupChecker {
       const members = replica.host.members().map((member) => this.#name(member.node));
       const isPlanned = this.mayBranch("") || this.#plans.some(({ era, source }) => era === "" && source === node);
       if (!isPlanned) this.#judgeFounding(node);
-      if ((this.#founders.get(members.join()) ?? node) !== node && !isPlanned)
+      // A founding that a crash has kept from the disk elects no leader, and any node may then found again.
+      if (this.#leaders.has(`${this.#founded.get(members.join())} 1`) && !isPlanned)
         throw new InvariantViolation("one-leader", `${members.join(" ")} have founded two groups`);
-      if (!isPlanned) this.#founders.set(members.join(), node);
+      if (!isPlanned) this.#founded.set(members.join(), note.era);
       this.tree.beginEra(replica, undefined, now);
     } else if (note.change === "recovered") {
       // The winner of two branches begins an era without a plan, and a plan can say nothing about a branch.
