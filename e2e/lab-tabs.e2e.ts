@@ -203,8 +203,10 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
 test("the seats and the messages of the tables are those of the tabs", async () => {
   await look("Side by side");
   await cluster.tabs[0]!.page.evaluate(() => window.tabring!.store.setTable("lab", { partition: "key" }));
-  for (const name of await namesOfTabs())
-    await expect(lab.locator(`[data-seat="${name}"][data-votes="1"] [data-term]`).first()).toBeVisible();
+  // The tabs of one browser get no votes beside a server. One of them keeps a copy, and the lab sees its entries.
+  const seats = (await namesOfTabs()).map((name) => `[data-seat="${name}"][data-votes="0"] [data-term]`);
+  await expect(lab.locator(seats.join()).first()).toBeVisible();
+  await expect(lab.locator('[data-seat][data-votes="1"]')).toHaveCount(1);
   await expect(lab.getByTestId("lab-sides-story")).toHaveCount(0);
   await look("Messages");
   await lab.getByTestId("lab-wire-fate").selectOption("any");

@@ -22,9 +22,18 @@ test.afterEach(async () => {
   await cluster.close();
 });
 
+/** Opens tabs that count as separate devices, because the tabs of one browser get no votes beside a server. */
+async function openDevices(count: number): Promise<void> {
+  while (cluster.tabs.length < count) {
+    await (await cluster.openTab(`${cluster.invite}&own-zone`)).opened();
+    await cluster.settled();
+  }
+}
+
 /** Returns the node of the server, which leads. */
 async function openWithTable(tabs: number): Promise<NodeId> {
-  cluster = await openCluster({ tabs });
+  cluster = await openCluster({ tabs: 0 });
+  await openDevices(tabs);
   await cluster.tabs[0]!.page.evaluate(() =>
     window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }),
   );
@@ -115,7 +124,7 @@ test("after all tabs have closed, at once or in turn, and the server has restart
   await demandAll(await cluster.openTab(), "monday");
 
   // In turn: the votes move to the server, so that even another browser finds everything.
-  while (cluster.tabs.length < 3) await (await cluster.openTab()).opened();
+  await openDevices(3);
   await seated(cluster.tabs, { votes: 5 });
   await write(cluster.tabs[2]!, notesOf("tuesday"));
   while (cluster.tabs.length > 1) {
@@ -127,4 +136,18 @@ test("after all tabs have closed, at once or in turn, and the server has restart
   other = await openTabs();
   const stranger = await other.openTab(cluster.invite);
   for (const day of ["monday", "tuesday"]) await demandAll(stranger, day);
+});
+
+test("after a browser with three tabs has quit without a goodbye, another device writes at once", async () => {
+  cluster = await openCluster({ tabs: 3 });
+  const [first] = cluster.tabs as [Tab];
+  await first.page.evaluate(() => window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }));
+  await seated(cluster.tabs, { votes: 1 });
+  await Promise.all([...cluster.tabs].map((tab) => cluster.killTab(tab)));
+  other = await openTabs();
+  const device = await other.openTab(cluster.invite);
+  await device.opened();
+  await device.page.evaluate(() => window.tabring!.store.ready());
+  await write(device, [{ day: "today", number: 0, text: "written" }]);
+  expect((await device.status())?.tables).toMatchObject({ available: true, missing: [] });
 });

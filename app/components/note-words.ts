@@ -41,6 +41,7 @@ const TABLE_WORDS: Readonly<Record<Extract<Note, { what: "table" }>["change"], s
   seats: "The votes for the tables go to other nodes",
   "left-behind": "The tables were recovered without this node. It hands in what the others may lack",
   doubtful: "Its copy of the tables is damaged or too old, so it has no vote until another node takes its seat",
+  diverged: "Has met a copy of the tables with another history, because a disk was restored from a backup",
   recovered: "Has recovered the tables from its own copy, without the missing votes",
 };
 

@@ -43,6 +43,8 @@ test("form: what is typed without a network survives a reload and reaches the ph
   const { invite } = await serve("form");
   const [laptop, phone] = [await open(invite), await open(invite, "phone")];
   await expectOnline([laptop], 2);
+  // Keys that are pressed while the field is still loading go nowhere, and `pressSequentially` does not wait for it.
+  await expect(phone.getByLabel("Address")).toBeEnabled();
   await phone.getByLabel("Address").pressSequentially("7 Elm Street");
   await expect(laptop.getByLabel("Address")).toHaveValue("7 Elm Street");
 

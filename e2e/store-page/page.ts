@@ -24,4 +24,6 @@ const invite = parseInvite(location.href);
 if (invite === undefined) throw new Error(`This is no invite link: ${location.href}`);
 const { cluster, secret, light = false } = invite;
 const place = invite.sameBrowser === true ? { seeds: ["same-browser"], found: true } : { seeds: [seedAddress()] };
-window.tabring = { store: await openStore({ cluster, secret, light, ...place }) };
+// A tab with a zone of its own stands for another device.
+const zone = location.hash.includes("&own-zone") ? { zone: crypto.randomUUID() } : {};
+window.tabring = { store: await openStore({ cluster, secret, light, ...place, ...zone }) };

@@ -94,7 +94,7 @@ function syntaxAt(node: Node): Use[] {
   if (node.type === "PropertyDefinition" && node.value !== null && hasParentheses(node.value))
     return [
       [
-        `parentheses in the initializer of the field ${"name" in node.key ? node.key.name : ""} (WebKit bug 236843)`,
+        `parentheses in the initializer of the field ${"name" in node.key && typeof node.key.name === "string" ? node.key.name : ""} (WebKit bug 236843)`,
         SAFE_FIELDS,
       ],
     ];

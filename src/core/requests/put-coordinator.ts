@@ -329,7 +329,10 @@ export class PutCoordinator {
   #replicate(put: Put): void {
     const list = this.#env.listOf(put.key);
     if (list === undefined) return;
-    for (const node of list.counted) {
+    // The ring may have changed while the record was loaded. As in `onRing`, the members of both rings then count.
+    for (const node of list.counted) if (node !== this.#env.self) put.counted.add(node);
+    put.tally.raise(put.neededOf(put.counted.size));
+    for (const node of put.counted) {
       if (node === this.#env.self) continue;
       if (this.#send(put, node, node, undefined)) {
         this.#asked(put, node);
@@ -337,7 +340,8 @@ export class PutCoordinator {
         if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) this.#askStandIn(put, node);
       } else this.#standIn(put, node);
     }
-    for (const node of list.joining) if (node !== this.#env.self) this.#send(put, node, node, undefined);
+    for (const node of list.joining)
+      if (node !== this.#env.self && !put.counted.has(node)) this.#send(put, node, node, undefined);
     // A put is never hedged. A stand-in would store, deliver and delete a hint, three times the work, and a read of R
     // owners may miss what it has acknowledged. If all disks are slow, hints would make them slower: wait longer then.
     const { slowReplyMs } = this.#env.config;

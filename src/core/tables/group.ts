@@ -21,6 +21,7 @@ import { votersOf } from "./seats.ts";
 import { Resignation } from "./resignation.ts";
 import { Service } from "./serving.ts";
 import type { TableAsk, TablesView } from "./table-request.ts";
+import { ruleIn } from "./vote-rule.ts";
 
 /** A copy that is read and has heard of no leader for this long makes sure that it is still kept up to date. */
 const UNHEARD_MS = 10_000;
@@ -112,7 +113,7 @@ export class Group {
       hasLease: role === "leading" && this.#office?.leader.votesOfLease() !== undefined,
       isAsleep: this.wakeAt === Infinity && disk.isIdle,
       isDoubtful,
-      items: log.rows.size,
+      items: log.rows.size - Number(ruleIn(log.rows) !== undefined),
       bytes: log.rows.bytes,
     };
   }
@@ -332,7 +333,6 @@ export class Group {
     if (state !== this.#announced) {
       this.#announced = state;
       this.#announce();
-      this.#office?.reseating.onChange();
     }
     this.#own.advance();
   }

@@ -6,6 +6,7 @@
 import type { Replica } from "./replica.ts";
 import type { Requests } from "./requests.ts";
 import type { TableAsk, TableResult, TableVotes } from "./table-request.ts";
+import { ruleIn } from "./vote-rule.ts";
 
 const TIMEOUT_MS = 5_000;
 
@@ -32,8 +33,8 @@ export class OwnRequests {
   }
 
   advance(): void {
-    const { left, reachesLeader, role, rule } = this.#replica;
-    if (role === "leading" && rule === this.#rule) this.#rule = undefined;
+    const { left, reachesLeader, role, log } = this.#replica;
+    if (role === "leading" && ruleIn(log.rows) === this.#rule) this.#rule = undefined;
     if (this.#state !== "due" || !reachesLeader) return;
     if (left.length > 0) this.#start({ kind: "hand-in", items: left.at(-1)! });
     else if (this.#rule !== undefined && role !== "waiting") this.#start({ kind: "set-votes", rule: this.#rule });

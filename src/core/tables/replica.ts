@@ -128,7 +128,7 @@ export class Replica {
 
   /** Undefined if this node has no copy and has not heard it from a leader. */
   get rule(): TableVotes | undefined {
-    return this.#told?.rule ?? (this.log.hasRows ? ruleIn(this.log.rows) : undefined);
+    return this.#told?.rule ?? (this.log.hasRows ? (ruleIn(this.log.rows) ?? "shared") : undefined);
   }
 
   /** A node whose removal is not committed still has to stand: it may be the only one with that entry. */

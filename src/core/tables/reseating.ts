@@ -14,6 +14,7 @@ import type { Leader } from "./leader.ts";
 import type { Replica } from "./replica.ts";
 import { seatingOf } from "./seating.ts";
 import { isQuorum, sameSeats, votersOf } from "./seats.ts";
+import type { TableVotes } from "./table-request.ts";
 import { ruleIn } from "./vote-rule.ts";
 
 const HANDING_OVER_MS = 1_000;
@@ -31,6 +32,8 @@ export class Reseating {
   #heirAgainAt: Millis = 0;
   /** The seats are as they should be, as far as this leader has looked. */
   #isSettled = false;
+  /** The rule by which it has looked. */
+  #rule: TableVotes | undefined;
 
   constructor(replica: Replica, leader: Leader) {
     this.#replica = replica;
@@ -38,7 +41,7 @@ export class Reseating {
   }
 
   get memory(): unknown {
-    return [this.#unfit, this.#holders, this.#heir, this.#heirAgainAt, this.#isSettled];
+    return [this.#unfit, this.#holders, this.#heir, this.#heirAgainAt, this.#isSettled, this.#rule];
   }
 
   get wakeAt(): Millis {
@@ -79,6 +82,7 @@ export class Reseating {
         this.#isSettled = false;
       }
     if (this.#heir !== undefined) return this.#handOver();
+    if (this.#rule !== ruleIn(log.rows)) [this.#rule, this.#isSettled] = [ruleIn(log.rows), false];
     if (this.#isSettled || log.seats.index > log.committed) return;
     if (log.seats.old !== undefined) leader.append({ rows: [], seats: { now: log.seats.now } });
     else if (this.#replica.hasSeat) this.#reseat();
@@ -106,7 +110,7 @@ export class Reseating {
     const fit = this.#fit();
     const incumbents = [host.self, ...votersOf(log.seats), ...leader.followers];
     const { seats, copies } =
-      fit.length > 0 ? seatingOf(fit, incumbents, ruleIn(log.rows)) : { seats: log.seats.now, copies: [] };
+      fit.length > 0 ? seatingOf(fit, incumbents, this.#rule) : { seats: log.seats.now, copies: [] };
     const wanted = [...seats.map(({ node }) => node), ...copies];
     for (const node of wanted) leader.add(node);
     if (!sameSeats(seats, log.seats.now)) {

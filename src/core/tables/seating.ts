@@ -13,6 +13,7 @@
  *
  * Tabs get no votes beside a server if they would probably vanish together and take the majority with them: the last
  * two of a class, or the tabs of one browser. A server comes back with its disk. `npm run tables:bell` measures that.
+ * Tables from before the setting have no rule. They are shared, and as before the tabs of one browser do get votes.
  *
  * Other members keep a copy without a vote (learners), so that they can take a seat at once.
  */
@@ -30,11 +31,15 @@ export interface Seating {
 }
 
 /** `fit` is not empty. `incumbents` keep their places, in this order, unless a seat can go to a zone that has none. */
-export function seatingOf(fit: readonly GroupMember[], incumbents: readonly NodeId[], rule: TableVotes): Seating {
+export function seatingOf(
+  fit: readonly GroupMember[],
+  incumbents: readonly NodeId[],
+  rule: TableVotes | undefined,
+): Seating {
   const ranked = rankedOf(fit, incumbents);
   // An older build would deal the seats by the shared rule again.
   const servers = ranked.filter(({ isServer, isOlder }) => isServer && !isOlder);
-  return rule === "servers" && servers.length > 0 ? amongServers(servers, ranked) : shared(ranked);
+  return rule === "servers" && servers.length > 0 ? amongServers(servers, ranked) : shared(ranked, rule !== undefined);
 }
 
 function amongServers(servers: readonly GroupMember[], ranked: readonly GroupMember[]): Seating {
@@ -44,13 +49,13 @@ function amongServers(servers: readonly GroupMember[], ranked: readonly GroupMem
   return seating(voters.map(oneVote), copies);
 }
 
-function shared(ranked: readonly GroupMember[]): Seating {
+function shared(ranked: readonly GroupMember[], needsTwoZones: boolean): Seating {
   const server = ranked.find(({ isServer }) => isServer);
   const others = ranked.filter((member) => member !== server);
   // A second server comes before the tabs, so that it can take over when the first one stops.
   const second = others.filter(({ isServer }) => isServer).slice(0, 1);
   const tabs = spreadOverZones([...second, ...others.filter((member) => member !== second[0])]);
-  const hasThree = tabs.length >= 3 && (server === undefined || tabs[0]!.zone !== tabs[1]!.zone);
+  const hasThree = tabs.length >= 3 && (server === undefined || !needsTwoZones || tabs[0]!.zone !== tabs[1]!.zone);
   const seated = hasThree ? 3 : server === undefined ? 1 : 0;
   const seats = tabs.slice(0, seated).map(oneVote);
   if (server !== undefined) seats.push({ node: server.node, votes: hasThree ? 2 : 1 });
