@@ -24,10 +24,8 @@ test.afterEach(async () => {
 
 /** Opens tabs that count as separate devices, because the tabs of one browser get no votes beside a server. */
 async function openDevices(count: number): Promise<void> {
-  while (cluster.tabs.length < count) {
-    await (await cluster.openTab(`${cluster.invite}&own-zone`)).opened();
-    await cluster.settled();
-  }
+  while (cluster.tabs.length < count) await (await cluster.openTab(cluster.invite.replace("#", "?own-zone#"))).opened();
+  await cluster.settled();
 }
 
 /** Returns the node of the server, which leads. */

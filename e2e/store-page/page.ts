@@ -25,5 +25,5 @@ if (invite === undefined) throw new Error(`This is no invite link: ${location.hr
 const { cluster, secret, light = false } = invite;
 const place = invite.sameBrowser === true ? { seeds: ["same-browser"], found: true } : { seeds: [seedAddress()] };
 // A tab with a zone of its own stands for another device.
-const zone = location.hash.includes("&own-zone") ? { zone: crypto.randomUUID() } : {};
+const zone = location.search === "?own-zone" ? { zone: crypto.randomUUID() } : {};
 window.tabring = { store: await openStore({ cluster, secret, light, ...place, ...zone }) };

@@ -140,6 +140,13 @@ test("a ring that changes during a put has the write sent to the further quorum 
   expect(fixture.report).toMatchObject({ needed: 3, counted: 4 });
 });
 
+test("a ring that changes while the record is loaded raises the quorum too", () => {
+  const fixture = new CoordinatorFixture();
+  fixture.put({}, () => fixture.see(heldBy(1, 2, 3, 4))).ownStored();
+  expect(fixture.replyPut(2).answers).toEqual([]);
+  expect(fixture.replyPut(4).report).toMatchObject({ needed: 3, counted: 4 });
+});
+
 describe("a copy at a member that does not serve reads yet", () => {
   const early = { outcome: "early" } as const;
 

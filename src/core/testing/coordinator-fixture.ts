@@ -161,10 +161,11 @@ export class CoordinatorFixture {
     return { owners: owners.map(numberOf), counted: counted.map(numberOf) };
   }
 
-  /** Starts a put, by default with W = 2; its dot is minted, unless it has failed at once. */
-  put(quorum: Partial<Quorum> = {}): this {
+  /** Starts a put, by default with W = 2; its dot is minted after `whileLoading`, unless it has failed at once. */
+  put(quorum: Partial<Quorum> = {}, whileLoading?: () => void): this {
     this.puts.start(REQUEST, KEY, WRITE, this.#list, { n: 3, replicas: 2, owners: 0, ...quorum }, TIMEOUT_MS);
     if (this.answers.length > 0) return this;
+    whileLoading?.();
     const set = recordOf(1);
     this.puts.onCompletion({ kind: "minted", origin: this.#putOrigin, key: KEY, set, dot: set.clock[0] });
     return this;
