@@ -100,6 +100,8 @@ export class CatchUpChecker {
         for (const claim of write.meta.caughtUp ?? []) this.#judge(node, watching, claim, partitions);
       } else if (write.store === "records" && write.record !== null)
         this.#tell(watching, write.address, write.record.set);
+      // A record that was reaped or handed over is gone, even if a restored peer brings it back later.
+      else if (write.store === "records") watching.told.delete(write.address);
     stores.delete(ticket);
   }
 

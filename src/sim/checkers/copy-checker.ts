@@ -48,6 +48,8 @@ export class CopyChecker {
   readonly #delivering = new Map<NodeId, Map<RequestId, { readonly key: Key; readonly to: NodeId }>>();
   /** The nodes that have confirmed a forwarded hint, by keeping node and key. */
   readonly #told = new Map<string, Set<NodeId>>();
+  /** Each node's ring after its last step, and the one before if that step has changed it. */
+  readonly #rings = new Map<NodeId, { at: number | undefined; now: Ring | undefined; before: Ring | undefined }>();
   /** By copying node and partition. */
   readonly #begun = new Map<string, Begun>();
 
@@ -58,6 +60,10 @@ export class CopyChecker {
 
   /** Call it after a node's step, before its effects are performed. */
   onStep(node: NodeId, effects: readonly Effect[], event?: NodeEvent): void {
+    const [last, now] = [this.#rings.get(node), this.#ringOf(node)];
+    // All events of a batch have one time, and are judged when the ring is that after the last of them.
+    const before = last?.now !== now ? last?.now : last?.at === event?.at ? last?.before : undefined;
+    this.#rings.set(node, { at: event?.at, now, before });
     if (event?.kind === "started") this.#delivering.set(node, new Map());
     else if (event?.kind === "message-received" && event.message.kind === "replica-put-reply")
       this.#onAnswered(node, event.from, event.message);
@@ -171,6 +177,8 @@ export class CopyChecker {
   #onSentOn(node: NodeId, key: Key): void {
     const ring = this.#ringOf(node);
     if (ring === undefined) return;
+    const { before } = this.#rings.get(node) ?? {};
+    if (before !== undefined) this.#remember(`${node} ${key}`, before.listOf(key));
     this.#remember(`${node} ${key}`, ring.listOf(key));
   }
 
