@@ -91,13 +91,10 @@ function syntaxAt(node: Node): Use[] {
   const { javascript } = compatData();
   if (node.type === "StaticBlock")
     return [["a static block", entry(javascript, "classes", "static", "initialization_blocks")]];
-  if (node.type === "PropertyDefinition" && node.value !== null && hasParentheses(node.value))
-    return [
-      [
-        `parentheses in the initializer of the field ${"name" in node.key && typeof node.key.name === "string" ? node.key.name : ""} (WebKit bug 236843)`,
-        SAFE_FIELDS,
-      ],
-    ];
+  if (node.type === "PropertyDefinition" && node.value !== null && hasParentheses(node.value)) {
+    const name = "name" in node.key && typeof node.key.name === "string" ? node.key.name : "";
+    return [[`parentheses in the initializer of the field ${name} (WebKit bug 236843)`, SAFE_FIELDS]];
+  }
   if (node.type === "Literal" && "regex" in node) return regexFeatures(node.regex.pattern, node.regex.flags);
   // Bundlers turn a literal that is too new into such a call, which then throws when it runs.
   if ((node.type === "NewExpression" || node.type === "CallExpression") && nameOf(node.callee) === "RegExp")
