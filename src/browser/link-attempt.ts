@@ -1,9 +1,8 @@
 /**
  * One attempt to link a peer. The node with the lower id always dials, so that they never make two connections at once.
  *
- * States of the dialer: knocking (asks members whether the peer is there, if the server does not know it), dialing
- * (makes a WebRTC connection, and a second one if the first fails), relaying (links through the room). States of
- * the other node: asking (sends a `want` every 2 s), answering.
+ * States of the dialer: dialing (makes a WebRTC connection, and a second one if the first fails), relaying (links
+ * through the room). States of the other node: asking (sends a `want` every 2 s), answering.
  *
  * An attempt ends when a link is up, when the peer refuses, or after 12 s. This time starts again with the first
  * offer made and each offer received: in a hidden tab a browser can take seconds to make one.
@@ -40,12 +39,7 @@ export interface AttemptHost {
   nextSession(): Session;
   /** True if the server is connected and says that the peer is there. */
   serverKnows(peer: NodeId): boolean;
-  signal(
-    peer: NodeId,
-    session: Session,
-    signal: RtcSignal | { readonly type: "knock" | "want" },
-    path: SignalPath,
-  ): void;
+  signal(peer: NodeId, session: Session, signal: RtcSignal | { readonly type: "want" }, path: SignalPath): void;
   /** Undefined if no WebRTC connection can be made. */
   overRtc(peer: NodeId, session: Session, dialing: boolean, signal: (data: RtcSignal) => void): PeerLink | undefined;
   overRelay(peer: NodeId, session: Session, dialing: boolean): PeerLink;
@@ -58,7 +52,7 @@ export interface AttemptHost {
 const SERVER: SignalPath = { kind: "server" };
 const ANY_MEMBER: SignalPath = { kind: "members", via: undefined };
 
-type State = "idle" | "knocking" | "dialing" | "relaying" | "asking" | "answering" | "ended";
+type State = "idle" | "dialing" | "relaying" | "asking" | "answering" | "ended";
 
 export class LinkAttempt {
   readonly peer: NodeId;
@@ -88,18 +82,17 @@ export class LinkAttempt {
     this.#beginTime();
   }
 
-  /** Takes the first step. Without it, the attempt only answers the peer. */
+  /** Takes the first step towards a peer in the room. Without it, the attempt only answers the peer. */
   start(): void {
     if (this.#isSeed) this.#relay();
     else if (!this.#dials) this.#ask();
-    else if (this.#host.serverKnows(this.peer)) this.#dial(SERVER);
-    else this.#knock();
+    else this.#dial(SERVER);
   }
 
   /** The peer has no link and asks to be dialled. */
   onWant(path: SignalPath): void {
     if (!this.#dials || this.#isSeed) return;
-    if (this.#state === "idle" || this.#state === "knocking") return this.#dial(path);
+    if (this.#state === "idle") return this.#dial(path);
     if (this.#state !== "dialing" || this.#heard || this.#offeredAtMs === undefined) return;
     if (this.#host.clock.now() - this.#offeredAtMs < OFFER_HEARD_MS) return;
     this.#tries--;
@@ -132,8 +125,7 @@ export class LinkAttempt {
 
   /** There may be a new way to the peer. */
   onNewWay(): void {
-    if (this.#state === "knocking") this.#knock();
-    else if (this.#state === "asking") this.#ask();
+    if (this.#state === "asking") this.#ask();
   }
 
   /** The peer dials, and opens a link through the server. */
@@ -147,14 +139,10 @@ export class LinkAttempt {
     this.link.receive(frame);
   }
 
-  /** The server says that the peer is not there. The transport has noted it. */
-  onUndeliverable(): void {
-    if (this.#state === "relaying") this.#end();
-    else if (this.#state === "asking") this.#ask();
-    else if (this.#state === "dialing" && this.#path.kind === "server" && !this.#heard) {
-      this.#dropLink();
-      this.#knock();
-    }
+  /** Whether the attempt is pointless once the peer has left the room. */
+  get needsRoom(): boolean {
+    if (this.#state === "dialing") return this.#path.kind === "server" && !this.#heard;
+    return this.#state === "relaying" || this.#state === "asking";
   }
 
   onLinkEnded(error: TabringError | undefined): void {
@@ -174,13 +162,6 @@ export class LinkAttempt {
     this.link = undefined;
     this.#stopTimer();
     this.#stopDeadline();
-  }
-
-  #knock(): void {
-    this.#state = "knocking";
-    if (this.#host.serverKnows(this.peer)) return this.#dial(SERVER);
-    this.#host.signal(this.peer, 0, { type: "knock" }, ANY_MEMBER);
-    this.#arm(ASK_AGAIN_MS, () => this.#knock());
   }
 
   #dial(path: SignalPath): void {

@@ -37,13 +37,21 @@ export class MemberSignaling {
     this.#options = options;
   }
 
-  /** Sends only through `via` if that is still a neighbour, otherwise through several. */
-  send(to: NodeId, session: Session, sequence: number, payload: string, via: NodeId | undefined): void {
-    if (payload.length > ROUTE_PAYLOAD_BYTES_MAX) return;
-    const route: Route = { to, from: this.#options.self, session, sequence, hops: HOPS_MAX, payload };
+  /** Sends only through `via` if that is still a neighbour, otherwise through several. False if nothing was sent. */
+  send(
+    to: NodeId,
+    session: Session,
+    sequence: number,
+    payload: string,
+    via: NodeId | undefined,
+    hops = HOPS_MAX,
+  ): boolean {
+    if (payload.length > ROUTE_PAYLOAD_BYTES_MAX) return false;
+    const route: Route = { to, from: this.#options.self, session, sequence, hops, payload };
     const neighbours = this.#options.neighbours();
     const targets = via !== undefined && neighbours.includes(via) ? [via] : this.#some(neighbours);
     for (const target of targets) this.#options.send(target, encodeRoute(route));
+    return targets.length > 0;
   }
 
   receive(route: Route, via: NodeId): void {

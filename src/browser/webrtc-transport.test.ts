@@ -11,9 +11,9 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 import { MESSAGE_BYTES_MAX } from "../wire/frame.ts";
 import { InMemoryRoom } from "./in-memory-room.ts";
-import type { RtcConnection, RtcFactory, RtcHandlers } from "./rtc-connection.ts";
 import { formatSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { Signaling } from "./signaling.ts";
+import { VirtualRtc } from "./virtual-rtc.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "./webrtc-transport.ts";
 
 const ids = Array.from({ length: 6 }, (_, i) => `${i + 1}`.repeat(32)) as NodeId[];
@@ -63,101 +63,6 @@ class VirtualTime {
       next.callback();
     }
     this.nowMs = untilMs;
-  }
-}
-
-/**
- * Data channels between the nodes of one world. Those in `blocked` never open; `intercepted` ones have an attacker
- * in the middle.
- */
-class VirtualRtc {
-  made = 0;
-  open = 0;
-  blocked = false;
-  failsAtOnce = false;
-  intercepted = false;
-  readonly #connections = new Map<string, VirtualConnection>();
-  readonly #post: (callback: () => void) => void;
-
-  constructor(post: (callback: () => void) => void) {
-    this.#post = post;
-  }
-
-  readonly factory: RtcFactory = (dialing, handlers) => {
-    const connection: VirtualConnection = new VirtualConnection(`${++this.made}`, handlers, this.#post, (sdp) => {
-      const other = this.#connections.get(sdp);
-      if (other === undefined || this.blocked) return;
-      connection.joinTo(other, this.intercepted);
-      this.open++;
-    });
-    this.#connections.set(connection.name, connection);
-    this.#post(() => {
-      if (this.failsAtOnce) connection.fail();
-      else if (dialing) handlers.signal({ type: "offer", sdp: connection.name });
-    });
-    return connection;
-  };
-}
-
-class VirtualConnection implements RtcConnection {
-  readonly name: string;
-  readonly handlers: RtcHandlers;
-  readonly bufferedBytes = 0;
-  readonly #post: (callback: () => void) => void;
-  readonly #answered: (sdp: string) => void;
-  #other: VirtualConnection | undefined;
-  #ended = false;
-
-  constructor(
-    name: string,
-    handlers: RtcHandlers,
-    post: (callback: () => void) => void,
-    answered: (sdp: string) => void,
-  ) {
-    this.name = name;
-    this.handlers = handlers;
-    this.#post = post;
-    this.#answered = answered;
-  }
-
-  signal(data: RtcSignal): void {
-    if (data.type === "offer") this.handlers.signal({ type: "answer", sdp: `${this.name} ${data.sdp}` });
-    // The first word of the answer names the connection that it comes from.
-    if (data.type === "answer") this.#answered(data.sdp.split(" ")[0] ?? "");
-  }
-
-  joinTo(other: VirtualConnection, intercepted: boolean): void {
-    this.#other = other;
-    other.#other = this;
-    const [mine, theirs] = [sha256(utf8Encode(this.name)), sha256(utf8Encode(other.name))];
-    const between = sha256(utf8Encode("between"));
-    this.#post(() => {
-      this.handlers.open({ local: mine, remote: intercepted ? between : theirs });
-      other.handlers.open({ local: theirs, remote: intercepted ? between : mine });
-    });
-  }
-
-  send(frame: Uint8Array): void {
-    const copy = frame.slice();
-    this.#post(() => {
-      if (this.#other !== undefined && !this.#other.#ended) this.#other.handlers.frame(copy);
-    });
-  }
-
-  close(): void {
-    this.#ended = true;
-    const other = this.#other;
-    this.#post(() => other?.fail());
-  }
-
-  destroy(): void {
-    this.close();
-  }
-
-  fail(): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    this.handlers.closed("the connection was closed");
   }
 }
 
@@ -548,6 +453,54 @@ describe("without the server", () => {
     a.transport.connect(b.id);
     await world.time.run(200);
     expect(a.story).toEqual(["connected 2 webrtc", "connected 3 webrtc"]);
+  });
+});
+
+describe("beside 190 closed peers", () => {
+  const closed = Array.from({ length: 190 }, (_, i) => `${i + 1}`.padStart(32, i % 2 ? "0" : "f") as NodeId);
+  const dialClosed = (...tabs: Tab[]): void => {
+    for (const { transport } of tabs) for (const peer of closed) transport.connect(peer);
+  };
+
+  test("open peers link at once, and no attempt is made for a closed one until it enters the room", async () => {
+    const [world, a, b] = (await worldOf(2)) as Two;
+    dialClosed(a, b);
+    await world.linked([a, b]);
+    expect(a.transport.counters.attempts).toBe(1);
+    const late = await world.add(closed.at(-1)!);
+    expect([a, b].map(({ transport }) => transport.linkOf(late.id))).toEqual(["webrtc", "webrtc"]);
+  });
+
+  test("the search for them costs less than 10 bytes a second on each link", async () => {
+    const bytesOf = async (isSearching: boolean): Promise<number> => {
+      const [world, a, b, c] = (await worldOf(3)) as Three;
+      await world.linked([a, b], [b, c], [a, c]);
+      for (let round = 0; round < 10; round++) {
+        if (round === 1) world.rtc.bytes = 0;
+        if (isSearching) dialClosed(a, b, c);
+        await world.time.run(30_000);
+      }
+      return world.rtc.bytes;
+    };
+    const perSecond = ((await bytesOf(true)) - (await bytesOf(false))) / 270 / 6;
+    expect(perSecond).toBeGreaterThan(0);
+    expect(perSecond).toBeLessThan(10);
+  });
+
+  test.each([
+    ["is down", 2_100],
+    ["does not list it", 20_100],
+  ])("a peer whose link was lost is searched first while the server %s", async (how, withinMs) => {
+    const [world, a, b, c] = (await worldOf(3)) as Three;
+    await world.linked([a, b], [b, c], [a, c]);
+    if (how === "is down") world.room.takeDown();
+    else c.signaling.close();
+    a.transport.disconnect(c.id);
+    await world.time.run();
+    dialClosed(a);
+    a.transport.connect(c.id);
+    await world.time.run(withinMs);
+    expect(a.transport.linkOf(c.id)).toBe("webrtc");
   });
 });
 

@@ -5,7 +5,7 @@
  *
  * Each peer has at most one attempt ({@link LinkAttempt}) and one link that is up ({@link PeerLink}). A newer link
  * replaces the older one: `lost`, then `connected`. If the server dies, only the seed's link and relayed links are
- * lost.
+ * lost. Only peers in a room are dialled; {@link PeerSearch} looks for the others.
  *
  * Limits: 64 links and attempts together, and those to servers. Peers can start at most 32 attempts at a time.
  */
@@ -33,6 +33,7 @@ import { type AttemptHost, LinkAttempt, type SignalPath } from "./link-attempt.t
 import { LinkHistory } from "./link-history.ts";
 import { MemberSignaling } from "./member-signaling.ts";
 import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
+import { PeerSearch } from "./peer-search.ts";
 import { connectWithSimplePeer } from "./rtc-connection.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
 import { ServerRooms, type ServerRoomsOptions } from "./server-rooms.ts";
@@ -84,8 +85,7 @@ export class WebRtcTransport implements Transport {
   readonly #seedsMet = new Set<NodeId>();
   /** Peers that refused this node, or that it refused, since it joined the room. They are not greeted again. */
   readonly #unwelcome = new Set<NodeId>();
-  /** At most 64 peers that the node asked for while they were not in the room. It may not ask again for a minute. */
-  readonly #missed = new Set<NodeId>();
+  readonly #search: PeerSearch;
   readonly #history = new LinkHistory();
   #stopWaking: () => void = () => {};
   readonly #cuts = new Cuts();
@@ -141,6 +141,7 @@ export class WebRtcTransport implements Transport {
       send: (neighbour, message) => this.#put(neighbour, message, "foreground"),
       arrived: ({ from, session, payload }, via) => this.#onSignal(from, session, payload, { kind: "members", via }),
     });
+    this.#search = new PeerSearch({ clock, isJoined: () => this.#joined, signal: (peer) => this.#searchFor(peer) });
   }
 
   open(handlers: TransportHandlers): Promise<void> {
@@ -170,13 +171,13 @@ export class WebRtcTransport implements Transport {
     if (!this.#isSeed(peer)) {
       if (this.#seedsMet.has(peer) || this.#isFull()) return;
       if (this.#links.size > 0 && this.#history.turnsAway(peer, this.#options.clock.now())) return;
-      if (!this.#present.has(peer) && this.#missed.size < LINKS_MAX) this.#missed.add(peer);
+      if (!this.#present.has(peer)) return this.#search.want(peer);
     }
     this.#attempt(peer).start();
   }
 
   disconnect(peer: NodeId): void {
-    this.#missed.delete(peer);
+    this.#search.take(peer);
     this.#dropAttempt(peer);
     this.#dropLink(peer, "disconnected");
   }
@@ -199,6 +200,7 @@ export class WebRtcTransport implements Transport {
     this.#handlers = undefined;
     this.#stopGreeting();
     this.#stopWaking();
+    this.#search.stop();
     for (const peer of [...this.#attempts.keys()]) this.#dropAttempt(peer);
     const links = [...this.#links.values()];
     this.#links.clear();
@@ -298,7 +300,7 @@ export class WebRtcTransport implements Transport {
     this.#unwelcome.clear();
     for (const node of members) if (node !== this.#options.self) this.#present.add(node);
     for (const attempt of [...this.#attempts.values()]) attempt.onNewWay();
-    for (const node of members) if (this.#missed.delete(node)) this.connect(node);
+    for (const node of members) if (this.#search.take(node)) this.connect(node);
     this.#greet();
     this.#handlers?.seedChanged?.();
   }
@@ -306,7 +308,7 @@ export class WebRtcTransport implements Transport {
   #onNodePresent(node: NodeId): void {
     if (this.#cuts.current === "all" || node === this.#options.self) return;
     this.#present.add(node);
-    if (this.#missed.delete(node)) this.connect(node);
+    if (this.#search.take(node)) this.connect(node);
     if (!this.#isCut(node)) this.#greet();
   }
 
@@ -314,12 +316,13 @@ export class WebRtcTransport implements Transport {
     if (this.#cuts.current === "all") return;
     this.#present.delete(node);
     for (const link of this.#relayedLinks()) if (link.peer === node) link.channelLost("it left the server");
+    if (this.#attempts.get(node)?.needsRoom !== true) return;
+    this.#dropAttempt(node);
+    if (!this.#isSeed(node)) this.connect(node);
   }
 
   #onUndeliverable(to: NodeId): void {
-    if (this.#isCut(to)) return;
-    this.#onNodeAbsent(to);
-    this.#attempts.get(to)?.onUndeliverable();
+    if (!this.#isCut(to)) this.#onNodeAbsent(to);
   }
 
   #onDown(): void {
@@ -327,6 +330,7 @@ export class WebRtcTransport implements Transport {
     this.#seeds = [];
     this.#present.clear();
     for (const link of this.#relayedLinks()) link.channelLost("the server is gone");
+    this.#search.resume();
     this.#handlers?.seedChanged?.();
   }
 
@@ -350,12 +354,16 @@ export class WebRtcTransport implements Transport {
 
   // Signals.
 
-  #sendSignal(
-    peer: NodeId,
-    session: Session,
-    signal: RtcSignal | { readonly type: "knock" | "want" },
-    path: SignalPath,
-  ): void {
+  /** The lower id dials, so it knocks to be asked, and the higher id asks. */
+  #searchFor(peer: NodeId): boolean {
+    if (this.#handlers === undefined || this.#isCut(peer)) return true;
+    const sequence = this.#nextNumber();
+    const payload = formatSignalPayload({ sequence, signal: { type: this.#options.self < peer ? "knock" : "want" } });
+    // A peer that the room does not list is almost always closed, so only the neighbours' own links are searched.
+    return this.#byMembers.send(peer, 0, sequence, payload, undefined, this.#joined ? 1 : undefined);
+  }
+
+  #sendSignal(peer: NodeId, session: Session, signal: RtcSignal | { readonly type: "want" }, path: SignalPath): void {
     if (this.#handlers === undefined || this.#isCut(peer)) return;
     const sequence = this.#nextNumber();
     const payload = formatSignalPayload({ sequence, signal });
@@ -508,7 +516,7 @@ export class WebRtcTransport implements Transport {
     const older = this.#links.get(link.peer);
     if (older !== undefined) this.#loseLink(older, "replaced by a newer link");
     this.#links.set(link.peer, link);
-    this.#missed.delete(link.peer);
+    this.#search.onLinked(link.peer);
     if (link.kind === "websocket" && link.protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
     this.#handlers?.connected(link.peer, { kind: link.kind, protocol: link.protocol });
     for (const other of [...this.#attempts.values()]) other.onNewWay();

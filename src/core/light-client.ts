@@ -240,6 +240,7 @@ export class LightClient {
         return ring();
       },
       reachable: (peer) => this.#detector.reachable(peer),
+      watches: () => true,
       slow: () => false,
       reads: (peer, kind) => reads(this.#sender.versionWith(peer), kind),
       protocol: PROTOCOL_MIN,

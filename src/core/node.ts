@@ -207,6 +207,7 @@ export class MemberNode {
         return ring();
       },
       reachable: (peer) => this.#parts.detector.reachable(peer),
+      watches: () => true,
       slow: (peer) => this.#parts.slowPeers.slow(peer),
       reads: (peer, kind) => reads(this.#parts.sender.versionWith(peer), kind),
       get protocol() {

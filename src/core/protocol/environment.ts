@@ -94,6 +94,11 @@ export interface Environment {
   readonly ring: Ring | undefined;
   /** Whether this node believes that it can reach the peer now. Always true for itself. */
   reachable(node: NodeId): boolean;
+  /**
+   * Whether this node is one of those that judge the member, so that not reaching it means that it is absent. Always
+   * true in a ring in which all members are linked to each other.
+   */
+  watches(node: NodeId): boolean;
   /** Whether a peer answers pings but not requests. It is still asked, but nothing waits for it (`slow-peers.ts`). */
   slow(node: NodeId): boolean;
   /** Whether the peer reads such messages, by its greeting or, without a link, by gossip. Check it before you ask. */

@@ -138,6 +138,10 @@ export class StubEnvironment implements Environment {
     return names;
   }
 
+  watches(): boolean {
+    return true;
+  }
+
   reachable(node: NodeId): boolean {
     return !this.down.has(node);
   }

@@ -351,6 +351,7 @@ class Side implements Environment {
   readonly epochOf = (): number => EPOCH;
   readonly mayWork = (): boolean => true;
   readonly reachable = (): boolean => true;
+  readonly watches = (): boolean => true;
   readonly slow = (): boolean => false;
   readonly reads = (): boolean => true;
   readonly mayStore = (): boolean => true;

@@ -1,0 +1,87 @@
+/**
+ * Peers that the node wants and that no room lists. Most are closed tabs, so none of them gets a link attempt: the
+ * transport dials them when they enter a room. A few may be running, behind another server or while the server is
+ * down. The search sends each of them one signal through members; a peer that receives it starts the attempt.
+ *
+ * Limits: MEMBERS_MAX peers. After a burst of 16 signals, one is sent every 2 s without a room and every 20 s with one.
+ */
+
+import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
+import type { Clock } from "../driver/ports.ts";
+
+const BURST = 16;
+const WITHOUT_ROOM_MS = 2_000;
+const WITH_ROOM_MS = 20_000;
+
+export interface PeerSearchHost {
+  readonly clock: Clock;
+  isJoined(): boolean;
+  /** Sends one signal to the peer through members. False if there is no member to send it through. */
+  signal(peer: NodeId): boolean;
+}
+
+export class PeerSearch {
+  readonly #host: PeerSearchHost;
+  readonly #wanted = new Set<NodeId>();
+  /** The wanted peers that the node has asked for since their last signal. */
+  readonly #due = new Set<NodeId>();
+  /** Signals to each peer since its last link. A peer that has had a link starts at -1, so that it comes first. */
+  readonly #signals = new Map<NodeId, number>();
+  #allowed = BURST;
+  #allowedAtMs: number;
+  #stopTimer: (() => void) | undefined;
+
+  constructor(host: PeerSearchHost) {
+    this.#host = host;
+    this.#allowedAtMs = host.clock.now();
+  }
+
+  want(peer: NodeId): void {
+    if (this.#wanted.size >= MEMBERS_MAX) this.take(this.#wanted.values().next().value!);
+    this.#wanted.add(peer);
+    this.#due.add(peer);
+    if (this.#stopTimer === undefined) this.resume();
+  }
+
+  /** Ends the search for a peer. Returns whether it was wanted. */
+  take(peer: NodeId): boolean {
+    this.#due.delete(peer);
+    return this.#wanted.delete(peer);
+  }
+
+  onLinked(peer: NodeId): void {
+    this.take(peer);
+    this.#count(peer, -1);
+    this.resume();
+  }
+
+  /** Sends the signals that are due and allowed. Call it when the room or the neighbours have changed. */
+  resume(): void {
+    this.stop();
+    const { clock } = this.#host;
+    const everyMs = this.#host.isJoined() ? WITH_ROOM_MS : WITHOUT_ROOM_MS;
+    this.#allowed = Math.min(BURST, this.#allowed + (clock.now() - this.#allowedAtMs) / everyMs);
+    this.#allowedAtMs = clock.now();
+    const signals = (peer: NodeId): number => this.#signals.get(peer) ?? 0;
+    for (const peer of [...this.#due].sort((a, b) => signals(a) - signals(b))) {
+      if (this.#allowed < 1 || !this.#host.signal(peer)) {
+        this.#stopTimer = clock.after(everyMs, () => this.resume());
+        return;
+      }
+      this.#allowed--;
+      this.#due.delete(peer);
+      this.#count(peer, signals(peer) + 1);
+    }
+  }
+
+  stop(): void {
+    this.#stopTimer?.();
+    this.#stopTimer = undefined;
+  }
+
+  #count(peer: NodeId, signals: number): void {
+    this.#signals.delete(peer);
+    this.#signals.set(peer, signals);
+    if (this.#signals.size > MEMBERS_MAX) this.#signals.delete(this.#signals.keys().next().value!);
+  }
+}
