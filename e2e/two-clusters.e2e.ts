@@ -55,9 +55,9 @@ test("two clusters of one origin share nothing", async () => {
   for (const tab of first) expect((await tab.get("carts/ada")).values).toEqual(["of the first"]);
   for (const tab of second) expect((await tab.get("carts/ada")).values).toEqual(["of the second"]);
 
-  // There is one database for each node, named after its cluster.
-  expect(await databasesOf(founder, firstName)).toHaveLength(3);
-  expect(await databasesOf(founder, secondName)).toHaveLength(3);
+  // There is one database for each node and one for the cache and outbox, each named after its cluster.
+  expect(await databasesOf(founder, firstName)).toHaveLength(4);
+  expect(await databasesOf(founder, secondName)).toHaveLength(4);
 });
 
 test("without the right secret a tab gets a named error and no data", async () => {

@@ -103,8 +103,9 @@ export interface Store extends AsyncDisposable {
    */
   bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value>;
   /**
-   * How many keys this store has written, since it was opened, to fewer nodes than it asked for. Such writes are kept,
-   * and spread when other nodes answer. Other tabs of this browser count as nodes; see `StoreStatus.oneZone`.
+   * How many writes of this browser have not reached their quorum: the rows of the outbox. Writes of a key that follow
+   * each other count once. They spread when other nodes answer, and with a `cache` the count survives a reload. Other
+   * tabs of this browser count as nodes; see `StoreStatus.oneZone`.
    */
   readonly unspread: Live<number>;
   /**

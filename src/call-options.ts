@@ -55,6 +55,7 @@ const REQUEST: Kinds<RequestOptions> = {
 const REQUEST_OR_RESULT = {
   ...REQUEST,
   ...{ value: ANY, values: ANY, siblings: ANY, clock: ANY, expiresAt: ANY, report: ANY, reached: ANY, created: ANY },
+  local: ANY,
 };
 
 /** For each call, an option of other requests that callers might expect to have an effect in it. */
@@ -192,5 +193,6 @@ const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {
   trace: true,
   caught: true,
   departed: true,
+  undeliverable: true,
 };
 export const EVENT = oneOf(...Object.keys(EVENTS));

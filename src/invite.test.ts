@@ -11,7 +11,7 @@ const fields = `cluster=todo&secret=${secret}`;
 
 describe.each<Partial<Invite>>([
   {},
-  { light: true },
+  { light: true, cache: true },
   { found: true },
   { seeds: ["same-browser"] },
   { seeds: ["wss://app.test/signal", "ws://[::1]:9/signal?a=1&b=2"] },
@@ -33,7 +33,7 @@ describe.each<Partial<Invite>>([
 test.each([invite.seeds, ["wss://other.test/school/signal"]])(
   "a link to %s that was passed on gives the whole invite or a reason",
   (seed) => {
-    const given = { ...invite, seeds: [seed], light: true };
+    const given = { ...invite, seeds: [seed], light: true, cache: true };
     const { href } = inviteLink(given, page);
     for (const [name, change] of Object.entries(REPAIRED))
       expect(parseInvite(change(href)), name).toEqual({ ...given, shared: true });
@@ -72,7 +72,7 @@ test("a link that is made at localhost for a phone leads the phone to the same s
 
 test("on plain http every invite opens a light client, which founds nothing", () => {
   vi.stubGlobal("isSecureContext", false);
-  expect(parseInvite(`${page}#${fields}&found`)).toEqual({ ...invite, shared: true, light: true });
+  expect(parseInvite(`${page}#${fields}&found`)).toEqual({ ...invite, shared: true, light: true, cache: true });
 });
 
 test("wrong arguments are refused by name", () => {

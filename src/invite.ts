@@ -61,7 +61,7 @@ export class DamagedInviteError extends TabringError {
 /**
  * Reads the invite behind the "#" of an address, as options for `openStore`; undefined if there is none. It reads what
  * `inviteLink` makes and what the server prints. The store is `shared`. It is `light` if the link says so, or if this
- * page came by plain http, where browsers allow nothing else.
+ * page came by plain http, where browsers allow nothing else. A light client gets a `cache`.
  *
  * It repairs a link that was passed on: with punctuation or words around it, line breaks, `&amp;`, percent-encoding, or
  * inside the address of a link scanner.
@@ -83,7 +83,7 @@ export function parseInvite(link: string | URL): Invite | undefined {
   const invite = { cluster: fields.get("cluster") ?? "", secret: fields.get("secret") ?? "", seeds, shared: true };
   const fault = faultOf(invite);
   if (fault !== undefined) throw new DamagedInviteError(fault);
-  if (fields.has("light") || globalThis.isSecureContext === false) return { ...invite, light: true };
+  if (fields.has("light") || globalThis.isSecureContext === false) return { ...invite, light: true, cache: true };
   return fields.has("found") ? { ...invite, found: true } : invite;
 }
 

@@ -5,6 +5,7 @@ import { defaultParameters } from "./core/protocol/config.ts";
 import type { ClusterParameters, Config } from "./core/protocol/config.ts";
 import type { NodeId } from "./core/protocol/identifiers.ts";
 import { PROTOCOL, type ProtocolRange } from "./core/protocol/protocol-versions.ts";
+import { MemoryDevice } from "./driver/device-disk.ts";
 import { MemoryDisk, MemoryStorage } from "./driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
@@ -29,6 +30,8 @@ export class MemoryCluster {
   readonly hub = new MemoryHub();
   readonly stores: TabringStore[] = [];
   readonly disks = new Map<number, MemoryDisk>();
+  /** The cache and the outbox of each member. A light client gets them through `partsOf`. */
+  readonly devices = new Map<number, MemoryDevice>();
   /** Nodes that have departed and deleted their data, in this order. */
   readonly discarded: number[] = [];
   /** Replaces the disks in memory. */
@@ -82,6 +85,8 @@ export class MemoryCluster {
     });
     const disk = this.disks.get(n) ?? new MemoryDisk();
     this.disks.set(n, disk);
+    const device = this.devices.get(n) ?? new MemoryDevice();
+    this.devices.set(n, device);
     const store = new build.TabringStore({
       node: nodeId(n),
       cluster: this.#name,
@@ -91,6 +96,7 @@ export class MemoryCluster {
       random,
       zone: `zone-${n}`,
       light,
+      device: light ? undefined : device.disk(),
       discard: () => {
         this.discarded.push(n);
         return Promise.resolve();

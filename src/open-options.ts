@@ -45,6 +45,7 @@ const OPEN: Kinds<OpenStoreOptions> = {
   durability: oneOf("relaxed", "strict", "buffered"),
   persist: FLAG,
   light: FLAG,
+  cache: FLAG,
   canaryMs: ANY,
   shared: FLAG,
   signal: SIGNAL,

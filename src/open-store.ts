@@ -17,6 +17,7 @@ import {
   profileZone,
 } from "./browser/identity.ts";
 import { cacheLimits } from "./browser/cache-limits.ts";
+import { DeviceDatabase } from "./browser/device-database.ts";
 import { IndexedDbStorage, SCHEMA_BEFORE } from "./browser/indexeddb-storage.ts";
 import { LateTransport } from "./browser/late-transport.ts";
 import { lightId } from "./browser/light-ids.ts";
@@ -208,6 +209,7 @@ async function memberOpening(
       invite: inviteOf(options),
       ...cacheLimits(),
       storage: new Journal(database, pageClock),
+      device: options.cache === false || spare ? undefined : new DeviceDatabase(options.cluster),
       transport: transportOf(identity.node, options, secret),
       clock: pageClock,
       random,
@@ -251,7 +253,7 @@ const NO_DISK: Storage = {
   close: () => Promise.resolve(),
 };
 
-/** A light client has a new node id at each opening, and no database, lock or zone. */
+/** A light client has a new node id at each opening, and no replica, lock or zone. */
 async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
   // The tabs of one browser find each other by Web Locks.
   if (options.seeds.includes(SAME_BROWSER)) await demandLocks();
@@ -261,6 +263,7 @@ async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Prom
     cluster: options.cluster,
     invite: inviteOf(options),
     storage: NO_DISK,
+    device: options.cache === true ? new DeviceDatabase(options.cluster) : undefined,
     transport: transportOf(node, options, secret),
     clock: pageClock,
     random,

@@ -10,6 +10,7 @@ import type { Millis } from "./core/protocol/identifiers.ts";
 import { OBJECT, TEXTS, takeArgument, takeOptions } from "./driver/arguments.ts";
 import type { Driver } from "./driver/driver.ts";
 import { onDemand } from "./driver/on-demand.ts";
+import { loadedWithin } from "./driver/time-limit.ts";
 import { MembershipChangeError, nodeChange } from "./operator.ts";
 import type { StoreHost } from "./store-parts.ts";
 
@@ -33,7 +34,8 @@ export class StoreMembership {
     const change = operatorChange(given);
     const { timeoutMs = PLAN_TIMEOUT_MS } = takeOptions("plan", options, TIMED);
     this.#host.demandOpen();
-    return (await changePlans()).planChange(this.#host, change, timeoutMs);
+    const [code, leftMs] = await loadedWithin(this.#host.parts().clock, timeoutMs, changePlans());
+    return code.planChange(this.#host, change, leftMs);
   }
 
   /** Returns the kind of the change that was committed. */

@@ -7,6 +7,7 @@ import { type Config, defaultConfig } from "./core/protocol/config.ts";
 import type { Millis, NodeId } from "./core/protocol/identifiers.ts";
 import type { Ring } from "./core/ring/ring.ts";
 import type { VoteCount } from "./core/tables/table-request.ts";
+import type { DeviceDisk } from "./driver/device-disk.ts";
 import type { Driver } from "./driver/driver.ts";
 import type { Clock, Storage, Transport } from "./driver/ports.ts";
 
@@ -67,6 +68,8 @@ export interface StoreParts extends Configured {
   readonly zone: string;
   /** Runs a light client, which does not use the storage. */
   readonly light?: boolean | undefined;
+  /** Where the cache and the outbox are kept. Without it, the store has no cache and queues no writes. */
+  readonly device?: DeviceDisk | undefined;
   readonly merges?: Readonly<Record<string, Merge>> | undefined;
   /**
    * Claims the right to found the cluster. Resolves with the function that ends the claim, or with undefined if this
@@ -74,7 +77,7 @@ export interface StoreParts extends Configured {
    */
   readonly claimFounding?: () => Promise<(() => Promise<void>) | undefined>;
   /** Runs work while no other tab of this browser runs work of the same name. By default nothing is waited for. */
-  readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>) => Promise<Result>;
+  readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) => Promise<Result>;
   /** Called when the node first hears of tables. By default it has no spares. */
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */

@@ -5,8 +5,9 @@
 
 import type { Store } from "./api.ts";
 import { TABLE_NAME } from "./core/tables/table-request.ts";
-import { kind, takeArgument } from "./driver/arguments.ts";
+import { MILLIS, isPlain, kind, takeArgument } from "./driver/arguments.ts";
 import { onDemand } from "./driver/on-demand.ts";
+import { loadedWithin } from "./driver/time-limit.ts";
 import { isJson } from "./json.ts";
 import type { StoreHost } from "./store-parts.ts";
 import type { TableCalls } from "./tables/table-calls.ts";
@@ -16,6 +17,11 @@ const tableCode = onDemand("tables", () => import("./tables/table-calls.ts"));
 const NAME = kind(`text that matches ${TABLE_NAME}`, (given) => typeof given === "string" && TABLE_NAME.test(given));
 /** Deeper than any item within any argument. What lies below is refused later. */
 const COPY_DEPTH_MAX = 48;
+/** Which argument of a call has its options. */
+const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
+  ...{ leftBehind: 0, planRecovery: 0, transact: 1, together: 1, recover: 1 },
+  ...{ setTable: 2, get: 2, put: 2, delete: 2, query: 2, update: 3 },
+};
 
 export class StoreTables {
   readonly #host: StoreHost;
@@ -37,7 +43,12 @@ export class StoreTables {
         throw error;
       },
     );
-    return ((await this.#calls)[name] as (...own: unknown[]) => Result)(...own);
+    // The time limit includes the loading. A limit that is not valid stays for the checks to find.
+    const options = own[OPTIONS_AT[name] ?? -1];
+    const timeoutMs = isPlain(options) ? (MILLIS.own(options["timeoutMs"], options) as number | undefined) : undefined;
+    const [calls, leftMs] = await loadedWithin(this.#host.parts().clock, timeoutMs, this.#calls);
+    if (leftMs !== undefined) Object.assign(options as object, { timeoutMs: leftMs });
+    return (calls[name] as (...own: unknown[]) => Result)(...own);
   }
 
   table(name: string): ReturnType<Store["table"]> {

@@ -34,7 +34,7 @@ import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
 import { makeBucket } from "./buckets/bucket.ts";
 import { bucketHost } from "./buckets/bucket-host.ts";
-import type { WriteOptions, WriteTerms } from "./buckets/kept-requests.ts";
+import type { Acknowledged, Got, ReadOptions, SendOptions, WriteOptions, WriteTerms } from "./buckets/request-host.ts";
 import { CANARY, CLUSTER_STATISTICS, EVENT, SETTINGS, STOPPABLE, isNotShared, requestOptions } from "./call-options.ts";
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, RunningCanary, canaryFault, clientKey } from "./canary.ts";
 import { type BucketEntry, MERGE_MARK } from "./core/membership/buckets.ts";
@@ -42,6 +42,7 @@ import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
 import type { Key, NodeId, OperationId } from "./core/protocol/identifiers.ts";
+import type { ClientWrite } from "./core/protocol/message.ts";
 import type { Dot, Sibling } from "./core/replica/dvvset.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
 import { Ring } from "./core/ring/ring.ts";
@@ -51,6 +52,7 @@ import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
+import { loadedWithin, timeLeft } from "./driver/time-limit.ts";
 import { expiryOf, readableAt, withDeadline } from "./expiry.ts";
 import { EXTENSION_HOST } from "./extension-host.ts";
 import { Founding } from "./founding.ts";
@@ -123,13 +125,18 @@ export class TabringStore implements Store {
     this.#host,
     {
       get: (key, options) => this.#get(clientKey(key), options),
+      read: (key, options) => this.#read(key, options),
+      resultOf: (key, got) => this.#resultOf(key, got),
+      prepare: (...write) => this.#prepare(...write),
+      send: (...write) => this.#send(...write),
+      undeliverable: (key, error) => this.#listeners.tell("undeliverable", { key, error }),
       put: (key, value, options, terms) => this.#put(clientKey(key), value, options, terms),
     },
     this.#over.signal,
   );
   /** A bucket without options is one object, and so are its live values: pages ask for them while they draw. */
   readonly #plainBuckets = new Map<string, unknown>();
-  readonly unspread: Store["unspread"] = this.#buckets.unspread.count;
+  readonly unspread: Store["unspread"] = this.#buckets.device.outbox.count;
 
   constructor(parts: StoreParts) {
     this.begin(parts);
@@ -143,13 +150,20 @@ export class TabringStore implements Store {
     return this.#get(clientKey(key), requestOptions("get", options));
   }
 
-  async #get(key: Key, options: GetOptions): Promise<GetResult> {
+  async #get(key: Key, options: ReadOptions): Promise<GetResult> {
+    return this.#resultOf(key, await this.#read(key, options));
+  }
+
+  #read(key: Key, options: ReadOptions): Promise<Got> {
     const quorum = {
       r: checkQuorum("r", options.r, this.#n()),
       pr: checkQuorum("pr", options.pr, this.#n()),
     };
     this.#demandOpen();
-    const { set, first, report } = await this.#driver.get(key, quorum, options.timeoutMs, options.signal);
+    return this.#driver.get(key, quorum, this.#timeLimit(options), options.signal);
+  }
+
+  #resultOf(key: Key, { set, first, report }: Got): GetResult {
     const context = encodeContext({ key, clock: set.clock, first });
     if (set.siblings.length > 1) this.#listeners.tell("siblings", { key, siblings: set.siblings.length });
     this.#buckets.expired.onRead(key, set);
@@ -174,8 +188,22 @@ export class TabringStore implements Store {
     key: Key,
     value: Uint8Array | null,
     options: WriteOptions,
-    { at, siblingsMax }: WriteTerms = { at: this.#host.wall() },
+    terms: WriteTerms = { at: this.#host.wall() },
   ): Promise<PutResult> {
+    const { write, prefer } = this.#prepare(key, value, options, terms);
+    const isCallersId = options.operation !== undefined && options.isCallersId === true;
+    const { timeoutMs, endsAt, signal } = options;
+    const { clock, siblings, report } = await this.#send(key, write, {
+      prefer,
+      timeoutMs,
+      endsAt,
+      signal,
+      isCallersId,
+    });
+    return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
+  }
+
+  #prepare(key: Key, value: Uint8Array | null, options: WriteOptions, { at, siblingsMax }: WriteTerms) {
     const w = checkQuorum("w", options.w, this.#n());
     const pw = checkQuorum("pw", options.pw, this.#n());
     const dw = checkQuorum("dw", options.dw, this.#n());
@@ -187,16 +215,22 @@ export class TabringStore implements Store {
     const deadline = options.expiresMs === undefined ? options.deadline : at + options.expiresMs;
     const bytes = value && withDeadline(value, deadline);
     const stored = bytes === value ? value : takeValue(bytes);
-    const { policy, timeoutMs, signal } = options;
+    const { policy } = options;
     const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };
+    return { write, prefer: context?.first };
+  }
+
+  #send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged> {
     this.#demandOpen();
-    const mayBeReused = options.operation !== undefined && options.isCallersId === true;
-    const { clock, siblings, report } = await this.#buckets.operations.send(
-      { key, write, prefer: context?.first, timeoutMs, signal },
-      mayBeReused,
-      (put) => this.#driver.put(key, write, put.prefer, put.timeoutMs, signal),
+    const { prefer, signal, isCallersId = false } = options;
+    const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
+    return this.#buckets.operations.send(put, isCallersId, (sent) =>
+      this.#driver.put(key, write, sent.prefer, sent.timeoutMs, signal),
     );
-    return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
+  }
+
+  #timeLimit({ timeoutMs, endsAt }: SendOptions): number | undefined {
+    return endsAt === undefined ? timeoutMs : timeLeft(this.#parts.clock, endsAt);
   }
 
   bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
@@ -269,7 +303,8 @@ export class TabringStore implements Store {
   async clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics> {
     const { timeoutMs, signal } = takeOptions("clusterStatistics", options, CLUSTER_STATISTICS);
     this.#demandOpen();
-    return (await clusterFigures()).clusterStatistics(this.#driver, timeoutMs, signal);
+    const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, clusterFigures());
+    return code.clusterStatistics(this.#driver, leftMs, signal);
   }
 
   plan: Store["plan"] = (change: OperatorChange | { kind: "recover" }, options?: { timeoutMs?: number }) =>
@@ -462,7 +497,7 @@ export class TabringStore implements Store {
 
   /** Opens disk and links. With `found`, founds the cluster unless there is one already; see `founding.ts`. */
   async open(found: ClusterParameters | undefined): Promise<void> {
-    await this.#driver.open();
+    await Promise.all([this.#buckets.device.open(this.#parts.device), this.#driver.open()]);
     if (found === undefined) return;
     this.#founding = new Founding(this.#host, found);
     await this.#founding.start();
@@ -477,6 +512,7 @@ export class TabringStore implements Store {
     this.#closing ??= (async () => {
       this.#closure = { why, data };
       this.#canary?.stop();
+      this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([this.#driver.close(), this.#spares?.then((spares) => spares?.close())]);
       await this.#founding?.end();
       try {
@@ -539,6 +575,7 @@ export class TabringStore implements Store {
     this.#parts.clock.after(STATUS_MS, () => {
       this.#statusQueued = false;
       if (this.#closing === undefined) this.#refusals.askOthers();
+      if (this.#closing === undefined) this.#buckets.onStatus();
       // This also loads the calls for tables now, because the web server may be gone by the first one.
       if (this.#driver.tables) this.#tables.call("watchVotes").catch(() => undefined);
       this.#listeners.tell("status", this.status);

@@ -77,7 +77,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   restart(index: number): Promise<Store>;
   /**
-   * Adds a member or a light client to the end of `stores`. Rejects with a `NotReadyError` after `close`.
+   * Adds a member or a light client to the end of `stores`. The options are those of `openStore`. Rejects with a
+   * `NotReadyError` after `close`.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -86,7 +87,7 @@ export interface TestCluster extends AsyncDisposable {
    * const phone = await cluster.add({ light: true });
    * ```
    */
-  add(options?: { readonly light?: boolean }): Promise<Store>;
+  add(options?: { readonly light?: boolean; readonly cache?: boolean }): Promise<Store>;
   /**
    * Closes all stores and stops their clock. A second call does nothing.
    *
@@ -157,7 +158,13 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
       return stores[index] === before ? open(index) : clock.pass(GREETING_MS).then(() => stores[index]!);
     },
     async add(options) {
-      const asked = takeOptions<{ light?: boolean }>("add", options, { light: FLAG }, NOTHING, "refused");
+      const asked = takeOptions<{ light?: boolean; cache?: boolean }>(
+        "add",
+        options,
+        { light: FLAG, cache: FLAG },
+        NOTHING,
+        "refused",
+      );
       const store = await open(stores.length, asked);
       if (asked.light !== true) await untilJoined();
       return store;

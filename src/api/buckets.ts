@@ -53,7 +53,9 @@ export interface BucketOptions<Value> {
    * What happens if fewer nodes answer than a request asks for.
    * - fail: a `QuorumError`.
    * - keep: a read returns what there is. A write is kept on as many nodes as there are, at least one, and is handed on
-   *   later. `reached` says so. A request of a node that has just opened waits until the node is ready.
+   *   later. `reached` says so. A request of a node that has just opened waits until the node is ready. If no
+   *   node answers, a store with a `cache` reads from it and queues writes in its outbox, and `local` says so. It never
+   *   does that for a call or a bucket object that names `r` or `w`, nor where `pr`, `pw` or `dw` is above 0.
    */
   readonly offline?: "fail" | "keep";
   /** With "composed", "café" is one key however its accent was typed. With "exact", each spelling is its own key. */
@@ -107,11 +109,18 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
   readonly value: Value | undefined;
   /** False if fewer nodes answered than were asked for, so that there may be something newer. */
   readonly reached: boolean;
+  /**
+   * Present if no node has answered, or if this device's cache or outbox has added to their answer. Without a value it
+   * means that the device knows none, not that the key has none.
+   */
+  readonly local?: true;
 }
 
 export interface BucketPutResult extends PutResult {
   /** False if fewer nodes have the write so far than it asked for. `Store.unspread` counts such writes. */
   readonly reached: boolean;
+  /** Present if no node has acknowledged the write. It is saved in this device's outbox. */
+  readonly local?: true;
 }
 
 /**

@@ -43,6 +43,11 @@ export interface StoreEvents {
     readonly key: string;
     readonly count: number;
   };
+  /**
+   * The cluster refuses a write that waits in the outbox, for instance because the key has too many siblings or a disk
+   * is full. The write stays, counts in `unspread` and is tried again. A later write of the key replaces it.
+   */
+  undeliverable: { readonly key: string; readonly error: Error };
   /** A peer or its message was refused: wrong secret, other protocol version or parameters, malformed bytes. */
   refused: { readonly error: Error; readonly peer: NodeId | undefined };
   /** A step of the node worth noting, for logs and tools. */

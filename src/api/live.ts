@@ -37,6 +37,8 @@ export interface Entry<Value> {
   readonly conflict: boolean;
   /** When the value expires, in milliseconds since 1970; absent if it never does. */
   readonly expiresAt?: number;
+  /** Present if the entry comes from this device's cache or outbox, and the nodes that answer have not confirmed it. */
+  readonly local?: true;
 }
 
 export interface ListOptions {

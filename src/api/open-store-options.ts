@@ -19,6 +19,8 @@ export interface Invite {
   readonly found?: boolean;
   /** Opens a light client; see `OpenStoreOptions.light`. */
   readonly light?: boolean;
+  /** `parseInvite` sets it for a light client; see `OpenStoreOptions.cache`. */
+  readonly cache?: boolean;
   /** `parseInvite` sets it; see `OpenStoreOptions.shared`. */
   readonly shared?: boolean;
 }
@@ -80,14 +82,20 @@ export interface OpenStoreOptions {
    */
   readonly persist?: boolean;
   /**
-   * Opens a light client (paper, section 6.4): a tab that is no member and stores nothing. It knows the members, asks
+   * Opens a light client (paper, section 6.4): a tab that is no member and holds no replica. It knows the members, asks
    * one of them for changes every 10 seconds, and sends each request to an owner of the key. Use it for tabs that come
    * and go, or for many readers.
    *
-   * A light client needs the secret like any node and cannot found a cluster. Each opening starts from nothing.
+   * A light client needs the secret like any node and cannot found a cluster. It stores nothing unless you pass `cache`.
    * `capacity`, `zone` and `durability` have no effect. False by default.
    */
   readonly light?: boolean;
+  /**
+   * Keeps what pages of this browser have read in a cache, and their writes in an outbox until a quorum has them. Both
+   * are in IndexedDB, so that plain buckets and live values work offline and after a reload. `forgetCluster` deletes
+   * them. True by default for a member, and false for a light client.
+   */
+  readonly cache?: boolean;
   /**
    * Removes the tombstone of a deleted key after this many milliseconds, once all members have proved that no older
    * value is left anywhere. Long version vectors are shortened by the same proof. It works only if all members set this

@@ -22,7 +22,10 @@ export interface GetOptions {
    * owners can be reached, or while too many of them are still joining.
    */
   readonly pr?: number;
-  /** Time limit of the request in milliseconds; 5,000 by default. */
+  /**
+   * Time limit of the whole call in milliseconds, with its reads, retries and waits. By default 5,000, and 15,000 in a
+   * bucket with `offline: "keep"`.
+   */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -46,7 +49,10 @@ export interface PutOptions {
    * flushes it within 100 ms, and the request does not wait for that (paper, section 6.1).
    */
   readonly dw?: number;
-  /** Time limit of the request in milliseconds; 5,000 by default. */
+  /**
+   * Time limit of the whole call in milliseconds, with its reads, retries and waits. By default 5,000, and 15,000 in a
+   * bucket with `offline: "keep"`.
+   */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /**

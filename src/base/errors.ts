@@ -291,6 +291,35 @@ export class OverloadedError extends TabringError {
   }
 }
 
+/** The call's `timeoutMs` was over while it waited for something other than the replies of nodes. */
+export class TimedOutError extends TabringError {
+  /** False if it is certain that nothing was written. */
+  readonly mayTakeEffect: boolean;
+  constructor(what: string, mayTakeEffect = false) {
+    super(
+      "timed-out",
+      `The time limit (\`timeoutMs\`) was over while the call waited for ${what}. ` +
+        `${mayTakeEffect ? "The write may still take effect" : "Nothing was changed"}. Retry with more time.`,
+    );
+    this.mayTakeEffect = mayTakeEffect;
+  }
+}
+
+/** No node answers, and the device holds as many unsent writes as it can. The earlier writes are safe. */
+export class OutboxFullError extends TabringError {
+  /** False if it is certain that nothing was written. */
+  readonly mayTakeEffect: boolean;
+  constructor(rowsMax: number, bytesMax: number, mayTakeEffect: boolean) {
+    super(
+      "outbox-full",
+      `No node answers, and the outbox of this device is full: it holds at most ${rowsMax} writes and ${bytesMax} ` +
+        `bytes. ${mayTakeEffect ? "The write may still take effect" : "Nothing was written"}; earlier writes are ` +
+        "safe. Retry when the device is online.",
+    );
+    this.mayTakeEffect = mayTakeEffect;
+  }
+}
+
 /** The local store failed: no space left, a closed database, a damaged record. Acknowledged data is safe. */
 export class StorageError extends TabringError {
   constructor(message: string) {

@@ -5,6 +5,7 @@ import { Prng } from "../base/prng.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { toHex } from "../base/bytes.ts";
+import { MemoryDevice } from "../driver/device-disk.ts";
 import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
 import type { StoreTransport } from "../store-parts.ts";
@@ -16,6 +17,8 @@ const CLUSTER = "test";
 interface TestNode {
   readonly id: NodeId;
   readonly disk: MemoryDisk;
+  /** Undefined for a store without a cache. */
+  readonly device: MemoryDevice | undefined;
   readonly light: boolean;
   readonly transport: MemoryTransport;
   /** What `store.faults` has cut. */
@@ -36,7 +39,10 @@ export class TestNodes {
   }
 
   /** Opens a new store, or a closed one again. As in a page, only a member that has not departed keeps its identity. */
-  async open(index: number, asked: { light?: boolean; found?: ClusterParameters } = {}): Promise<Store> {
+  async open(
+    index: number,
+    asked: { light?: boolean; cache?: boolean; found?: ClusterParameters } = {},
+  ): Promise<Store> {
     const clock = this.#clock;
     const random = (count: number) => Uint8Array.from({ length: count }, () => this.#prng.below(256));
     const before = this.#nodes[index];
@@ -45,7 +51,8 @@ export class TestNodes {
       before?.hasDeparted === false && !light ? before : { id: toHex(random(16)) as NodeId, disk: new MemoryDisk() };
     const secret = new Uint8Array(32);
     const transport = new MemoryTransport(this.#hub, { self: id, cluster: CLUSTER, secret, clock, random });
-    const node: TestNode = { id, disk, light, transport, cut: "none", hasDeparted: false };
+    const device = before ? before.device : (asked.cache ?? !light) ? new MemoryDevice() : undefined;
+    const node: TestNode = { id, disk, device, light, transport, cut: "none", hasDeparted: false };
     const setCut = (cut: TestNode["cut"]): void => {
       node.cut = cut;
       this.#link();
@@ -59,6 +66,7 @@ export class TestNodes {
       random,
       zone: `device-${index}`,
       light,
+      device: device?.disk(),
       discard: async () => void (node.hasDeparted = true),
     });
     const shown = withLeaps<Store>(store, clock);

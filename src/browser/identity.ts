@@ -18,6 +18,7 @@ import { ANY, TEXT, takeArgument, takeOptions } from "../driver/arguments.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
+import { forgetDevice } from "./device-database.ts";
 import {
   MissingDatabaseError,
   SCHEMA_BEFORE,
@@ -364,8 +365,9 @@ export async function knownClusters(options: IdentityHost = {}): Promise<string[
 }
 
 /**
- * Deletes this browser's data of a cluster. Slots that a tab is using are kept and returned in `held`. The data of
- * other browsers is not touched. Rejects with an `InsecureContextError` if this page cannot be a node.
+ * Deletes this browser's data of a cluster. Slots that a tab is using are kept and returned in `held`. If there are
+ * none, the cache and the outbox go too, with the writes that `unspread` still counts. The data of other browsers is not
+ * touched. Rejects with an `InsecureContextError` if the browser lacks what a node needs.
  *
  * ```ts
  * const { held } = await forgetCluster("my-app");
@@ -379,6 +381,8 @@ export async function forgetCluster(
   takeArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
   // Deleting cannot be undone, so an option such as `dryRun` must not be ignored.
   takeOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
+  // A page that came by plain http has no slots, but a light client may have left its cache there.
+  if (globalThis.isSecureContext === false) return forgetDevice(cluster).then(() => ({ deleted: [], held: [] }));
   const host = usable(options);
   const deleted: number[] = [];
   const held: number[] = [];
@@ -404,6 +408,7 @@ export async function forgetCluster(
   }
   // A tab that still has the cluster open needs its secret.
   if (held.length === 0) await withProfile((database) => database.delete("profile", secretName(cluster)));
+  if (held.length === 0) await forgetDevice(cluster);
   return { deleted, held };
 }
 

@@ -43,7 +43,8 @@ export class BucketLists<Value> {
         signal?.throwIfAborted();
       }
       this.#host.demandOpen();
-      if (keys.state === "offline" && !(this.#options.offline === "keep" && keys.hasAnswers))
+      const hasSomething = keys.hasAnswers || this.#host.device.serves(`${this.#name}/` as Key, this.#options);
+      if (keys.state === "offline" && !(this.#options.offline === "keep" && hasSomething))
         throw new IncompleteListError(this.#name);
       keys.expire();
       return this.#page(keys, options, (shown) => this.#read(shown));
@@ -172,7 +173,7 @@ export class BucketLists<Value> {
   }
 
   /** Undefined if the key is deleted. */
-  #read({ address, versions, clock }: Shown): Entry<Value> | undefined {
+  #read({ address, versions, clock, isLocal }: Shown): Entry<Value> | undefined {
     const { values, value, expiresAt } = this.#versions.read(address, versions);
     if (this.#options.overwrites === "seen" && clock.length > 0) this.#host.seen.add(address, clock);
     if (value === undefined) return undefined;
@@ -183,6 +184,7 @@ export class BucketLists<Value> {
       at,
       conflict: values.length > 1,
       ...expiring(expiresAt),
+      ...(isLocal === true && { local: true }),
     };
   }
 }

@@ -8,7 +8,7 @@ import type { Key } from "../core/protocol/identifiers.ts";
 import type { DvvSet } from "../core/replica/dvvset.ts";
 import { hasExpired } from "../expiry.ts";
 import { encodeContext } from "../wire/context.ts";
-import type { RequestHost } from "./kept-requests.ts";
+import type { RequestHost } from "./request-host.ts";
 import { commonOperation } from "./versions.ts";
 
 const KEYS_MAX = 10_000;

@@ -13,6 +13,7 @@ import type { Followed } from "../core/follow/followed.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, EMPTY, descends, equal, sync } from "../core/replica/dvvset.ts";
 import { deadlineOf, readableAt } from "../expiry.ts";
+import type { CompleteSince, Device } from "../offline/device.ts";
 import { type RequestHost, pause } from "./kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { Version } from "./versions.ts";
@@ -34,6 +35,7 @@ export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
   onRead(key: Key, set: DvvSet): void;
+  readonly device: Device;
 }
 
 /** The versions of a key, deleted ones included. It is the same object until they change. */
@@ -42,6 +44,8 @@ export interface Shown {
   readonly versions: readonly Version[];
   /** Empty while an own write hides what the members have. */
   readonly clock: Clock;
+  /** The device's cache or outbox has added something that the members have not told. */
+  readonly isLocal?: boolean;
 }
 
 /** What the coordinator has answered to a write. */
@@ -65,6 +69,7 @@ export class FollowedKeys {
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
   readonly #timers = new Map<string, () => void>();
   readonly #stop = new AbortController();
+  #liveSince: CompleteSince;
   #older = false;
   #isPolling = false;
 
@@ -109,6 +114,12 @@ export class FollowedKeys {
     };
   }
 
+  /** The device's cache or outbox has changed for these keys. */
+  showAgain(keys: readonly Key[]): void {
+    const own = keys.filter((key) => this.has(key));
+    if (own.length > 0) this.#show(own);
+  }
+
   /** Hides the values whose deadline has passed. */
   expire(): void {
     const wall = this.#host.wall();
@@ -126,6 +137,11 @@ export class FollowedKeys {
   async #follow(): Promise<void> {
     const { signal } = this.#stop;
     this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
+    const { device } = this.#host;
+    this.showAgain(this.isOneKey ? [this.prefix as Key] : device.keys(this.prefix));
+    this.#arm("cut-off", device.patienceMs(this.shown.size > 0), () => {
+      if (device.isUsable && device.contact.isCutOff) this.#merge([], "offline");
+    });
     while (!signal.aborted) {
       try {
         for await (const followed of this.#host.follow(this.prefix, signal, this.isOneKey)) {
@@ -168,6 +184,11 @@ export class FollowedKeys {
       return [key];
     });
     if (changed.length === 0 && state === this.state) return;
+    if (state !== this.state) {
+      this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
+      // A complete answer decides what becomes of the cached records.
+      if (state === "live") for (const { address, isLocal } of this.shown.values()) if (isLocal) changed.push(address);
+    }
     this.state = state;
     if (state === "loading") this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
     else this.#timers.get("loading")?.();
@@ -184,7 +205,7 @@ export class FollowedKeys {
   }
 
   #showKey(address: Key, wall: Millis): void {
-    const set = this.#records.get(address) ?? EMPTY;
+    const { set, isLocal } = this.#host.device.over(address, this.#records.get(address) ?? EMPTY, this.#liveSince);
     const own = this.#own.get(address);
     this.#deadlines.delete(address);
     if (own !== undefined) {
@@ -203,11 +224,12 @@ export class FollowedKeys {
     if (set === EMPTY) return void this.shown.delete(address);
     const deadlines = set.siblings.flatMap(({ value }) => deadlineOf(value) ?? []).filter((at) => at > wall);
     if (deadlines.length > 0) this.#deadlines.set(address, Math.min(...deadlines));
-    this.shown.set(address, { address, versions: set.siblings.map((one) => readableAt(wall, one)), clock: set.clock });
+    const versions = set.siblings.map((one) => readableAt(wall, one));
+    this.shown.set(address, { address, versions, clock: set.clock, isLocal });
     this.#host.onRead(address, set);
   }
 
-  #arm(name: "linger" | "loading" | "expiry", ms: Millis, callback: () => void): void {
+  #arm(name: "linger" | "loading" | "cut-off" | "expiry", ms: Millis, callback: () => void): void {
     this.#timers.get(name)?.();
     if (!this.#stop.signal.aborted && !this.#host.closed.aborted)
       this.#timers.set(name, this.#host.after(ms, callback));
@@ -227,6 +249,7 @@ export class FollowedPrefixes {
 
   constructor(host: FollowHost) {
     this.#host = host;
+    host.device.watch((changed) => this.#all.forEach((keys) => keys.showAgain(changed)));
     host.closed.addEventListener("abort", () => {
       for (const keys of [...this.#all]) keys.stop();
     });

@@ -1,19 +1,15 @@
 import { expect, test } from "vitest";
-import type { GetResult } from "../api.ts";
 import { OverloadedError, QuorumError } from "../base/errors.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
-import { nodeNamed } from "../core/testing/stub-environment.ts";
 import { keptGet } from "./kept-requests.ts";
+import type { Got } from "./request-host.ts";
 
 /** A get of two seconds whose attempts fail with these errors. Pauses take no real time. */
 function getAfter(errors: Error[]) {
   let now = 0;
   const host = {
-    get: () => (errors.length > 0 ? Promise.reject(errors.shift()!) : Promise.resolve({} as GetResult)),
-    put: () => Promise.reject(new Error("not used")),
-    self: () => nodeNamed(1),
+    read: () => (errors.length > 0 ? Promise.reject(errors.shift()!) : Promise.resolve({} as Got)),
     now: () => now,
-    wall: () => now,
     after(ms: number, callback: () => void) {
       now += ms;
       queueMicrotask(callback);

@@ -6,49 +6,33 @@
  * They also wait while it is overloaded, which costs the disks nothing.
  */
 
-import type { GetOptions, GetResult, PutOptions, PutResult } from "../api.ts";
 import { NotReadyError, OverloadedError, QuorumError, TooManySiblingsError } from "../base/errors.ts";
-import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
-import { encodeContext } from "../wire/context.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
+import { timeLeft } from "../driver/time-limit.ts";
+import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
+
+export type { RequestHost };
 
 /** How long to wait for the quorum before fewer nodes will do. */
 const QUORUM_MS: Millis = 2_000;
-/** The time limit of a request that names none. A newcomer needs some seconds to meet its cluster. */
-const REQUEST_MS: Millis = 15_000;
+/** The time limit of a call that names none. A newcomer needs some seconds to meet its cluster. */
+export const REQUEST_MS: Millis = 15_000;
 const NOT_READY_PAUSE_MS: Millis = 50;
 const OVERLOADED_PAUSE_MS: Millis = 250;
 
-/** What only the store itself says about a write; see `ClientWrite`. */
-export interface WriteTerms {
-  readonly at: Millis;
-  readonly siblingsMax?: number | undefined;
-}
-
-/** The checked options of a write, with what the store itself adds to them. */
-export interface WriteOptions extends PutOptions {
-  /** The time when the value expires, in place of `expiresMs`. */
-  readonly deadline?: Millis | undefined;
-  /** The caller has chosen `operation`, so it may have been used for a different write. */
-  readonly isCallersId?: boolean;
-}
-
-/** Its requests take options that are checked already. */
-export interface RequestHost {
-  get(key: string, options: GetOptions): Promise<GetResult>;
-  /** `value` is null for a delete. The store keeps these very bytes. */
-  put(key: string, value: Uint8Array | null, options: WriteOptions, terms: WriteTerms): Promise<PutResult>;
-  self(): NodeId;
-  now(): Millis;
-  /** The wall clock, which dates writes. */
-  wall(): Millis;
-  /** Returns a function that cancels the call. */
-  after(ms: Millis, callback: () => void): () => void;
-  /** Aborts once the store is closed for good. */
-  readonly closed: AbortSignal;
-}
-
 /** `reached` is false if fewer nodes have answered than were asked for. */
-export type Kept<Result> = Result & { readonly reached: boolean };
+export type Kept<Result> = Result & { readonly reached: boolean; readonly local?: true };
+
+/** When a call with these options must end. */
+export function endOf(host: Pick<RequestHost, "now">, options: SendOptions, defaultMs = REQUEST_MS): Millis {
+  return options.endsAt ?? host.now() + (options.timeoutMs ?? defaultMs);
+}
+
+/** Whether a request has failed only because nodes are away. A full disk is a refusal, and the caller must hear of it. */
+export function isAbsence(error: unknown): boolean {
+  return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
+}
 
 /** Waits so long, or until the signal aborts. */
 export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: AbortSignal): Promise<void> {
@@ -64,51 +48,60 @@ export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: Abo
   });
 }
 
-export function keptGet(host: RequestHost, key: Key, options: GetOptions): Promise<Kept<GetResult>> {
-  return kept(host, options, (timeoutMs, missed) =>
-    host.get(key, { ...options, timeoutMs, ...(missed !== undefined && { r: 1, pr: 0 }) }),
+type Host = Pick<RequestHost, "now" | "after" | "closed">;
+
+/** `hasFallback`: the device can stand in, so silent nodes are given up after QUORUM_MS and not at the time limit. */
+export function keptGet(
+  host: Host & Pick<RequestHost, "read">,
+  key: Key,
+  options: ReadOptions,
+  hasFallback = false,
+): Promise<Kept<Got>> {
+  return kept(host, options, hasFallback, (endsAt, missed) =>
+    host.read(key, { ...options, endsAt, ...(missed !== undefined && { r: 1, pr: 0 }) }),
   );
 }
 
-/** `options` must name the operation, so that both attempts are one write. */
 export function keptPut(
   host: RequestHost,
   key: Key,
-  value: Uint8Array | null,
-  options: WriteOptions,
-  terms: WriteTerms,
-): Promise<Kept<PutResult>> {
-  return kept(host, options, async (timeoutMs, missed) => {
-    if (missed === undefined) return host.put(key, value, { ...options, timeoutMs }, terms);
-    const fewer = { ...options, timeoutMs, w: 1, pw: 0, dw: Math.min(1, options.dw ?? 0) };
-    if (missed.answered.length === 0) return host.put(key, value, fewer, { at: terms.at });
+  write: ClientWrite,
+  options: SendOptions,
+  hasFallback = false,
+): Promise<Kept<Acknowledged>> {
+  return kept(host, options, hasFallback, async (endsAt, missed) => {
+    const timed = { ...options, endsAt };
+    if (missed === undefined) return host.send(key, write, timed);
+    const fewer = { ...write, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined };
+    if (missed.answered.length === 0 || write.actor !== undefined) return host.send(key, fewer, timed);
     try {
-      // A node has stored it. If it was replaced since then, it must not be written anew.
-      return await host.put(key, value, fewer, { at: terms.at, siblingsMax: 0 });
+      // A node has stored it under a dot of its own. If it was replaced since then, it must not be written anew.
+      return await host.send(key, { ...fewer, siblingsMax: 0 }, timed);
     } catch (error) {
       if (!(error instanceof TooManySiblingsError)) throw error;
-      const { siblings, report } = await host.get(key, { r: 1, pr: 0, timeoutMs });
-      const context = options.context ?? encodeContext({ key, clock: [], first: host.self() });
-      return { context, siblings: siblings.length, report };
+      const { set, report } = await host.read(key, { r: 1, pr: 0, endsAt });
+      return { clock: write.context, siblings: set.siblings.length, report };
     }
   });
 }
 
 async function kept<Result>(
-  host: RequestHost,
-  { timeoutMs = REQUEST_MS }: { readonly timeoutMs?: Millis },
-  attempt: (timeoutMs: Millis, missed: QuorumError | undefined) => Promise<Result>,
+  host: Host,
+  options: SendOptions,
+  hasFallback: boolean,
+  attempt: (endsAt: Millis, missed: QuorumError | undefined) => Promise<Result>,
 ): Promise<Kept<Result>> {
-  const deadline = host.now() + timeoutMs;
+  const deadline = endOf(host, options);
+  const readyBy = hasFallback ? Math.min(deadline, host.now() + QUORUM_MS) : deadline;
   let missed: QuorumError | undefined;
   for (;;) {
-    const leftMs = Math.max(1, deadline - host.now());
+    const leftMs = timeLeft(host, deadline);
+    const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : QUORUM_MS);
     try {
-      const result = await attempt(Math.ceil(missed === undefined ? Math.min(QUORUM_MS, leftMs / 2) : leftMs), missed);
-      return { ...result, reached: missed === undefined };
+      return { ...(await attempt(host.now() + attemptMs, missed)), reached: missed === undefined };
     } catch (error) {
       if (error instanceof QuorumError && missed === undefined) missed = error;
-      else if (error instanceof NotReadyError && !host.closed.aborted && host.now() < deadline)
+      else if (error instanceof NotReadyError && !host.closed.aborted && host.now() + NOT_READY_PAUSE_MS < readyBy)
         await pause(host, NOT_READY_PAUSE_MS);
       else if (!(error instanceof OverloadedError)) throw error;
       else if (!host.closed.aborted && host.now() + OVERLOADED_PAUSE_MS < deadline)

@@ -157,7 +157,7 @@ test("a write that fails disappears from live values again", async () => {
   await cluster.clock.pass(100);
   ada.faults.fillDisk(true);
   await expect(during(notes.put("today", "milk"))).rejects.toThrow(/disk/);
-  expect(texts).toEqual([undefined, "tea", "milk", "tea"]);
+  expect(texts).toEqual(["tea", "tea", "milk", "tea"]);
 });
 
 test("changing a list changes no later one, and many writes in a row are told together", async () => {

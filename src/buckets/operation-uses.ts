@@ -18,6 +18,7 @@ import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { deadlineOf, withoutDeadline } from "../core/replica/deadline.ts";
 import type { Clock, DvvSet, Sibling } from "../core/replica/dvvset.ts";
 import { CLOCKS_DIFFER_MS } from "../core/replica/write-clock.ts";
+import { timeLeft, within } from "../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
 import { COMMON, halfId } from "./versions.ts";
 
@@ -58,6 +59,7 @@ export interface UpdateAttempt {
 
 export interface OperationHost {
   now(): Millis;
+  after(ms: Millis, callback: () => void): () => void;
   firstOwner(key: Key): NodeId;
   read(key: Key, timeoutMs: Millis, signal: AbortSignal | undefined): Promise<{ set: DvvSet; report: RequestReport }>;
 }
@@ -161,9 +163,13 @@ export class OperationUses {
   ): Promise<Result> {
     const before = this.#unsent.get(put.key);
     if (before === undefined && checked === undefined) return sendNow(put);
+    const endsAt = this.#host.now() + (put.timeoutMs ?? defaultConfig.requestTimeoutMs);
+    const waiting = within(this.#host, endsAt, Promise.allSettled([before, checked]), "an earlier write of the key");
     // The answer is wrapped, so that the next put waits until this one is sent, and not until it is answered.
-    const sent = Promise.allSettled([before, checked]).then(async () => ({ answer: sendNow((await checked) ?? put) }));
-    const turn = Promise.allSettled([sent]).then(() => {
+    const sent = waiting.then(async () => ({
+      answer: sendNow({ ...((await checked) ?? put), timeoutMs: timeLeft(this.#host, endsAt) }),
+    }));
+    const turn = Promise.allSettled([before, sent]).then(() => {
       if (this.#unsent.get(put.key) === turn) this.#unsent.delete(put.key);
     });
     this.#unsent.set(put.key, turn);
@@ -173,16 +179,14 @@ export class OperationUses {
   /** Returns the put as it is to be sent. A failed read does not stop it, so that writes stay available. */
   async #readFirst(put: Put, use: Use): Promise<Put> {
     const { key, write, signal, timeoutMs = defaultConfig.requestTimeoutMs } = put;
-    const startedAt = this.#host.now();
     const got = await this.#host.read(key, Math.ceil(Math.min(READ_MS, timeoutMs / 4)), signal).catch(() => undefined);
-    const rest = { ...put, timeoutMs: Math.max(1, Math.ceil(timeoutMs - (this.#host.now() - startedAt))) };
-    if (got === undefined) return rest;
+    if (got === undefined) return put;
     refuseOtherCalls("put", write.operation, got.set.siblings);
     const first = got.set.siblings.find(({ operation }) => operation === write.operation);
     if (first !== undefined && !isRetry(useOf(first), use, CLOCKS_DIFFER_MS))
       throw new OperationReusedError(write.operation);
     const owner = this.#host.firstOwner(key);
-    return timeoutMs >= DETOUR_MS || got.report.answered.includes(owner) ? { ...rest, prefer: owner } : rest;
+    return timeoutMs >= DETOUR_MS || got.report.answered.includes(owner) ? { ...put, prefer: owner } : put;
   }
 }
 

@@ -1,16 +1,16 @@
 /** `Bucket.update` and `Bucket.create`: writes that depend on a read, and start again if another device was faster. */
 
-import type { BucketGetResult, BucketPutResult, GetOptions, GetResult, ReadSibling } from "../api.ts";
+import type { BucketGetResult, BucketPutResult, GetResult, ReadSibling } from "../api.ts";
 import { bytesEqual, toHex } from "../base/bytes.ts";
-import { OperationReusedError } from "../base/errors.ts";
+import { OperationReusedError, TimedOutError } from "../base/errors.ts";
 import { md5Of } from "../base/md5.ts";
-import type { RequestOptions } from "../call-options.ts";
+import type { RequestOptions as CallOptions } from "../call-options.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { parseOperation } from "../driver/request.ts";
 import { expiring } from "../expiry.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
 import type { BucketHost } from "./bucket-host.ts";
-import { type Kept, type WriteOptions, pause } from "./kept-requests.ts";
+import { type Kept, pause } from "./kept-requests.ts";
 import {
   type UpdateAttempt,
   type Use,
@@ -19,6 +19,7 @@ import {
   refuseOtherCalls,
   updateFamily,
 } from "./operation-uses.ts";
+import type { ReadOptions, Timed, WriteOptions } from "./request-host.ts";
 import { type VersionReader, commonOperation, halfId, isExpiry } from "./versions.ts";
 
 /** How often a change is tried while other devices write in between. The last try may leave a conflict. */
@@ -28,6 +29,7 @@ const CHANGE_AGAIN_MS: Millis = 25;
 /** In the id of an update, these digits announce six more that identify its change. Older builds write none. */
 const INTENT_MARK = "c4a9";
 
+type RequestOptions = CallOptions & Timed;
 export type Write = WriteOptions & { readonly operation: string };
 type Change<Value> = ((value: Value | undefined) => Value) & { readonly [CHANGE_INTENT]?: unknown };
 
@@ -36,8 +38,10 @@ export interface BucketSteps<Value> {
   readonly host: BucketHost;
   readonly versions: VersionReader<Value>;
   readonly encode: (value: Value) => Uint8Array;
-  readonly look: (address: Key, asked: GetOptions) => Promise<Kept<GetResult>>;
-  readonly read: (address: Key, asked: GetOptions) => Promise<BucketGetResult<Value>>;
+  /** The options for the read of one try, and when its write must end. Without `timeoutMs` each try has the default. */
+  readonly timesOfTry: (given: RequestOptions) => Timed & { readonly read: ReadOptions };
+  readonly look: (address: Key, asked: ReadOptions) => Promise<Kept<GetResult>>;
+  readonly read: (address: Key, asked: ReadOptions) => Promise<BucketGetResult<Value>>;
   readonly write: (address: Key, value: Uint8Array | null, asked: Write) => Promise<BucketPutResult>;
   /** Resolves with undefined if somebody has written since the read. */
   readonly writeFirst: (address: Key, value: Uint8Array, asked: Write) => Promise<BucketPutResult | undefined>;
@@ -58,20 +62,27 @@ export async function update<Value>(
   const { host, versions } = steps;
   const named = given.operation === undefined ? undefined : new NamedUpdate(steps, address, change, given);
   for (let tries = 1; ; tries++) {
-    const got = await steps.read(address, given);
-    const earlier = await named?.earlierOutcome(got);
+    const { read, endsAt } = steps.timesOfTry(given);
+    const got = await steps.read(address, read);
+    const earlier = await named?.earlierOutcome(got, endsAt);
     if (earlier !== undefined) return earlier;
     const value = change(got.value);
     const bytes = steps.encode(value);
     const operation = named?.idOf(got, bytes) ?? host.newOperation();
     // The value keeps its deadline unless the caller gives `expiresMs`.
-    const asked = { ...given, operation, context: got.context, deadline: got.expiresAt };
+    const asked = { ...given, endsAt, operation, context: got.context, deadline: got.expiresAt };
     const make = versions.showsNewest && tries < CHANGES_MAX ? steps.writeFirst : steps.write;
     const writing = steps.showing(address, bytes, asked, () => make(address, bytes, asked));
     const result = await (named?.record(got, bytes, writing) ?? writing);
     if (result !== undefined) return { value, result };
-    await pause(host, host.below(tries * CHANGE_AGAIN_MS));
+    await beforeNextTry(host, tries, given);
   }
+}
+
+async function beforeNextTry(host: BucketHost, tries: number, { endsAt = Infinity }: Timed): Promise<void> {
+  const ms = host.below(tries * CHANGE_AGAIN_MS);
+  if (host.now() + ms >= endsAt) throw new TimedOutError("other devices to stop writing the key");
+  await pause(host, ms);
 }
 
 /**
@@ -110,7 +121,10 @@ class NamedUpdate<Value> {
   }
 
   /** The outcome of an earlier attempt, if one was stored. Throws if the key has a different write with the id. */
-  async earlierOutcome(got: BucketGetResult<Value>): Promise<{ value: Value; result: BucketPutResult } | undefined> {
+  async earlierOutcome(
+    got: BucketGetResult<Value>,
+    endsAt: Millis | undefined,
+  ): Promise<{ value: Value; result: BucketPutResult } | undefined> {
     const family = updateFamily(this.#operation);
     const attempts = got.siblings.filter(({ operation }) => operation.startsWith(family));
     const made = attempts.find(
@@ -119,7 +133,10 @@ class NamedUpdate<Value> {
     const valueOf = (value: Uint8Array | null) =>
       this.#steps.versions.read(this.#address, [{ value, at: 0, operation: "" }]).value!;
     if (made !== undefined)
-      return { value: valueOf(made.value), result: await repeat(this.#steps, this.#address, made, got, this.#given) };
+      return {
+        value: valueOf(made.value),
+        result: await repeat(this.#steps, this.#address, made, got, { ...this.#given, endsAt }),
+      };
     if (attempts.length > 0) throw new OperationReusedError(this.#operation);
     refuseOtherCalls("update", this.#operation, got.siblings);
     // An acknowledged attempt that the key no longer has was replaced by a later write, which has built on it.
@@ -179,24 +196,26 @@ async function createAs<Value>(
   const { host, versions } = steps;
   const ownId = named && creationId(named.operation);
   for (let tries = 1; ; tries++) {
-    const got = await steps.look(address, given);
+    const { read, endsAt } = steps.timesOfTry(given);
+    const got = await steps.look(address, read);
     const { siblings, clock, context } = got;
     const made = siblings.find(({ operation }) => operation === ownId);
     if (named !== undefined) refuseOtherCalls("create", named.operation, siblings);
     if (made?.value && !bytesEqual(made.value, value)) throw new OperationReusedError(made.operation);
-    if (made !== undefined) return { ...(await repeat(steps, address, made, got, given)), created: true };
+    if (made !== undefined)
+      return { ...(await repeat(steps, address, made, got, { ...given, endsAt })), created: true };
     const isVacant = siblings.length === 0 || (versions.shown(siblings).length === 0 && siblings.some(isExpiry));
     if (!isVacant) return { ...unwritten(got), created: false };
     // After an expiry the id includes the clock, or an equal value would count as a retry of the expired one.
     const operation = ownId ?? commonOperation(address, toHex(md5Of(value)), ...clock);
     // Under last-write-wins it would replace what was written since the read.
-    const asked = { ...given, context, operation, policy: "siblings" } as const;
+    const asked = { ...given, endsAt, context, operation, policy: "siblings" } as const;
     const make = tries < CHANGES_MAX ? steps.writeFirst : steps.write;
     const writing = steps.showing(address, value, asked, () => make(address, value, asked));
     const result = await (named ? host.operations.record(address, named.operation, named.use, writing) : writing);
     if (result !== undefined) return { ...result, created: true };
     // Another first value was faster, or the delete of the expired one. The next read usually tells which.
-    if (tries > 1) await pause(host, host.below(tries * CHANGE_AGAIN_MS));
+    if (tries > 1) await beforeNextTry(host, tries, given);
   }
 }
 
@@ -211,8 +230,8 @@ async function repeat<Value>(
   return value === null ? unwritten(got) : write(address, value, { ...given, operation, context: undefined, deadline });
 }
 
-function unwritten({ context, siblings, report, reached }: Omit<Kept<GetResult>, "values">): BucketPutResult {
-  return { context, siblings: siblings.length, report, reached };
+function unwritten({ context, siblings, report, reached, local }: Omit<Kept<GetResult>, "values">): BucketPutResult {
+  return { context, siblings: siblings.length, report, reached, ...(local && { local }) };
 }
 
 function useOf(host: BucketHost, what: string, { expiresMs = Infinity }: RequestOptions): Use {

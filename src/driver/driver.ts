@@ -41,6 +41,7 @@ import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
 import { asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
 import type { TablesWatch } from "./table-start.ts";
+import { loadedWithin } from "./time-limit.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
 
 const lightClients = onDemand("light clients", () => import("../core/light-client.ts"));
@@ -241,9 +242,10 @@ export class Driver {
 
   /** Rejects if the code of tables or their rows cannot be loaded. */
   async table(ask: TableAsk, timeoutMs: Millis, signal?: AbortSignal): Promise<TableResult> {
-    if (this.#isOpen()) await this.#startTables();
+    const starting = this.#isOpen() ? this.#startTables() : Promise.resolve();
+    const [, leftMs] = await loadedWithin(this.#options.clock, timeoutMs, starting);
     const read = ({ result }: AnswerOf<"table-result">) => result;
-    return this.#ask({ kind: "client-table", ask, timeoutMs }, read, { signal });
+    return this.#ask({ kind: "client-table", ask, timeoutMs: leftMs }, read, { signal });
   }
 
   /** The statistics of all members, and the members that did not answer. */

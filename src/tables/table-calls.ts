@@ -132,9 +132,11 @@ export class TableCalls {
   async leftBehind(given: unknown): Promise<LeftItem[]> {
     const options = optionsOf("leftBehind", given, REQUEST);
     const all: LeftItem[] = [];
+    // All pages share a limit that the caller has set. By default each page has its own.
+    const end = options.timeoutMs === undefined ? undefined : this.#endOf(options);
     let after: string | undefined;
     do {
-      const page = await this.#ask<"read">({ kind: "left-behind", after }, options);
+      const page = await this.#ask<"read">({ kind: "left-behind", after }, options, end);
       all.push(...(page.items.map(itemIn) as LeftItem[]));
       after = page.next;
     } while (after !== undefined);
@@ -145,7 +147,7 @@ export class TableCalls {
     const options = optionsOf("plan", given, REQUEST);
     const end = this.#endOf(options);
     for (;;) {
-      const { plan } = await this.#ask<"plan">({ kind: "plan-recovery" }, options);
+      const { plan } = await this.#ask<"plan">({ kind: "plan-recovery" }, options, end);
       // Nobody should give up what a closed tab of this browser has.
       const spares = plan.isNeeded ? await this.#openSpares(plan, end) : [];
       if (!plan.missing.some(({ node }) => spares.includes(node))) return recoveryPlan(plainCopy(plan));
@@ -213,8 +215,12 @@ export class TableCalls {
     throw tableError(plainCopy(failure), ask);
   }
 
-  async #ask<Name extends TableResult["outcome"]>(ask: TableAsk, options: RequestOptions): Promise<Outcome<Name>> {
-    const result = await this.#send(ask, options.signal, this.#endOf(options));
+  async #ask<Name extends TableResult["outcome"]>(
+    ask: TableAsk,
+    options: RequestOptions,
+    end = this.#endOf(options),
+  ): Promise<Outcome<Name>> {
+    const result = await this.#send(ask, options.signal, end);
     if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask);
     // The kind of the request decides the kind of its answer.
     return result as Outcome<Name>;

@@ -1,0 +1,102 @@
+/**
+ * The cache and the outbox of a cluster in IndexedDB: the database `tabring/<cluster>/device`, which all tabs of the
+ * browser use at once. It needs no Web Lock, so it also works on a page that came by plain http.
+ */
+
+import { type IDBPDatabase, deleteDB, openDB } from "idb";
+import type { DeviceDisk, DeviceEntry, DeviceListener } from "../driver/device-disk.ts";
+
+const STORE = "values";
+
+const nameOf = (cluster: string): string => `tabring/${cluster}/device`;
+
+export class DeviceDatabase implements DeviceDisk {
+  readonly #name: string;
+  #listener: DeviceListener | undefined;
+  #channel: BroadcastChannel | undefined;
+  #opening: Promise<IDBPDatabase> | undefined;
+  #database: IDBPDatabase | undefined;
+  #isClosed = false;
+
+  constructor(cluster: string) {
+    this.#name = nameOf(cluster);
+  }
+
+  open(listener: DeviceListener): void {
+    this.#listener = listener;
+    this.#channel = new BroadcastChannel(this.#name);
+    this.#channel.onmessage = ({ data }: MessageEvent<readonly DeviceEntry[]>) => listener.changed(data);
+  }
+
+  read(prefix: string): Promise<DeviceEntry[]> {
+    return this.#use(async (database) => {
+      const { store } = database.transaction(STORE);
+      const range = IDBKeyRange.bound(prefix, `${prefix}\uffff\uffff`);
+      const [names, values] = await Promise.all([store.getAllKeys(range), store.getAll(range), store.transaction.done]);
+      return names.map((name, at): DeviceEntry => [name as string, values[at]]);
+    });
+  }
+
+  write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void> {
+    return this.#use(async (database) => {
+      const transaction = database.transaction(STORE, "readwrite", { durability: isStrict ? "strict" : "relaxed" });
+      const { store } = transaction;
+      const requests = entries.map(([name, value]) =>
+        value === undefined ? store.delete(name) : store.put(value, name),
+      );
+      // Without this the browser waits for the page to see each result, and a page that is closing never does.
+      transaction.commit();
+      await Promise.all([transaction.done, ...requests]);
+    });
+  }
+
+  announce(entries: readonly DeviceEntry[]): void {
+    this.#channel?.postMessage(entries);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#channel?.close();
+    this.#channel = undefined;
+    this.#disconnect();
+  }
+
+  /** Starts the work in the same task if the database is open, which a page that is being left depends on. */
+  async #use<Result>(work: (database: IDBPDatabase) => Promise<Result>): Promise<Result> {
+    try {
+      return await work(this.#database ?? (await this.#connect()));
+    } catch (error) {
+      if (this.#isClosed) throw error;
+      // A phone may have closed the connection while it was locked.
+      this.#disconnect();
+      return work(await this.#connect());
+    }
+  }
+
+  async #connect(): Promise<IDBPDatabase> {
+    if (this.#isClosed) throw new Error("the database is closed");
+    const opening = (this.#opening ??= openDB(this.#name, 1, {
+      upgrade: (fresh) => void fresh.createObjectStore(STORE),
+      blocking: (_, newVersion) => {
+        this.close();
+        if (newVersion === null) this.#listener?.forgotten();
+      },
+    }));
+    const database = await opening;
+    if (this.#opening === opening) this.#database = database;
+    return database;
+  }
+
+  #disconnect(): void {
+    this.#database?.close();
+    this.#opening?.then((database) => database.close()).catch(() => undefined);
+    this.#opening = this.#database = undefined;
+  }
+}
+
+/** Deletes the cache and the outbox. Open tabs give the database up; a frozen tab delays the deletion, not this call. */
+export function forgetDevice(cluster: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    deleteDB(nameOf(cluster), { blocked: () => resolve() }).then(resolve, reject);
+  });
+}

@@ -1,0 +1,55 @@
+/**
+ * The port for the cache and the outbox: named values that all tabs of a browser share, apart from the disks of their
+ * nodes. `browser/device-database.ts` implements it on IndexedDB, and `MemoryDevice` for tests.
+ */
+
+import { StorageError } from "../base/errors.ts";
+
+/** A name and its plain data. In a write, undefined deletes the name. */
+export type DeviceEntry = readonly [name: string, value: unknown];
+
+export interface DeviceListener {
+  /** Another tab has announced these changes. */
+  changed(entries: readonly DeviceEntry[]): void;
+  /** `forgetCluster` has deleted everything. Later writes are refused. */
+  forgotten(): void;
+}
+
+export interface DeviceDisk {
+  open(listener: DeviceListener): void;
+  /** The entries whose names begin with the prefix. */
+  read(prefix: string): Promise<DeviceEntry[]>;
+  /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */
+  write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void>;
+  /** Tells the other open tabs. */
+  announce(entries: readonly DeviceEntry[]): void;
+  /** Writes that have begun are completed. */
+  close(): void;
+}
+
+/** One browser profile in memory. Each store that runs in it gets a `disk()` of its own. */
+export class MemoryDevice {
+  readonly values = new Map<string, unknown>();
+  /** While this is true, a write that adds anything is refused. */
+  isFull = false;
+  readonly #listeners = new Set<DeviceListener>();
+
+  disk(): DeviceDisk {
+    let own: DeviceListener | undefined;
+    return {
+      open: (listener) => void this.#listeners.add((own = listener)),
+      read: async (prefix) => structuredClone([...this.values].filter(([name]) => name.startsWith(prefix))),
+      write: async (entries) => {
+        if (this.isFull && entries.some(([, value]) => value !== undefined))
+          throw new StorageError("The disk is full.");
+        for (const [name, value] of structuredClone(entries))
+          if (value === undefined) this.values.delete(name);
+          else this.values.set(name, value);
+      },
+      announce: (entries) => {
+        for (const listener of this.#listeners) if (listener !== own) listener.changed(structuredClone(entries));
+      },
+      close: () => void this.#listeners.delete(own!),
+    };
+  }
+}

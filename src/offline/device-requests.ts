@@ -1,0 +1,218 @@
+/**
+ * The reads and writes of buckets with `offline: "keep"`. They ask the nodes first (`buckets/kept-requests.ts`). If
+ * none answers, a read returns what the device knows and a write goes into the outbox, and the result says `local`.
+ */
+
+import type { BucketPutResult, GetResult } from "../api.ts";
+import { toHex } from "../base/bytes.ts";
+import { crc32 } from "../base/crc32.ts";
+import { OperationReusedError, TimedOutError } from "../base/errors.ts";
+import { Prng } from "../base/prng.ts";
+import { type Kept, endOf, isAbsence, keptGet, keptPut, pause } from "../buckets/kept-requests.ts";
+import type { Acknowledged, ReadOptions, RequestHost, WriteOptions, WriteTerms } from "../buckets/request-host.ts";
+import { clientKey } from "../canary.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
+import { isSameValue } from "../core/replica/deadline.ts";
+import { EMPTY, covers, descends, joinClocks, update } from "../core/replica/dvvset.ts";
+import { OperationDots } from "../core/replica/operation-dots.ts";
+import { within } from "../driver/time-limit.ts";
+import type { StoreHost } from "../store-parts.ts";
+import { encodeContext } from "../wire/context.ts";
+import type { Device } from "./device.ts";
+import { HELD_MS_MAX, type OutboxDelivery } from "./outbox-delivery.ts";
+import type { Row } from "./outbox.ts";
+
+const LINK_PAUSE_MS: Millis = 20;
+const READ_AGAIN_MS: Millis = 250;
+/** Most writes are acknowledged sooner, and never touch the outbox. */
+const SAVE_AHEAD_MS: Millis = 100;
+/** The part of a write's time that is kept back for the device's disk: a quarter, and at most this. */
+const SAVING_MS: Millis = 1_000;
+
+export class DeviceRequests {
+  readonly #host: RequestHost;
+  readonly #store: Pick<StoreHost, "parts" | "demandOpen">;
+  readonly #device: Device;
+  readonly #delivery: OutboxDelivery;
+  #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
+
+  constructor(host: RequestHost, store: StoreHost, device: Device, delivery: OutboxDelivery) {
+    this.#host = host;
+    this.#store = store;
+    this.#device = device;
+    this.#delivery = delivery;
+  }
+
+  /** `needsValue`: the caller acts on the value, so a key that the device does not know is worth a longer wait. */
+  async get(address: Key, given: ReadOptions, needsValue: boolean): Promise<Kept<GetResult>> {
+    const [host, device, key] = [this.#host, this.#device, clientKey(address)];
+    const options = { ...given, endsAt: endOf(host, given) };
+    const since = device.cache.tick;
+    if (!device.serves(key, options)) {
+      const got = await keptGet(host, key, options);
+      device.over(key, got.set, got.reached ? since : undefined);
+      return { ...host.resultOf(key, got), reached: got.reached };
+    }
+    if (device.contact.isCutOff) await this.#firstLink(options);
+    const isWorthWaiting = () => needsValue && !device.knows(key);
+    for (;;) {
+      const asking = device.contact.isCutOff ? undefined : keptGet(host, key, options, !isWorthWaiting());
+      const got = await asking?.catch(unlessAbsence);
+      if (got === undefined) {
+        await within(host, options.endsAt, device.refresh(key), "the device").catch(() => undefined);
+        options.signal?.throwIfAborted();
+        this.#store.demandOpen();
+        if (isWorthWaiting() && READ_AGAIN_MS < Math.min(options.endsAt - host.now(), device.patienceMs(false))) {
+          await pause(host, READ_AGAIN_MS, options.signal);
+          continue;
+        }
+      }
+      const { first, report, reached } = got ?? { first: host.self(), report: this.#unanswered(), reached: false };
+      const { set, isLocal } = device.over(key, got?.set ?? EMPTY, reached ? since : undefined);
+      return { ...host.resultOf(key, { set, first, report }), reached, ...((isLocal || !got) && { local: true }) };
+    }
+  }
+
+  /** `given` must name the operation, so that all attempts are one write. */
+  async put(address: Key, value: Uint8Array | null, given: WriteOptions, terms: WriteTerms): Promise<BucketPutResult> {
+    const [host, device, key] = [this.#host, this.#device, clientKey(address)];
+    const { write, prefer } = host.prepare(key, value, given, terms);
+    const options = { ...given, prefer, endsAt: endOf(host, given) };
+    if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
+    if (!device.serves(key, options) || !this.#choosesDot(key, write))
+      return this.#acknowledged(key, write, await keptPut(host, key, write, options));
+
+    options.signal?.throwIfAborted();
+    const dotted = this.#withDot(key, write);
+    const row = rowOf(key, dotted);
+    if (device.contact.isCutOff || this.#delivery.isWaiting(key)) return this.#queue(row, options.endsAt, false);
+    const leftMs = options.endsAt - host.now();
+    const held = { ...row, heldUntil: host.wall() + Math.min(leftMs, HELD_MS_MAX) };
+    const isRepeat = device.outbox.find(key, row.operation) !== undefined;
+    let isSaved = false;
+    const cancel = host.after(SAVE_AHEAD_MS, () => (isSaved = !isRepeat && device.outbox.saveAhead(held)));
+    const endsAt = options.endsAt - Math.min(SAVING_MS, leftMs / 4);
+    device.inFlight.add(row);
+    try {
+      const sending = keptPut(host, key, dotted, { ...options, endsAt }, true).finally(cancel);
+      const result = await sending.catch((error: unknown) => {
+        // The store is closed, and has saved the row.
+        if (!device.isUsable) throw error;
+        return unlessAbsence(error);
+      });
+      if (result === undefined) return await this.#queue(row, options.endsAt, true);
+      if (isSaved) device.outbox.remove(held);
+      return this.#acknowledged(key, dotted, result, isSaved);
+    } catch (error) {
+      if (isSaved && device.isUsable && !(error instanceof TimedOutError)) device.outbox.remove(held);
+      throw error;
+    } finally {
+      device.inFlight.delete(row);
+    }
+  }
+
+  /** Waits for the first link of a node that has just opened, for at most half of the call's time. */
+  async #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Millis }): Promise<void> {
+    const [host, device] = [this.#host, this.#device];
+    const until = host.now() + Math.min(device.patienceMs(true), (endsAt - host.now()) / 2);
+    while (device.contact.isCutOff && host.now() < until && signal?.aborted !== true)
+      await pause(host, Math.min(LINK_PAUSE_MS, until - host.now()), signal);
+  }
+
+  /**
+   * Whether this store chooses the dot of a write, so that the outbox can repeat it. Two kinds of members leave that to
+   * their node, which can always store the write on this device's disk:
+   *
+   * - A holder that expects its quorum. Its replica's own actor keeps the key's version vector shorter.
+   * - A member that reaps tombstones. A repeat after the reaping would bring a deleted value back.
+   */
+  #choosesDot(key: Key, { w, operation }: ClientWrite): boolean {
+    const { contact, outbox } = this.#device;
+    if (contact.isLight || contact.view === undefined || outbox.find(key, operation)?.write !== undefined) return true;
+    return contact.reapAfterMs === Infinity && !contact.expectsQuorum(key, w);
+  }
+
+  #withDot(key: Key, write: ClientWrite): ClientWrite {
+    const { contact, outbox } = this.#device;
+    const earlier = outbox.find(key, write.operation);
+    if (earlier?.write !== undefined) {
+      if (!isSameValue(earlier.write.value, write.value)) throw new OperationReusedError(write.operation);
+      return { ...write, ...earlier.write, at: earlier.at, siblingsMax: undefined };
+    }
+    const policy = (write.policy ?? contact.policyOf(key)) === "last-write-wins" ? "last-write-wins" : undefined;
+    // Under last-write-wins a write replaces the rows of earlier openings and of other tabs too.
+    const replaced = policy === undefined ? [] : outbox.rowsOf(key);
+    const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
+    return this.#chooser().assign(key, { ...write, context }, policy);
+  }
+
+  #chooser(): OperationDots {
+    const { node, random } = this.#store.parts();
+    if (this.#dots?.node !== node) {
+      const words = new DataView(Uint8Array.from(random(16)).buffer);
+      const prng = new Prng([words.getUint32(0), words.getUint32(4), words.getUint32(8), words.getUint32(12)]);
+      // Members keep the tombstones of writers that they do not know, such as light clients (`reaping.ts`). That makes
+      // a repeat safe for ever, so a member that reaps queues its writes under an unknown name.
+      const writer = this.#device.contact.reapAfterMs === Infinity ? node : (toHex(random(16)) as NodeId);
+      this.#dots = { node, chooser: new OperationDots(writer, prng) };
+    }
+    return this.#dots.chooser;
+  }
+
+  async #queue(row: Row, endsAt: Millis, wasSent: boolean): Promise<BucketPutResult> {
+    const { cache, outbox } = this.#device;
+    const { key, operation } = row;
+    const stored = cache.get(key).siblings.find((sibling) => sibling.operation === operation);
+    if (stored !== undefined && !isSameValue(stored.value, row.write!.value)) throw new OperationReusedError(operation);
+    // A node has this write already. Under a second dot it could return after it was replaced.
+    if (stored === undefined) await within(this.#host, endsAt, outbox.queue(row, wasSent), "the device's disk", true);
+    else if (outbox.find(key, operation) === undefined) outbox.remove(row);
+    const clock = stored === undefined ? row.clock : row.write!.context;
+    const siblings = outbox.over(key, cache.get(key)).siblings.length;
+    return { ...this.#resultOf(key, { clock, siblings, report: this.#unanswered() }), reached: false, local: true };
+  }
+
+  /** Caches a write that a node has stored, and keeps a row for it until it has its quorum. */
+  #acknowledged(key: Key, write: ClientWrite, result: Kept<Acknowledged>, wasSaved = false): BucketPutResult {
+    const { contact, outbox } = this.#device;
+    const { clock, report } = result;
+    const reached = result.reached && report.answered.length >= contact.writersOf(key, write.w);
+    const sent = rowOf(key, write);
+    // The coordinator ignores the chosen dot if it has the operation under another one.
+    const isOwnDot = sent.write !== undefined && descends(clock, sent.clock);
+    // Without its dot, the cached version takes all dots that are new to the writer. The true one is among them.
+    const dots = (isOwnDot ? sent.clock : clock).filter((dot) => !covers(write.context, dot));
+    if (dots.length > 0 && this.#device.isUsable) {
+      const { operation, at, value } = write;
+      const siblings = [{ dots, operation, at, value, checksum: value === null ? 0 : crc32(value) }];
+      this.#device.wrote(key, { clock, siblings }, wasSaved || !reached || outbox.rowsOf(key).length > 0);
+    }
+    if (reached) outbox.settle({ ...sent, clock });
+    else outbox.track(isOwnDot ? { ...sent, isStored: true } : { ...sent, clock, write: undefined, isStored: true });
+    return { ...this.#resultOf(key, result), reached };
+  }
+
+  #resultOf(key: Key, { clock, siblings, report }: Acknowledged) {
+    return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
+  }
+
+  /** The report of a request that no node has answered. */
+  #unanswered(): RequestReport {
+    const counts = { counted: 0, ownersNeeded: 0, ownersAnswered: 0, strictNeeded: 0, strictAnswered: 0, inMemory: 0 };
+    const nodes = { answered: [], silent: [], refused: [], hintedFor: [] };
+    return { coordinator: this.#host.self(), needed: 1, ...counts, ...nodes, elapsedMs: 0 };
+  }
+}
+
+function rowOf(key: Key, { value, context, actor, operation, at, w, pw, dw }: ClientWrite): Row {
+  const row = { key, operation, at, w, pw, dw, isStored: false };
+  if (actor === undefined) return { ...row, clock: context };
+  const clock = update(EMPTY, context, actor, { operation, at, value, checksum: 0 }).set.clock;
+  return { ...row, clock, write: { value, context, actor } };
+}
+
+function unlessAbsence(error: unknown): undefined {
+  if (!isAbsence(error)) throw error;
+  return undefined;
+}

@@ -1,0 +1,159 @@
+/**
+ * Sends the rows of the outbox when nodes answer: several keys at a time, the rows of one key in order. Each open tab
+ * of the browser does this for all rows, so the rows of a closed tab are delivered too. Where Web Locks exist the tabs
+ * take turns. Without them two tabs may send the same row, which is harmless.
+ *
+ * A row that the cluster refuses stays, is reported once, and is tried again every AGAIN_MS_MAX.
+ */
+
+import { OverloadedError } from "../base/errors.ts";
+import { REQUEST_MS, isAbsence } from "../buckets/kept-requests.ts";
+import type { RequestHost } from "../buckets/request-host.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { descends } from "../core/replica/dvvset.ts";
+import type { Device } from "./device.ts";
+import { type Row, recordOf } from "./outbox.ts";
+
+const SOON_MS: Millis = 50;
+const AGAIN_MS: Millis = 1_000;
+const AGAIN_MS_MAX: Millis = 30_000;
+/** A call holds its row no longer than its two attempts take, whatever the wall clock says. */
+export const HELD_MS_MAX: Millis = 5_000;
+/** A stored write of which a quorum has no trace for this long is no longer waited for: its node has not returned. */
+const TRACELESS_MS: Millis = 7 * 86_400_000;
+const KEYS_AT_ONCE = 32;
+
+export interface DeliveryHost extends Pick<RequestHost, "read" | "send" | "now" | "wall" | "after" | "closed"> {
+  inTurnOfTabs(work: () => Promise<void>): Promise<void>;
+  undeliverable(key: Key, error: Error): void;
+}
+
+export class OutboxDelivery {
+  readonly #host: DeliveryHost;
+  readonly #device: Device;
+  readonly #failures = new WeakMap<Row, { readonly againAt: Millis; readonly waitMs: Millis }>();
+  readonly #refused = new WeakSet<Row>();
+  /** The keys to look at in the next pass. Rows that wait for more nodes cost nothing until the status changes. */
+  readonly #keys = new Set<Key>();
+  #reachable = 0;
+  #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
+  #isRunning = false;
+
+  constructor(host: DeliveryHost, device: Device) {
+    this.#host = host;
+    this.#device = device;
+    device.watch((keys) => this.#wake(keys));
+    host.closed.addEventListener("abort", () => this.#timer?.cancel());
+  }
+
+  onStatus(): void {
+    const reachable = this.#device.contact.count();
+    if (reachable === this.#reachable) return;
+    if (reachable > this.#reachable)
+      for (const key of this.#device.outbox.keys())
+        for (const row of this.#device.outbox.rowsOf(key)) this.#failures.delete(row);
+    this.#reachable = reachable;
+    this.#wake(this.#device.outbox.keys());
+  }
+
+  /** Whether the key has a row that no node has, and that a later write must therefore queue behind. */
+  isWaiting(key: Key): boolean {
+    const rows = this.#device.outbox.rowsOf(key);
+    return rows.some((row) => !row.isStored && row.heldUntil === undefined && !this.#refused.has(row));
+  }
+
+  #wake(keys: Iterable<Key>, inMs = SOON_MS): void {
+    for (const key of keys) if (this.#device.outbox.rowsOf(key).length > 0) this.#keys.add(key);
+    const at = this.#host.now() + inMs;
+    if (this.#keys.size === 0 || this.#isRunning || this.#host.closed.aborted) return;
+    if (this.#timer !== undefined && this.#timer.at <= at) return;
+    this.#timer?.cancel();
+    this.#timer = { at, cancel: this.#host.after(inMs, () => void this.#run()) };
+  }
+
+  async #run(): Promise<void> {
+    const { outbox, contact } = this.#device;
+    const reachable = contact.count();
+    const waitOf = (key: Key) => Math.min(...outbox.rowsOf(key).map((row) => this.#waitOf(row, reachable)));
+    const due = [...this.#keys].filter((key) => waitOf(key) <= 0);
+    this.#timer = undefined;
+    this.#isRunning = true;
+    const work = async (): Promise<void> => {
+      for (let key = due.shift(); key !== undefined && !this.#host.closed.aborted; key = due.shift())
+        await this.#deliverKey(key, reachable);
+    };
+    if (due.length > 0)
+      await this.#host.inTurnOfTabs(async () => {
+        await Promise.all(Array.from({ length: KEYS_AT_ONCE }, work));
+        // The tab that is next must know which rows are gone.
+        await this.#device.flush();
+      });
+    this.#isRunning = false;
+    if (contact.count() !== reachable) return this.#wake(outbox.keys());
+    let nextMs = Infinity;
+    for (const key of this.#keys)
+      if (waitOf(key) === Infinity) this.#keys.delete(key);
+      else nextMs = Math.min(nextMs, waitOf(key));
+    this.#wake([], Math.max(SOON_MS, nextMs));
+  }
+
+  /** The time until the row is due; Infinity while too few nodes answer to bring it further. */
+  #waitOf(row: Row, reachable: number): Millis {
+    if (reachable < (row.isStored ? this.#device.contact.writersOf(row.key, row.w) : 1)) return Infinity;
+    const heldMs = (row.heldUntil ?? 0) - this.#host.wall();
+    return Math.max(heldMs > HELD_MS_MAX ? 0 : heldMs, (this.#failures.get(row)?.againAt ?? 0) - this.#host.now());
+  }
+
+  async #deliverKey(key: Key, reachable: number): Promise<void> {
+    const { outbox } = this.#device;
+    for (const row of outbox.rowsOf(key)) {
+      if (!outbox.rowsOf(key).includes(row)) continue;
+      if (this.#waitOf(row, reachable) <= 0) await this.#attempt(row, reachable);
+      if (!row.isStored && outbox.rowsOf(key).includes(row) && !this.#refused.has(row)) return;
+    }
+  }
+
+  async #attempt(row: Row, reachable: number): Promise<void> {
+    let waitMs = Math.min(2 * (this.#failures.get(row)?.waitMs ?? AGAIN_MS / 2), AGAIN_MS_MAX);
+    try {
+      await (row.write === undefined ? this.#confirm(row) : this.#send(row, reachable));
+    } catch (error) {
+      if (!isAbsence(error) && !(error instanceof OverloadedError) && row.write !== undefined) {
+        if (!this.#refused.has(row)) this.#host.undeliverable(row.key, error as Error);
+        this.#refused.add(row);
+        waitMs = AGAIN_MS_MAX;
+      }
+    }
+    this.#failures.set(row, { againAt: this.#host.now() + waitMs, waitMs });
+  }
+
+  async #send(row: Row, reachable: number): Promise<void> {
+    const { outbox, contact } = this.#device;
+    const { key, operation, at, pw, dw } = row;
+    const w = contact.writersOf(key, row.w);
+    const quorum = reachable < w ? { w: 1, pw: 0, dw: 0 } : { w, pw, dw };
+    // Under last-write-wins a late write would replace newer ones. As a sibling, readers order it by its time.
+    const write = { ...row.write!, operation, at, ...quorum, policy: "siblings" } as const;
+    const { report } = await this.#host.send(key, write, { timeoutMs: REQUEST_MS });
+    if (!outbox.rowsOf(key).includes(row)) return;
+    this.#device.wrote(key, recordOf(row), true);
+    if (quorum.w === w && report.answered.length >= w) outbox.remove(row);
+    else if (!row.isStored) outbox.track({ ...row, isStored: true, heldUntil: undefined });
+  }
+
+  /** Has a stored write acknowledged again. Writing it anew could bring back a value that was replaced meanwhile. */
+  async #confirm(row: Row): Promise<void> {
+    const { outbox, contact } = this.#device;
+    const { key, operation, pw, dw } = row;
+    const w = contact.writersOf(key, row.w);
+    const { set } = await this.#host.read(key, { r: w });
+    const own = set.siblings.find((sibling) => sibling.operation === operation);
+    if (own !== undefined) {
+      const write = { value: own.value, context: [], operation, at: own.at, w, pw, dw, siblingsMax: 0 };
+      if ((await this.#host.send(key, { ...write, policy: "siblings" }, {})).report.answered.length < w) return;
+    } else if (!descends(set.clock, row.clock)) {
+      if (this.#host.wall() - row.at < Math.min(contact.reapAfterMs, TRACELESS_MS)) return;
+    }
+    if (outbox.rowsOf(key).includes(row)) outbox.remove(row);
+  }
+}

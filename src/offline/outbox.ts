@@ -1,0 +1,204 @@
+/**
+ * The writes of this browser that have not reached their quorum. There are two kinds of rows:
+ *
+ * - A row with a `write` has the actor of its dot. Every coordinator mints the same version from it, so any tab may
+ *   send it any number of times, and it cannot return after it was replaced (`core/replica/operation-dots.ts`).
+ * - A row without one stands for a write that a node has stored under a dot of its own choice. Hints and repair spread
+ *   that write. The row is never written anew, and only waits for a quorum to confirm it.
+ *
+ * A later write that has seen a row replaces it, so a key that is edited again and again has one row.
+ *
+ * Limits: OUTBOX_ROWS_MAX rows and OUTBOX_BYTES_MAX bytes. Rows that a node has stored give way, the oldest first.
+ */
+
+import { crc32 } from "../base/crc32.ts";
+import { OutboxFullError, StorageError } from "../base/errors.ts";
+import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
+import { type Clock, type DvvSet, EMPTY, descends, sync, update } from "../core/replica/dvvset.ts";
+import type { DeviceEntry } from "../driver/device-disk.ts";
+import { LiveSource } from "../live.ts";
+import type { DeviceWriter } from "./device-writer.ts";
+
+export const OUTBOX_ROWS_MAX = 10_000;
+export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
+const ROW = "outbox/";
+
+/** Stored as it is. */
+export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw"> {
+  readonly key: Key;
+  /** Covers the write and all that it replaces. */
+  readonly clock: Clock;
+  readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
+  /** At least one node has stored the write. */
+  readonly isStored: boolean;
+  /** Until this wall-clock time the call that made the row is at work, and may still withdraw it. */
+  readonly heldUntil?: Millis | undefined;
+}
+
+const records = new WeakMap<Row, DvvSet>();
+
+/** The record that a coordinator mints from the row; empty if the row has no write. */
+export function recordOf(row: Row): DvvSet {
+  if (row.write === undefined) return EMPTY;
+  if (!records.has(row)) {
+    const { value, context, actor } = row.write;
+    const version = { operation: row.operation, at: row.at, value, checksum: value === null ? 0 : crc32(value) };
+    records.set(row, update(EMPTY, context, actor!, version).set);
+  }
+  return records.get(row)!;
+}
+
+/** The start of the names of a key's rows on the device's disk. */
+export const rowsPrefix = (key: Key): string => `${ROW}${key}\0`;
+const nameOf = ({ key, operation }: Row): string => rowsPrefix(key) + operation;
+const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.length ?? 0);
+
+export class Outbox {
+  readonly count = new LiveSource(0, "live");
+  readonly #writer: DeviceWriter;
+  readonly #changed: (keys: readonly Key[]) => void;
+  /** By name, the oldest first. */
+  readonly #rows = new Map<string, Row>();
+  readonly #byKey = new Map<Key, readonly Row[]>();
+  /** Rows that are on their way to the disk, and that already count towards the limits. */
+  readonly #saving = new Set<Row>();
+  #bytes = 0;
+
+  constructor(writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
+    this.#writer = writer;
+    this.#changed = changed;
+  }
+
+  keys(): Iterable<Key> {
+    return this.#byKey.keys();
+  }
+
+  /** The oldest first. */
+  rowsOf(key: Key): readonly Row[] {
+    return this.#byKey.get(key) ?? [];
+  }
+
+  find(key: Key, operation: OperationId): Row | undefined {
+    return this.rowsOf(key).find((row) => row.operation === operation);
+  }
+
+  /** The record as it will be when the rows of its key have arrived. */
+  over(key: Key, set: DvvSet): DvvSet {
+    return this.rowsOf(key).reduce((merged, row) => (row.write ? sync(merged, recordOf(row)) : merged), set);
+  }
+
+  /** Adds a write that no node is known to have. Resolves when it would survive the closing of this tab. */
+  async queue(row: Row, wasSent: boolean): Promise<void> {
+    if (!this.#makeRoom(row)) throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
+    this.#saving.add(row);
+    this.#bytes += bytesOf(row);
+    this.#save(row);
+    try {
+      await this.#writer.flush(true);
+    } catch (error) {
+      throw new StorageError(
+        `No node answers, and this device could not save the write (${String(error)}). ` +
+          `${wasSent ? "It may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
+          "Free disk space or allow this site to store data, then retry.",
+      );
+    } finally {
+      this.#saving.delete(row);
+      this.#bytes -= bytesOf(row);
+    }
+    this.#replace(row.key, this.#replacedBy(row), row);
+  }
+
+  /** Adds or updates a row whose write a node has stored. Nothing is lost if the device cannot save it. */
+  track(row: Row): void {
+    if (!this.#makeRoom(row)) return this.remove(row);
+    this.#save(row, true);
+    this.#replace(row.key, this.#replacedBy(row), row);
+  }
+
+  /** Saves the row of a call that is still at work, in case the tab dies. Returns false if there is no room. */
+  saveAhead(row: Row): boolean {
+    if (this.#rows.size >= OUTBOX_ROWS_MAX || this.#bytes + bytesOf(row) > OUTBOX_BYTES_MAX) return false;
+    this.#save(row);
+    this.#writer.flush().catch(() => undefined);
+    return true;
+  }
+
+  /** A write has reached its quorum. Removes its row, if it has one, and the rows that it replaces. */
+  settle(row: Row): void {
+    if (this.#byKey.has(row.key)) this.#replace(row.key, this.#replacedBy(row));
+  }
+
+  remove(row: Row): void {
+    this.#replace(row.key, [row]);
+  }
+
+  /** Takes rows from the disk or from another tab. With `isAll`, they stand in place of the rows so far. */
+  load(entries: readonly DeviceEntry[], isAll = false): void {
+    const keys = new Set<Key>();
+    const rows = entries.filter(([name]) => name.startsWith(ROW)) as [string, Row | undefined][];
+    const gone = isAll ? [...this.#rows.keys()].map((name) => [name, undefined] as const) : [];
+    for (const [name, row] of [...gone, ...rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))]) {
+      const before = this.#rows.get(name);
+      // What this tab is about to write is newer. And a row that is unchanged stays the object that is being delivered.
+      const isSame = before?.isStored === row?.isStored && before?.heldUntil === row?.heldUntil;
+      if (isSame || this.#writer.isPending(name)) continue;
+      if (before !== undefined) this.#drop(before);
+      if (row !== undefined) this.#add(row);
+      const key = (row ?? before)?.key;
+      if (key !== undefined) keys.add(key);
+    }
+    this.count.set(this.#rows.size);
+    if (keys.size > 0) this.#changed([...keys]);
+  }
+
+  #replacedBy({ key, clock, operation }: Row): Row[] {
+    // Of the writes that nodes have stored under their own dots, only the last one of a key is waited for.
+    return this.rowsOf(key).filter((old) => !old.write || old.operation === operation || descends(clock, old.clock));
+  }
+
+  #replace(key: Key, old: readonly Row[], row?: Row): void {
+    for (const each of old) {
+      this.#drop(each);
+      if (each.operation !== row?.operation) this.#writer.set(nameOf(each), { isAnnounced: true });
+    }
+    if (row !== undefined) this.#add(row);
+    this.count.set(this.#rows.size);
+    this.#changed([key]);
+  }
+
+  #makeRoom(row: Row): boolean {
+    const fits = (): boolean => {
+      const replaced = this.#replacedBy(row);
+      const bytes = replaced.reduce((sum, old) => sum - bytesOf(old), this.#bytes + bytesOf(row));
+      return this.#rows.size + this.#saving.size - replaced.length < OUTBOX_ROWS_MAX && bytes <= OUTBOX_BYTES_MAX;
+    };
+    if (fits()) return true;
+    for (const old of this.#rows.values()) {
+      if (!old.isStored) continue;
+      this.remove(old);
+      if (fits()) return true;
+    }
+    return false;
+  }
+
+  #save(row: Row, isOptional = false): void {
+    this.#writer.set(nameOf(row), { value: () => row, isAnnounced: true, isOptional });
+  }
+
+  #add(row: Row): void {
+    this.#rows.set(nameOf(row), row);
+    this.#byKey.set(row.key, [...this.rowsOf(row.key), row]);
+    this.#bytes += bytesOf(row);
+  }
+
+  #drop(named: Row): void {
+    const row = this.#rows.get(nameOf(named));
+    if (row === undefined) return;
+    const others = this.rowsOf(row.key).filter((other) => other !== row);
+    if (others.length === 0) this.#byKey.delete(row.key);
+    else this.#byKey.set(row.key, others);
+    this.#rows.delete(nameOf(row));
+    this.#bytes -= bytesOf(row);
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * The records that pages of this browser have read, followed or written. The cache is no replica: no node ever gets a
+ * record from it, so it counts in no quorum and cannot bring a deleted value back into the cluster.
+ *
+ * Limits: CACHE_RECORDS_MAX records and CACHE_BYTES_MAX bytes; the least recently used record goes first. Each tab
+ * enforces them for the records that it knows, and for all records when it opens.
+ */
+
+import { MalformedMessageError } from "../base/errors.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { type DvvSet, EMPTY, equal, sync } from "../core/replica/dvvset.ts";
+import type { DeviceEntry } from "../driver/device-disk.ts";
+import { decodeRecord, encodeRecord } from "../wire/record.ts";
+import type { DeviceWriter } from "./device-writer.ts";
+
+export const CACHE_RECORDS_MAX = 10_000;
+export const CACHE_BYTES_MAX = 16 * 2 ** 20;
+const CACHED = "cache/";
+/** A record that is used without changing is written again this rarely, to keep its place after a reload. */
+const USED_AGAIN_MS: Millis = 86_400_000;
+
+/** The name of a record on the device's disk. Its ending keeps longer keys out of a read by prefix. */
+export const cachedName = (key: Key): string => `${CACHED}${key}\0`;
+
+interface Cached {
+  readonly set: DvvSet;
+  readonly bytes: number;
+  readonly usedAt: Millis;
+  /** The value of `RecordCache.tick` when nodes last confirmed the record; 0 if they have not in this opening. */
+  readonly tick: number;
+}
+
+interface Saved {
+  readonly record: Uint8Array;
+  readonly usedAt: Millis;
+}
+
+export class RecordCache {
+  /** Counts confirmations, so that a reader can tell which records are newer than its question. */
+  tick = 0;
+  readonly #writer: DeviceWriter;
+  readonly #wall: () => Millis;
+  /** The least recently used first. */
+  readonly #records = new Map<Key, Cached>();
+  #bytes = 0;
+
+  constructor(writer: DeviceWriter, wall: () => Millis) {
+    this.#writer = writer;
+    this.#wall = wall;
+  }
+
+  keys(): Iterable<Key> {
+    return this.#records.keys();
+  }
+
+  get(key: Key): DvvSet {
+    return this.#records.get(key)?.set ?? EMPTY;
+  }
+
+  isConfirmedSince(key: Key, tick: number): boolean {
+    return (this.#records.get(key)?.tick ?? 0) > tick;
+  }
+
+  /** Replaces the record. An empty one removes it. */
+  set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false } = {}): void {
+    const before = this.#records.get(key);
+    if (set.siblings.length === 0) return this.#remove(key);
+    const wall = this.#wall();
+    const isSaved = before !== undefined && equal(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
+    const usedAt = isSaved ? before.usedAt : wall;
+    if (!isSaved || isAnnounced) {
+      const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt });
+      this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true });
+    }
+    this.#keep(key, set, usedAt, isConfirmed ? ++this.tick : (before?.tick ?? 0));
+  }
+
+  /** Merges records from the disk or from another tab. Returns the keys that have changed. */
+  load(entries: readonly DeviceEntry[], isConfirmed = false): Key[] {
+    const saved = entries.filter(([name, value]) => name.startsWith(CACHED) && value !== undefined);
+    const changed: Key[] = [];
+    for (const [name, { record, usedAt }] of (saved as [string, Saved][]).sort((a, b) => a[1].usedAt - b[1].usedAt)) {
+      const key = name.slice(CACHED.length, -1) as Key;
+      const before = this.#records.get(key);
+      // This tab is about to delete the record.
+      if (before === undefined && this.#writer.isPending(name)) continue;
+      try {
+        const set = sync(this.get(key), decodeRecord(record).set);
+        if (!equal(set, this.get(key))) changed.push(key);
+        this.#keep(key, set, usedAt, isConfirmed ? ++this.tick : (before?.tick ?? 0));
+      } catch (error) {
+        if (!(error instanceof MalformedMessageError)) throw error;
+        this.#writer.set(name, {});
+      }
+    }
+    return changed;
+  }
+
+  /** Deletes all records from the disk. With `isKeptInMemory`, this page goes on showing them. */
+  clear(isKeptInMemory = false): void {
+    for (const key of [...this.#records.keys()])
+      if (isKeptInMemory) this.#writer.set(cachedName(key), {});
+      else this.#remove(key);
+  }
+
+  #keep(key: Key, set: DvvSet, usedAt: Millis, tick: number): void {
+    const bytes = set.siblings.reduce(
+      (sum, { value }) => sum + (value?.length ?? 0),
+      key.length + 32 * set.clock.length,
+    );
+    this.#bytes += bytes - (this.#records.get(key)?.bytes ?? 0);
+    this.#records.delete(key);
+    this.#records.set(key, { set, bytes, usedAt, tick });
+    while (this.#records.size > CACHE_RECORDS_MAX || this.#bytes > CACHE_BYTES_MAX)
+      this.#remove(this.#records.keys().next().value!);
+  }
+
+  #remove(key: Key): void {
+    const cached = this.#records.get(key);
+    if (cached === undefined) return;
+    this.#bytes -= cached.bytes;
+    this.#records.delete(key);
+    this.#writer.set(cachedName(key), {});
+  }
+}
