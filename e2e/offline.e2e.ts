@@ -1,4 +1,4 @@
-/** What a page shows stays usable offline: a sixth member, and a light client on plain http, each in its own profile. */
+/** What a page shows stays usable offline: a sixth member, and a light client on plain http, in own profiles. */
 
 import { type Browser, chromium, expect, test } from "@playwright/test";
 import { briefLaunch } from "./browser.ts";

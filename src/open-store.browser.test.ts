@@ -170,7 +170,9 @@ describe("the database of a build without a journal", () => {
     return store;
   };
   const versions = async () =>
-    (await indexedDB.databases()).flatMap(({ name, version }) => (name?.endsWith(`${options.cluster}/0`) ? [version] : []));
+    (await indexedDB.databases()).flatMap(({ name, version }) =>
+      name?.endsWith(`${options.cluster}/0`) ? [version] : [],
+    );
 
   test("keeps its schema under writesProtocol, and loses nothing by the upgrade or the option's return", async () => {
     const steps = [

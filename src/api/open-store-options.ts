@@ -86,8 +86,8 @@ export interface OpenStoreOptions {
    * one of them for changes every 10 seconds, and sends each request to an owner of the key. Use it for tabs that come
    * and go, or for many readers.
    *
-   * A light client needs the secret like any node and cannot found a cluster. It stores nothing unless you pass `cache`.
-   * `capacity`, `zone` and `durability` have no effect. False by default.
+   * A light client needs the secret like any node and cannot found a cluster. It stores nothing unless you pass
+   * `cache`. `capacity`, `zone` and `durability` have no effect. False by default.
    */
   readonly light?: boolean;
   /**

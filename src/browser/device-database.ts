@@ -94,7 +94,7 @@ export class DeviceDatabase implements DeviceDisk {
   }
 }
 
-/** Deletes the cache and the outbox. Open tabs give the database up; a frozen tab delays the deletion, not this call. */
+/** Deletes the cache and the outbox. Open tabs give the database up; a frozen tab only delays the deletion. */
 export function forgetDevice(cluster: string): Promise<void> {
   return new Promise((resolve, reject) => {
     deleteDB(nameOf(cluster), { blocked: () => resolve() }).then(resolve, reject);

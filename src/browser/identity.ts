@@ -366,8 +366,8 @@ export async function knownClusters(options: IdentityHost = {}): Promise<string[
 
 /**
  * Deletes this browser's data of a cluster. Slots that a tab is using are kept and returned in `held`. If there are
- * none, the cache and the outbox go too, with the writes that `unspread` still counts. The data of other browsers is not
- * touched. Rejects with an `InsecureContextError` if the browser lacks what a node needs.
+ * none, the cache and the outbox go too, with the writes that `unspread` still counts. The data of other browsers is
+ * not touched. Rejects with an `InsecureContextError` if the browser lacks what a node needs.
  *
  * ```ts
  * const { held } = await forgetCluster("my-app");

@@ -29,7 +29,7 @@ export function endOf(host: Pick<RequestHost, "now">, options: SendOptions, defa
   return options.endsAt ?? host.now() + (options.timeoutMs ?? defaultMs);
 }
 
-/** Whether a request has failed only because nodes are away. A full disk is a refusal, and the caller must hear of it. */
+/** Whether a request has failed only because nodes are away. A full disk is a refusal, which callers must hear. */
 export function isAbsence(error: unknown): boolean {
   return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
 }

@@ -31,6 +31,10 @@ export class ClusterContact {
     return this.#host.parts().reapAfterMs ?? Infinity;
   }
 
+  get isRefused(): boolean {
+    return this.#host.isRefused();
+  }
+
   /** No node would get a request, not even this one. */
   get isCutOff(): boolean {
     return this.view === undefined || (this.isLight && !this.reaches(1));

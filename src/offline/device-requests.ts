@@ -49,12 +49,12 @@ export class DeviceRequests {
     const [host, device, key] = [this.#host, this.#device, clientKey(address)];
     const options = { ...given, endsAt: endOf(host, given) };
     const since = device.cache.tick;
+    if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
     if (!device.serves(key, options)) {
       const got = await keptGet(host, key, options);
       device.over(key, got.set, got.reached ? since : undefined);
       return { ...host.resultOf(key, got), reached: got.reached };
     }
-    if (device.contact.isCutOff) await this.#firstLink(options);
     const isWorthWaiting = () => needsValue && !device.knows(key);
     for (;;) {
       const asking = device.contact.isCutOff ? undefined : keptGet(host, key, options, !isWorthWaiting());

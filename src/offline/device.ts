@@ -57,11 +57,12 @@ export class Device {
   }
 
   /**
-   * Whether the device can answer in place of the nodes. It cannot before it has met the cluster once, so that a wrong
-   * invite ends in an error and not in an empty page.
+   * Whether the device can answer in place of the nodes. It cannot before it has met the cluster once, or while the
+   * members refuse its node, so that a wrong invite ends in an error and not in an empty page.
    */
   get isUsable(): boolean {
-    return this.#disk !== undefined && (this.#strictBuckets !== undefined || this.contact.view !== undefined);
+    if (this.#disk === undefined) return false;
+    return this.contact.view !== undefined || (this.#strictBuckets !== undefined && !this.contact.isRefused);
   }
 
   /** How much longer it is worth waiting for a link. With nothing to show, a wrong "not found" is the greater harm. */
