@@ -63,7 +63,7 @@ export class Playback {
     if (kind === "table-message") return this.#wait?.hopMs ?? TABLE_HOP_MS;
     const viewer = this.#viewer;
     const isOfKey = key === viewer.key || (request !== undefined && request === viewer.request);
-    if (!isOfKey && kind !== "gossip-news" && kind !== "transfer-page") return 0;
+    if (!isOfKey && kind !== "gossip-news" && kind !== "gossip-entry" && kind !== "transfer-page") return 0;
     return this.#wait?.hopMs ?? (isOfKey ? KEY_HOP_MS : NEWS_HOP_MS);
   }
 

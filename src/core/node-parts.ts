@@ -55,6 +55,7 @@ import { StatisticsRecorder } from "./statistics/statistics-recorder.ts";
 import type { SavedTables } from "./tables/tables.ts";
 import { ReapWatch } from "./tombstones/reap-watch.ts";
 import type { Reaping } from "./tombstones/reaping.ts";
+import { EmptyPartitions } from "./transfer/empty-partitions.ts";
 import { PartitionRelease } from "./transfer/partition-release.ts";
 import { PartitionSizes } from "./transfer/partition-sizes.ts";
 import { ReadActivation } from "./transfer/read-activation.ts";
@@ -63,8 +64,6 @@ import { Transfer } from "./transfer/transfer.ts";
 
 /** After this time without buffered writes, the node records on its disk that there are none. */
 const BUFFER_ENDED_AFTER_MS = 10_000;
-/** The least time between two greetings of a peer whose ring differs. */
-const GREET_AGAIN_MS = 250;
 
 export interface NodeOptions {
   readonly id: NodeId;
@@ -139,8 +138,6 @@ export class NodeParts {
   readonly admission: Admission;
   readonly slowPeers: SlowPeers;
   readonly requests: ClientRequests;
-  /** When each peer with another ring was last greeted. */
-  readonly greetedAt = new Map<NodeId, Millis>();
   readonly sender: PeerSender;
   readonly eligibility: Eligibility;
 
@@ -277,7 +274,14 @@ export class NodeParts {
       },
     });
     this.transferServer = new TransferServer(env);
-    this.transfer = new Transfer(env, this.forest, this.replica, this.exchange, this.membership);
+    this.transfer = new Transfer(
+      env,
+      this.forest,
+      this.replica,
+      this.exchange,
+      this.membership,
+      new EmptyPartitions(env),
+    );
     this.activation = new ReadActivation(env, this.forest, this.exchange, this.membership);
     this.merge = new ClusterMerge(env, this.forest, this.exchange, {
       resume: (request, what, plan, timeoutMs) => {
@@ -375,7 +379,7 @@ export class NodeParts {
   }
 
   #peerDown(peer: NodeId): void {
-    this.greetedAt.delete(peer);
+    this.gossip.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);
     this.forwarding.onPeerDown(peer);
@@ -432,15 +436,6 @@ export class NodeParts {
     return [...new Set([...this.#seeds, ...tokenless])].filter(
       (node) => node !== this.#env.self && this.detector.reachable(node),
     );
-  }
-
-  /** Gossips with a peer whose ring differs. */
-  greet(peer: NodeId): void {
-    const last = this.greetedAt.get(peer);
-    if (last !== undefined && this.#env.now - last < GREET_AGAIN_MS) return;
-    this.greetedAt.set(peer, this.#env.now);
-    this.#env.note({ what: "rings-differ", peer });
-    this.gossip.greet(peer);
   }
 
   /** Counts a request that this node serves from its replica. */

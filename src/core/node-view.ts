@@ -136,7 +136,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
       limited: parts.limits.size,
       watched: parts.slowPeers.size,
       metaStores: parts.membership.size,
-      greeted: parts.greetedAt.size,
+      greeted: parts.gossip.size,
     },
   };
 }
@@ -148,7 +148,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
 export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
   return {
     callers: parts.requests.memory,
-    greetedAt: parts.greetedAt,
+    gossip: parts.gossip.memory,
     hints: parts.hints.memory,
     hedging: parts.hedging.memory,
     membership: parts.membership.memory,

@@ -348,6 +348,7 @@ export class MemberNode {
       this.#parts.gossip.onTimer();
       this.#parts.load.onRound();
     },
+    "gossip-next": () => this.#parts.gossip.onNextTimer(),
     "gossip-soon": () => this.#parts.gossip.onSoonTimer(),
     detector: () => this.#parts.detector.onTimer(),
     transfer: () => this.#parts.transfer.onTimer(),
@@ -536,7 +537,7 @@ export class MemberNode {
       message.kind !== "gossip-digest" &&
       message.ring !== this.#parts.membership.ring?.digest &&
       !this.#parts.detector.isLight(from);
-    if (ringsDiffer) this.#parts.greet(from);
+    if (ringsDiffer) this.#parts.gossip.onDiffering(from, message.ring);
     if (this.#parts.limits.admits(from, message)) {
       dispatch(this.#onPassed, message, from);
       return;
@@ -554,6 +555,7 @@ export class MemberNode {
     "gossip-digest": (message, from) => this.#parts.gossip.onDigest(from, message),
     "gossip-versions": (message, from) => this.#parts.gossip.onVersions(from, message),
     "gossip-news": (message, from) => this.#parts.gossip.onNews(from, message),
+    "gossip-entry": (message, from) => this.#parts.gossip.onEntry(from, message),
     "load-news": (message) => this.#parts.load.onNews(message),
     "light-hello": (_, from) => this.#parts.detector.onLightHello(from),
     "view-request": (message, from) =>
@@ -605,7 +607,7 @@ export class MemberNode {
       const closed = new Set([...this.#parts.membership.unopened.keys(), ...this.#parts.merge.apart()]);
       const unopened = [...closed].sort((a, b) => a - b);
       this.#parts.sender.send(from, { kind: "known-reply", request, known, unopened }, "background");
-      if (!known) this.#parts.greet(from);
+      if (!known) this.#parts.gossip.onUnknown(from, { incarnation, version });
     },
     "known-reply": (message, from) => {
       this.#parts.activation.onReply(from, message);
@@ -613,7 +615,10 @@ export class MemberNode {
       this.#parts.departure.onReply(from, message);
     },
     "tree-request": (message, from) => this.#parts.treeServer.onTreeRequest(from, message),
-    "tree-reply": (message, from) => this.#parts.exchange.onTreeReply(from, message),
+    "tree-reply": (message, from) => {
+      this.#parts.exchange.onTreeReply(from, message);
+      this.#parts.transfer.onTreeReply(from, message);
+    },
     "leaf-request": (message, from) => this.#parts.treeServer.onLeafRequest(from, message),
     "leaf-reply": (message, from) => this.#parts.exchange.onLeafReply(from, message),
     "fetch-request": (message, from) => this.#parts.treeServer.onFetchRequest(from, message),

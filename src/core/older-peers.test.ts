@@ -178,7 +178,8 @@ describe("buckets", () => {
     const membership: Pick<LocalMembership, "learn"> = {
       learn: (_view, _members, _claims, buckets) => learned.push(buckets),
     };
-    const gossip = new Gossip(env, membership, { up: () => [] }, { seeds: () => [] });
+    const unused = { learnInMemory: () => undefined, storeNow: () => undefined };
+    const gossip = new Gossip(env, { ...membership, ...unused }, { up: () => [] }, { seeds: () => [] });
     const { parameters } = viewOf(SHAPE);
     const empty = { members: [], claims: undefined, wanted: [], wantsClaims: false, wantsBuckets: false } as const;
     const buckets = [entry("carts", C), entry("sessions", B)];

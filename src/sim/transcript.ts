@@ -151,6 +151,7 @@ const messages: Formats<Message, "kind", string | undefined> = {
     `#${sequence} ${names.node(target)} ${alive ? "alive" : "silent"}`,
   "gossip-digest": ({ ring }) => `${ring ?? "none"}`,
   "gossip-versions": ({ members }) => `members=${members.length}`,
+  "gossip-entry": ({ known }) => `members=${known.members.length}`,
   "load-news": ({ entries }, names) => `${entries.map(({ node, level }) => `${names.node(node)}=${level}`).join(" ")}`,
   "gossip-news": (news) =>
     `${formatNews(news)}${optional("buckets=", news.buckets?.length)} wanted=${news.wanted.length}`,

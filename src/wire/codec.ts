@@ -58,6 +58,7 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "gossip-digest": { id: 5, body: membership.gossipDigest },
   "gossip-versions": { id: 6, body: membership.gossipVersions },
   "gossip-news": { id: 7, body: membership.gossipNews },
+  "gossip-entry": { id: 70, body: membership.gossipEntry },
   "load-news": { id: 44, body: membership.loadNews },
   "light-hello": { id: 40, body: membership.lightHello },
   "view-request": { id: 41, body: membership.viewRequest },

@@ -4,6 +4,7 @@ import { LOAD_LEVEL_MAX, SLOW_NAMED_MAX } from "../core/load/load.ts";
 import { MEMBERS_MAX } from "../core/protocol/identifiers.ts";
 import type {
   GossipDigest,
+  GossipEntry,
   GossipNews,
   GossipVersions,
   LightHello,
@@ -103,6 +104,11 @@ export const gossipNews = message<GossipNews>("gossip-news", {
   wanted: sortedNodeIds("wanted nodes"),
   wantsClaims: boolean("whether claims are wanted"),
   wantsBuckets: boolean("whether buckets are wanted"),
+});
+export const gossipEntry = message<GossipEntry>("gossip-entry", {
+  parameters: clusterParameters,
+  members,
+  known: struct(versions),
 });
 
 export const loadNews = message<LoadNews>("load-news", {

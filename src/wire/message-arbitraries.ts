@@ -327,6 +327,9 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
   "probe-reply": record({ sequence: uint, target: nodeId, alive: fc.boolean() }),
   "gossip-digest": record({ ring: maybe(uint32) }),
   "gossip-versions": versions,
+  "gossip-entry": parameters.chain((fixed) =>
+    record({ parameters: fc.constant(fixed), members: members(fixed), known: versions }),
+  ),
   "load-news": record({
     entries: sortedBy(
       ({ node }) => node,

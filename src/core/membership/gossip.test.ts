@@ -11,8 +11,8 @@ import { defaultConfig, parametersFrom } from "../protocol/config.ts";
 import type { Note } from "../protocol/effect.ts";
 import { Gossip } from "./gossip.ts";
 import type { LocalMembership } from "./local-membership.ts";
-import { type Member, type View, mergeView } from "./membership.ts";
-import type { Message } from "../protocol/message.ts";
+import { type Member, type View, memberOf, mergeView } from "./membership.ts";
+import type { GossipEntry, Message } from "../protocol/message.ts";
 import { Ring } from "../ring/ring.ts";
 import { StubEnvironment, bucketProperties, memberEntry, nodeNamed as id } from "../testing/stub-environment.ts";
 
@@ -29,6 +29,8 @@ const view = (members: readonly Member[], owner: number): View => ({
   claims: Array.from({ length: 8 }, (_, p) => ({ owner: id(owner), version: 1 + ((p + owner) % 3) })),
   buckets: [],
 });
+
+const deaf = { learn: () => undefined, learnInMemory: () => undefined, storeNow: () => undefined };
 
 class Talk {
   readonly views: (View | undefined)[];
@@ -54,14 +56,13 @@ class Talk {
 
   #node(n: number, env: StubEnvironment): Gossip {
     const { views } = this;
-    const membership: Pick<LocalMembership, "learn"> = {
-      learn: (whole, members, claims, buckets) => {
-        const own = views[n];
-        const view = own === undefined ? whole : mergeView(own, members, claims, buckets);
-        views[n] = view;
-        env.ring = view === undefined ? undefined : new Ring(view);
-      },
+    const learn: LocalMembership["learn"] = (whole, members, claims, buckets) => {
+      const own = views[n];
+      const view = own === undefined ? whole : mergeView(own, members, claims, buckets);
+      views[n] = view;
+      env.ring = view === undefined ? undefined : new Ring(view);
     };
+    const membership = { ...deaf, learn };
     const detector = { up: () => this.peersOf(n).map(id) };
     return new Gossip(env, membership, detector, { seeds: () => this.seedsOf(n).map(id) });
   }
@@ -264,10 +265,77 @@ test("with many links, a new one starts a round only if the peer is unknown or d
   const greeted = (links: number) => {
     const env = new StubEnvironment(id(1), view([member(1, 1), member(2, 1), removed], 1));
     const up = () => Array.from({ length: links }, (_, n) => id(n + 2));
-    const gossip = new Gossip(env, { learn: () => undefined }, { up }, { seeds: () => [] });
+    const gossip = new Gossip(env, deaf, { up }, { seeds: () => [] });
     for (const n of [2, 3, 4]) gossip.onPeerUp(id(n));
     return env.takeSent().map(({ to }) => to);
   };
   expect(greeted(16)).toEqual([2, 3, 4].map(id));
   expect(greeted(17)).toEqual([3, 4].map(id));
+});
+
+describe("a change of a member's own entry", () => {
+  const before = view([member(1, 1), member(2, 1), member(3, 1)], 1);
+  const changed = (n: number, change: Partial<Member> = {}, of = before): View =>
+    mergeView(of, [{ ...memberOf(of, id(n))!, version: 2, ...change }], undefined);
+
+  /** Node `n` at rest with this view. `learned` says how each entry that it merged was stored. */
+  function atRest(n: number, own = before) {
+    const env = new StubEnvironment(id(n), own);
+    const learned: string[] = [];
+    const membership = { ...deaf, learn: () => learned.push("now"), learnInMemory: () => learned.push("later") };
+    const up = () => [1, 2, 3].filter((m) => m !== n).map(id);
+    const gossip = new Gossip(env, membership, { up }, { seeds: () => [] });
+    const burst = (next: View) => {
+      env.ring = new Ring(next);
+      gossip.onChange();
+      gossip.onSoonTimer();
+      return env.takeSent().map(({ message }) => message);
+    };
+    burst(own);
+    return { env, gossip, learned, burst };
+  }
+  const kinds = (messages: readonly Message[]) => messages.map(({ kind }) => kind);
+
+  test("costs one message to each peer, and a peer that is linked to the member does not pass it on", () => {
+    expect(kinds(atRest(1).burst(changed(1)))).toEqual(["gossip-entry", "gossip-entry"]);
+    expect(atRest(2).burst(changed(1))).toEqual([]);
+  });
+
+  test("is passed on by a node without a link to the member, and so is a restart", () => {
+    const apart = atRest(2);
+    apart.env.down.add(id(1));
+    expect(kinds(apart.burst(changed(1)))).toContain("gossip-digest");
+    expect(kinds(atRest(2).burst(changed(1, { incarnation: 9 })))).toContain("gossip-digest");
+  });
+
+  test("is stored at once only if the member holds more than before", () => {
+    const some = mergeView(before, [{ ...member(1, 1), incarnation: 2, holders: Uint8Array.of(0b011) }], undefined);
+    const stored = [0b001, 0b110].flatMap((bits) => {
+      const [entry] = atRest(1, some).burst(changed(1, { holders: Uint8Array.of(bits) }, some));
+      const peer = atRest(2, some);
+      peer.gossip.onEntry(id(1), entry as GossipEntry);
+      return peer.learned;
+    });
+    expect(stored).toEqual(["later", "now"]);
+  });
+
+  test("starts a round, and is not merged, at a peer that lacks another part of the sender's view", () => {
+    const [entry] = atRest(1, changed(3)).burst(changed(1, {}, changed(3)));
+    const peer = atRest(2);
+    peer.gossip.onEntry(id(1), entry as GossipEntry);
+    expect(peer.learned).toEqual([]);
+    expect(peer.env.takeSent()).toMatchObject([{ to: id(1), message: { kind: "gossip-versions" } }]);
+  });
+
+  test("makes peers with another ring take turns, and those whose ring has arrived meanwhile get no round", () => {
+    const { env, gossip } = atRest(1);
+    const theirs = new Ring(changed(2));
+    for (const n of [2, 3]) gossip.onDiffering(id(n), theirs.digest);
+    gossip.onDiffering(id(4), theirs.digest + 1);
+    expect(env.takeSent().map(({ to }) => to)).toEqual([id(2)]);
+    env.ring = theirs;
+    expect(env.pass(50)).toContain("gossip-next");
+    gossip.onNextTimer();
+    expect(env.takeSent().map(({ to }) => to)).toEqual([id(4)]);
+  });
 });

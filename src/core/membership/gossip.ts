@@ -7,17 +7,21 @@
  *   news       the entries that are newer here, and the names of those wanted in return
  *   news       the wanted entries
  *
+ * Most changes of a view are members that begin or cease to hold partitions. Such a member sends its entry to each of
+ * its peers in one message, and they need not pass it on. After any other change a node starts a few rounds at once.
+ *
  * Any message may be lost, doubled or late: merging allows for it, and the next round starts again. Limits: MEMBERS_MAX
- * and BUCKETS_MAX entries; one round each `gossipMs`, and one burst each EAGER_MS after changes.
+ * and BUCKETS_MAX entries; one round each `gossipMs`; one burst each EAGER_MS after changes; one round each EAGER_MS
+ * with peers whose messages show another ring.
  */
 
 import { type BucketEntry, MERGE_MARK, mergeBuckets, nextMergeMark } from "./buckets.ts";
 import { parametersDifference } from "../protocol/config.ts";
 import type { FailureDetector } from "./failure-detector.ts";
-import type { NodeId } from "../protocol/identifiers.ts";
+import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
-import type { GossipDigest, GossipNews, GossipVersions } from "../protocol/message.ts";
-import { memberOf, newer, newest, stays } from "./membership.ts";
+import type { GossipDigest, GossipEntry, GossipNews, GossipVersions } from "../protocol/message.ts";
+import { type EntryVersion, type Member, type View, memberOf, newer, newest, stays } from "./membership.ts";
 import { newsFor, versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
@@ -29,13 +33,15 @@ const EAGER_MS = 50;
 const SEED_CHANCE = 0.1;
 /** Beyond this many links, a new one to a known member starts no round; see `onPeerUp`. */
 const GREETED_MAX = 16;
+/** The least time between two rounds with the same peer because its ring differs. */
+const GREET_AGAIN_MS = 250;
 
 export interface GossipActions {
   /** Seeds that can be reached now. */
   seeds(): readonly NodeId[];
 }
 
-type Membership = Pick<LocalMembership, "learn">;
+type Membership = Pick<LocalMembership, "learn" | "learnInMemory" | "storeNow">;
 type Detector = Pick<FailureDetector, "up">;
 
 export class Gossip {
@@ -43,12 +49,27 @@ export class Gossip {
   readonly #membership: Membership;
   readonly #detector: Detector;
   readonly #node: GossipActions;
+  /** The view at the last `onChange`. */
+  #view: View | undefined;
+  /** What the next burst has to do: send this node's entry to all peers, and start rounds with a few. */
+  readonly #due = { entry: false, rounds: false };
+  /** Peers that wait for a round, with the digest that their last message had. */
+  readonly #differing = new Map<NodeId, RingDigest | undefined>();
+  readonly #greetedAt = new Map<NodeId, Millis>();
 
   constructor(env: Environment, membership: Membership, detector: Detector, actions: GossipActions) {
     this.#env = env;
     this.#membership = membership;
     this.#detector = detector;
     this.#node = actions;
+  }
+
+  get size(): number {
+    return this.#greetedAt.size + this.#differing.size;
+  }
+
+  get memory(): unknown {
+    return [this.#due, this.#differing, this.#greetedAt];
   }
 
   onTimer(): void {
@@ -66,13 +87,102 @@ export class Gossip {
       this.greet(other);
   }
 
-  /** The view has changed here: a few peers hear of it soon. */
+  /** The view may have changed here: peers hear of it soon, unless the author of the change tells them itself. */
   onChange(): void {
-    if (!this.#env.timers.has("gossip-soon")) this.#env.timers.set("gossip-soon", this.#env.now + EAGER_MS);
+    const { ring, self, timers, now } = this.#env;
+    const before = this.#view;
+    if (ring === undefined || ring.view === before) return;
+    const view = (this.#view = ring.view);
+    const due = this.#due;
+    due.rounds ||= view.claims !== before?.claims || view.buckets !== before.buckets;
+    for (const member of view.members) {
+      const old = before && memberOf(before, member.node);
+      if (old === member) continue;
+      if (!isUpdate(old, member)) due.rounds = true;
+      else if (member.node === self) due.entry = true;
+      else due.rounds ||= !this.#env.reachable(member.node) || !this.#env.reads(member.node, "gossip-entry");
+    }
+    if ((due.entry || due.rounds) && !timers.has("gossip-soon")) timers.set("gossip-soon", now + EAGER_MS);
   }
 
   onSoonTimer(): void {
-    for (const peer of this.#env.random.shuffled(this.#detector.up()).slice(0, EAGER_PEERS)) this.greet(peer);
+    const { entry, rounds } = this.#due;
+    this.#due.entry = this.#due.rounds = false;
+    const peers = this.#detector.up();
+    const untold = entry ? this.#sendEntry(peers) : peers;
+    if (entry || rounds) for (const peer of this.#env.random.shuffled(untold).slice(0, EAGER_PEERS)) this.greet(peer);
+  }
+
+  /** Returns the peers whose builds do not read the message. */
+  #sendEntry(peers: readonly NodeId[]): NodeId[] {
+    const { view } = this.#env.ring!;
+    const members = view.members.filter(({ node }) => node === this.#env.self);
+    const entry = { kind: "gossip-entry", parameters: view.parameters, members, known: versionsOf(view) } as const;
+    const older: NodeId[] = [];
+    for (const peer of peers)
+      if (this.#env.reads(peer, "gossip-entry")) this.#env.send(peer, entry, "foreground");
+      else older.push(peer);
+    return older;
+  }
+
+  /**
+   * The entry is merged only if this node has all the rest of the sender's view. A former owner says that it no longer
+   * holds a partition because the new owners do, and a view with only the first fact would have too few holders.
+   */
+  onEntry(from: NodeId, { parameters, members, known }: GossipEntry): void {
+    const view = this.#env.ring?.view;
+    const old = view && memberOf(view, from);
+    const member = members.find(({ node }) => node === from);
+    if (view === undefined || old === undefined || member === undefined) return this.#sendVersions(from);
+    const { claims, buckets } = versionsOf(view);
+    const hasRest =
+      parametersDifference(view.parameters, parameters) === undefined &&
+      known.claims === claims &&
+      known.buckets === buckets &&
+      known.members.every((entry) => {
+        const here = memberOf(view, entry.node);
+        return here !== undefined && (entry.node === from || !newer(entry, here));
+      });
+    // A new holder serves reads only when its peers have stored its entry (`read-activation.ts`).
+    const holdsMore = member.holders.some((bits, i) => (bits & ~old.holders[i]!) !== 0);
+    if (!hasRest) this.#sendVersions(from);
+    else if (holdsMore || !isUpdate(old, member)) this.#membership.learn(undefined, [member], undefined, []);
+    else this.#membership.learnInMemory(member);
+  }
+
+  /**
+   * A message of the peer shows another ring. Under load that is true of many peers at once, and the first round
+   * usually brings what all of them know. So they take turns.
+   */
+  onDiffering(peer: NodeId, digest: RingDigest | undefined): void {
+    if (this.#env.now - (this.#greetedAt.get(peer) ?? -Infinity) < GREET_AGAIN_MS) return;
+    this.#differing.set(peer, digest);
+    if (!this.#env.timers.has("gossip-next")) this.onNextTimer();
+  }
+
+  /** The peer waits until this node has stored this version of its entry. It may only need more time for that. */
+  onUnknown(peer: NodeId, version: EntryVersion): void {
+    const known = this.#env.ring && memberOf(this.#env.ring.view, peer);
+    if (known === undefined || newer(version, known)) this.onDiffering(peer, undefined);
+    else this.#membership.storeNow();
+  }
+
+  onNextTimer(): void {
+    const { now, ring, timers } = this.#env;
+    for (const [peer, digest] of this.#differing) {
+      this.#differing.delete(peer);
+      if (digest !== undefined && digest === ring?.digest) continue;
+      this.#greetedAt.set(peer, now);
+      this.#env.note({ what: "rings-differ", peer });
+      this.greet(peer);
+      timers.set("gossip-next", now + EAGER_MS);
+      return;
+    }
+  }
+
+  onPeerDown(peer: NodeId): void {
+    this.#greetedAt.delete(peer);
+    this.#differing.delete(peer);
   }
 
   /**
@@ -163,4 +273,9 @@ export class Gossip {
   #send(to: NodeId, news: GossipNews): void {
     this.#env.send(to, news, "foreground");
   }
+}
+
+/** True if the member has changed its entry while it runs and stays: it has not joined, restarted or departed. */
+function isUpdate(old: Member | undefined, member: Member): boolean {
+  return old?.incarnation === member.incarnation && stays(old) && stays(member);
 }

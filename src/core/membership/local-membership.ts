@@ -326,6 +326,20 @@ export class LocalMembership {
     for (const [partition, told] of this.#unopened) if (told < Infinity) this.#unopened.set(partition, version);
   }
 
+  /** Merges an entry on whose storage no peer relies. It is stored with the next change, or after a second. */
+  learnInMemory(member: Member): void {
+    const { timers, now } = this.#env;
+    const changed = this.#changed;
+    this.learn(undefined, [member], undefined, []);
+    if (this.#changed && !changed && !timers.has("persist")) timers.set("persist", now + WRITE_AGAIN_MS);
+    this.#changed = changed;
+  }
+
+  /** A peer waits until the view is stored, so an entry that is only in memory waits no longer. */
+  storeNow(): void {
+    if (this.#failures === 0 && this.#env.timers.has("persist")) this.#env.timers.set("persist", this.#env.now);
+  }
+
   /** A new merge mark that arrives with unknown members: they come from a cluster that was founded separately. */
   #onMerge(before: View, members: readonly Member[], buckets: readonly BucketEntry[]): void {
     const [old, mark] = [before.buckets, buckets].map((entries) => entries.find(({ name }) => name === MERGE_MARK));

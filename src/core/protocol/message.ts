@@ -68,6 +68,15 @@ export interface GossipVersions {
   /** Digest of all bucket entries; undefined from a node that has no view. */
   readonly buckets: number | undefined;
 }
+/** "My own entry has changed." Sent to all linked members, so that none of them has to pass it on. */
+export interface GossipEntry {
+  readonly kind: "gossip-entry";
+  readonly parameters: ClusterParameters;
+  /** The sender's entry, and no other. */
+  readonly members: readonly Member[];
+  /** The sender's view. A receiver that lacks other parts of it starts a round instead. */
+  readonly known: Omit<GossipVersions, "kind">;
+}
 /** How busy members say they are. A rumour; nobody answers it. */
 export interface LoadNews {
   readonly kind: "load-news";
@@ -508,6 +517,7 @@ export type Message =
   | GossipDigest
   | GossipVersions
   | GossipNews
+  | GossipEntry
   | LoadNews
   | LightHello
   | ViewRequest

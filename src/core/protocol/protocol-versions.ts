@@ -13,6 +13,7 @@
  *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other;
  *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
  *   4   reused operation ids are refused. In the JSON of tables: term histories, paths, key types and `tableVotes`.
+ *       A member sends a change of its own entry to its peers in one message.
  *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`)
  */
 
@@ -46,6 +47,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "gossip-versions": [1],
   "load-news": [2],
   "gossip-news": [1, 2],
+  "gossip-entry": [4],
   "replica-put": [1, 2, 3],
   "replica-put-reply": [1, 2],
   "replica-get": [1, 3],

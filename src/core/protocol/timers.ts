@@ -34,6 +34,7 @@ export type NodeTimer =
   | "follow"
   | "gather"
   | "gossip"
+  | "gossip-next"
   | "gossip-soon"
   | "grace"
   | "hand-over"

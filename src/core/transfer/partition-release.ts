@@ -51,7 +51,7 @@ interface Round {
   readonly what: "closing" | "clearing";
   /** The owners of each partition when the round began. */
   readonly owners: ReadonlyMap<Partition, readonly NodeId[]>;
-  /** Owners with which no exchange has settled yet. */
+  /** Owners with which no exchange has settled yet. A closing partition without any waits for the round's end. */
   readonly missing: Map<Partition, Set<NodeId>>;
 }
 
@@ -184,7 +184,9 @@ export class PartitionRelease {
       question.missing.delete(partition);
       this.#released.add(partition);
     }
-    if (question.requests.size === 0) this.#question = undefined;
+    // One round of exchanges for all replies. If one is lost, the timer begins the round.
+    if (question.requests.size > 0) return;
+    this.#question = undefined;
     this.#nextRound();
   }
 
@@ -192,7 +194,7 @@ export class PartitionRelease {
   onExchanged(owner: NodeId, partitions: readonly Partition[], number: number, settled: boolean): void {
     const round = this.#round;
     if (round?.number !== number) return;
-    const done: Partition[] = [];
+    let advanced = false;
     for (const partition of partitions) {
       const missing = round.missing.get(partition);
       if (missing?.has(owner) !== true) continue;
@@ -202,14 +204,14 @@ export class PartitionRelease {
       }
       missing.delete(owner);
       if (missing.size > 0) continue;
+      advanced = true;
+      if (round.what === "closing") continue;
       round.missing.delete(partition);
-      done.push(partition);
+      this.#clear.set(partition, round.owners.get(partition) ?? []);
     }
-    if (round.what === "closing" && done.length > 0) this.#membership.leaveQuorum(done);
-    else for (const partition of done) this.#clear.set(partition, round.owners.get(partition) ?? []);
     this.#endRound();
     this.#nextPage();
-    if (done.length > 0) this.#nextRound();
+    if (advanced) this.#nextRound();
   }
 
   /** It is durable that this node does not hold these partitions. */
@@ -370,8 +372,12 @@ export class PartitionRelease {
   }
 
   #endRound(): void {
-    if (this.#beginning || this.#round?.missing.size !== 0) return;
+    const round = this.#round;
+    if (this.#beginning || round === undefined) return;
+    for (const owners of round.missing.values()) if (owners.size > 0) return;
     this.#round = undefined;
+    // One change of the view for the whole round, because every member stores each change.
+    if (round.missing.size > 0) this.#membership.leaveQuorum([...round.missing.keys()]);
     this.#arm();
   }
 
@@ -383,7 +389,6 @@ export class PartitionRelease {
     this.#leaveRound(partition);
     this.#closing.delete(partition);
     if (this.#page?.partition === partition) this.#page = undefined;
-    this.#endRound();
   }
 
   /** Drops replies and exchanges that do not include all present owners. */

@@ -14,12 +14,14 @@ import { PairDisk } from "../testing/exchange-pair.ts";
 import { HintIndex } from "../handoff/hint-index.ts";
 import type { Actor, Key, NodeId, OperationId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { MerkleForest, leafOf, partitionOfLeaf } from "../repair/merkle-forest.ts";
-import type { TransferPage, TransferRequest } from "../protocol/message.ts";
+import type { TransferPage, TransferRequest, TreeRequest } from "../protocol/message.ts";
 import { Replica } from "../replica/replica.ts";
 import { Ring } from "../ring/ring.ts";
 import { StubEnvironment, nodeNamed, viewOf } from "../testing/stub-environment.ts";
+import { EmptyPartitions } from "./empty-partitions.ts";
 import { Transfer } from "./transfer.ts";
 import { TransferServer } from "./transfer-server.ts";
+import { TreeExchangeServer } from "../repair/tree-exchange-server.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 
 const PARTITIONS = 8;
@@ -76,9 +78,8 @@ class Newcomer {
         return this.exchangesBegin;
       },
     };
-    this.transfer = new Transfer(this.env, this.forest, replica, exchange, {
-      hold: (partitions) => this.told.push(partitions),
-    });
+    const membership = { hold: (partitions: readonly Partition[]) => this.told.push(partitions) };
+    this.transfer = new Transfer(this.env, this.forest, replica, exchange, membership, new EmptyPartitions(this.env));
   }
 
   /** Pages that were asked for since the last call. */
@@ -93,6 +94,21 @@ class Newcomer {
     const asked = this.asked();
     expect(asked).toHaveLength(1);
     return asked[0]!;
+  }
+
+  /** Questions about many partitions since the last call. Other messages are dropped. */
+  questions(): (TreeRequest & { readonly to: NodeId })[] {
+    return this.env
+      .takeSent()
+      .flatMap(({ to, message }) => (message.kind === "tree-request" ? [{ to, ...message }] : []));
+  }
+
+  /** Every source that was asked answers that it has records in these partitions. */
+  answer(filled: readonly Partition[]): void {
+    for (const { to, request, nodes } of this.questions()) {
+      const differing = nodes.flatMap(({ index }) => (filled.includes(index) ? [{ index, children: [] }] : []));
+      this.transfer.onTreeReply(to, { kind: "tree-reply", request, level: 0, refused: [], differing });
+    }
   }
 
   page({ request, partition }: Asked, of: readonly Key[], next?: string): TransferPage {
@@ -179,14 +195,19 @@ describe("copying a partition", () => {
   test("happens for a limited number at once, from different sources, and the next begins when one is done", () => {
     const newcomer = new Newcomer(OWNED, { transfersInFlightMax: 4 });
     newcomer.transfer.onRing();
+    newcomer.answer(OWNED);
     const asked = newcomer.asked();
-    expect(asked.map(({ partition }) => partition)).toEqual([0, 2, 3, 4]);
-    expect(new Set(asked.map(({ to }) => to)).size).toBe(SOURCES.length);
-    // Even partitions with the same sources begin with different ones.
-    expect(asked[0]!.to).not.toBe(asked[3]!.to);
+    expect(asked).toHaveLength(4);
     const [first] = asked;
     newcomer.transfer.onPage(first!.to, newcomer.page(first!, []));
-    expect(newcomer.askedOne().partition).toBe(6);
+    asked.push(newcomer.askedOne());
+    newcomer.transfer.onPage(asked[1]!.to, newcomer.page(asked[1]!, []));
+    asked.push(newcomer.askedOne());
+    const sources = new Map(asked.map(({ partition, to }) => [partition, to]));
+    expect([...sources.keys()].sort()).toEqual(OWNED);
+    expect(new Set(sources.values()).size).toBe(SOURCES.length);
+    // Even partitions with the same sources begin with different ones.
+    expect(sources.get(0)).not.toBe(sources.get(4));
   });
 
   test("begins when a source answers again", () => {
@@ -199,6 +220,52 @@ describe("copying a partition", () => {
     newcomer.env.down.delete(nodeNamed(4));
     newcomer.pass(TIMEOUT_MS);
     expect(newcomer.askedOne().to).toBe(nodeNamed(4));
+  });
+});
+
+describe("when many partitions are owed", () => {
+  const begun = (): Newcomer => {
+    const newcomer = new Newcomer(OWNED, { transfersInFlightMax: 2 });
+    for (const source of SOURCES.slice(2)) newcomer.env.down.add(source);
+    newcomer.transfer.onRing();
+    return newcomer;
+  };
+
+  test("one request to each source finds the empty ones, and only the others are copied", () => {
+    const newcomer = begun();
+    expect(newcomer.env.effects).toHaveLength(2);
+    newcomer.answer([3]);
+    const asked = newcomer.askedOne();
+    expect(asked.partition).toBe(3);
+    newcomer.transfer.onPage(asked.to, newcomer.page(asked, []));
+    newcomer.pass(0);
+    expect(newcomer.told).toEqual([OWNED]);
+  });
+
+  test("a refused partition is not taken for empty, and is asked for again soon, then less and less often", () => {
+    const newcomer = begun();
+    const askedAt = new Set<number>();
+    for (let ms = 0; ms < 2_000; ms += 10) {
+      for (let open = newcomer.questions(); open.length > 0; open = newcomer.questions())
+        for (const { to, request, nodes } of open) {
+          askedAt.add(ms);
+          const refused = nodes.map(({ index }) => index);
+          newcomer.transfer.onTreeReply(to, { kind: "tree-reply", request, level: 0, refused, differing: [] });
+        }
+      newcomer.pass(10);
+    }
+    expect([...askedAt]).toEqual([0, 50, 150, 350, 750, 1_550]);
+    expect(newcomer.told).toEqual([]);
+  });
+
+  test("the partitions of a silent source are copied one by one", () => {
+    const newcomer = begun();
+    newcomer.questions();
+    newcomer.pass(TIMEOUT_MS / 2);
+    expect(newcomer.asked()).toEqual([]);
+    newcomer.pass(TIMEOUT_MS / 2);
+    expect(newcomer.asked()).toHaveLength(2);
+    expect(newcomer.told).toEqual([]);
   });
 });
 
@@ -364,11 +431,11 @@ describe("announcing held partitions", () => {
   test("happens for several at once, and once for each", () => {
     const newcomer = new Newcomer(OWNED, { transfersInFlightMax: 4 });
     newcomer.transfer.onRing();
-    copied(newcomer);
+    newcomer.answer([6, 7]);
     // The other two partitions are being copied, so the announcement waits a little for them.
-    newcomer.pass(0);
+    newcomer.pass(499);
     expect(newcomer.told).toEqual([]);
-    newcomer.pass(100);
+    newcomer.pass(1);
     expect(newcomer.told).toEqual([[0, 2, 3, 4]]);
     copied(newcomer);
     newcomer.pass(0);
@@ -440,7 +507,10 @@ test("despite random failures only complete and durable partitions are announced
             const own = new StubEnvironment(node, viewWith(new Set()));
             const theirs = new PairDisk();
             theirs.fill(records);
-            return [node, { env: own, disk: theirs, source: new TransferServer(own) }];
+            const trees = new MerkleForest();
+            for (const [key] of records) trees.add(leafOf(positionOf(key), PARTITIONS), 1);
+            const treeServer = new TreeExchangeServer(own, trees, replica, () => undefined);
+            return [node, { env: own, disk: theirs, source: new TransferServer(own), treeServer }];
           }),
         );
         const missing = (partition: Partition): Key[] =>
@@ -456,8 +526,8 @@ test("despite random failures only complete and durable partitions are announced
             return exchanges.at(-1)?.partition === partition;
           },
         };
-        const transfer = new Transfer(env, forest, replica, exchange, {
-          hold: (partitions) => {
+        const membership = {
+          hold: (partitions: readonly Partition[]) => {
             for (const partition of partitions) {
               expect(missing(partition)).toEqual([]);
               expect(held.has(partition)).toBe(false);
@@ -466,7 +536,8 @@ test("despite random failures only complete and durable partitions are announced
             env.ring = new Ring(viewWith(held));
             transfer.onRing();
           },
-        });
+        };
+        const transfer: Transfer = new Transfer(env, forest, replica, exchange, membership, new EmptyPartitions(env));
 
         const performHere = (effect: Effect): void => {
           if (effect.kind === "load") replica.onLoaded(effect.ticket, fails() ? ["failed"] : disk.load(effect));
@@ -477,6 +548,8 @@ test("despite random failures only complete and durable partitions are announced
             else replica.onStored(effect.ticket);
           } else if (effect.kind === "send" && effect.message.kind === "transfer-request") {
             if (!fails()) sources.get(effect.to)!.source.onRequest(SELF, effect.message);
+          } else if (effect.kind === "send" && effect.message.kind === "tree-request") {
+            if (!fails()) sources.get(effect.to)!.treeServer.onTreeRequest(SELF, effect.message);
           } else expect.unreachable(effect.kind);
         };
         const performThere = (node: NodeId, effect: Effect): void => {
@@ -491,6 +564,8 @@ test("despite random failures only complete and durable partitions are announced
             else source.onScanned(effect.ticket, read, done);
           } else if (effect.kind === "send" && effect.message.kind === "transfer-page" && !fails())
             transfer.onPage(node, effect.message);
+          else if (effect.kind === "send" && effect.message.kind === "tree-reply" && !fails())
+            transfer.onTreeReply(node, effect.message);
         };
         /** Does what an exchange of trees would do: all of it, or a part. */
         const exchanged = ({ peer, partition }: { readonly peer: NodeId; readonly partition: Partition }): void => {

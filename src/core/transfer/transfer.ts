@@ -3,6 +3,7 @@
  * order:
  *
  *   owed      the ring names this node an owner, but its entry does not say yet that it holds the partition
+ *   asked     if many are owed, one request finds those that are empty at the source (`empty-partitions.ts`)
  *   copying   from one quorum member: page by page while nothing is here, otherwise by comparing trees, so that nothing
  *             is copied twice. If the source is silent or refuses, another one continues
  *   held      that is stored, then gossiped, together with other partitions that were ready at the same time
@@ -13,16 +14,25 @@
  */
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
-import type { TransferPage } from "../protocol/message.ts";
+import type { TransferPage, TreeReply } from "../protocol/message.ts";
 import { holds, memberOf } from "../membership/membership.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import type { MerkleForest } from "../repair/merkle-forest.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
+import type { EmptyPartitions } from "./empty-partitions.ts";
 
-/** Partitions that become ready within this time are announced together. */
-const ANNOUNCE_MS = 100;
+/**
+ * Each announcement is a new view that every member stores. So ready partitions wait for the others that are owed,
+ * but at most this long.
+ */
+const ANNOUNCE_MS = 500;
+/**
+ * A source refuses a newcomer until it has stored the newcomer's entry, which takes a moment. After a refusal it is
+ * asked again after this time, then after twice as long each time.
+ */
+const ASK_AGAIN_MS = 50;
 
 interface Copy {
   readonly partition: Partition;
@@ -50,6 +60,9 @@ export class Transfer {
   readonly #bySent = new Map<RequestId, Copy>();
   /** Copied partitions, until this node's entry says that it holds them. "told" ones were passed to `hold`. */
   readonly #ready = new Map<Partition, "ready" | "told">();
+  readonly #empty: EmptyPartitions;
+  #askAgainMs = ASK_AGAIN_MS;
+  #dueAt: Millis = Infinity;
 
   constructor(
     env: Environment,
@@ -57,12 +70,14 @@ export class Transfer {
     replica: Pick<Replica, "merge">,
     exchange: Pick<TreeExchange, "start">,
     membership: Pick<LocalMembership, "hold">,
+    empty: EmptyPartitions,
   ) {
     this.#env = env;
     this.#forest = forest;
     this.#replica = replica;
     this.#exchange = exchange;
     this.#membership = membership;
+    this.#empty = empty;
   }
 
   /** Partitions that are being copied, their sources, and how many records have arrived. */
@@ -75,7 +90,7 @@ export class Transfer {
   }
 
   get memory(): unknown {
-    return { copies: this.#copies, ready: this.#ready };
+    return [this.#copies, this.#ready, this.#empty.memory, this.#askAgainMs, this.#dueAt];
   }
 
   /** Partitions that cannot be copied now, with their possible sources: none of those can be reached. */
@@ -112,11 +127,15 @@ export class Transfer {
       if (copy.source !== undefined && !this.#sources(copy.partition).includes(copy.source)) this.#failed(copy);
       if (copy.state === "idle") this.#ask(copy);
     }
+    this.#empty.askAgain();
     this.#begin();
   }
 
   onTimer(): void {
     const { now, config } = this.#env;
+    this.#dueAt = Infinity;
+    this.#askAgainMs = Math.min(2 * this.#askAgainMs, config.transferTimeoutMs);
+    this.#empty.askAgain();
     for (const copy of this.#copies.values()) {
       if (copy.state === "reading" && now - copy.askedAt >= config.transferTimeoutMs) this.#failed(copy);
       if (copy.state !== "idle") continue;
@@ -137,6 +156,8 @@ export class Transfer {
       this.#failed(copy);
       this.#ask(copy);
     }
+    this.#empty.onPeerDown(peer);
+    this.#begin();
   }
 
   onPeerUp(peer: NodeId): void {
@@ -144,6 +165,7 @@ export class Transfer {
       copy.tried.delete(peer);
       if (copy.state === "idle") this.#ask(copy);
     }
+    this.#begin();
   }
 
   /** There is a slice of background work for a page. */
@@ -153,6 +175,16 @@ export class Transfer {
       this.#failed(copy);
       this.#ask(copy);
     }
+    this.#begin();
+  }
+
+  onTreeReply(from: NodeId, reply: TreeReply): void {
+    const empty = this.#empty.onReply(from, reply);
+    if (empty === undefined) return;
+    if (reply.refused.length > 0) this.#arm(this.#askAgainMs);
+    // The ring may have changed since the question.
+    const owed = new Set(this.owed());
+    this.#finish(empty.filter((partition) => owed.has(partition)));
   }
 
   onPage(from: NodeId, page: TransferPage): void {
@@ -161,6 +193,7 @@ export class Transfer {
     if (page.outcome === "refused") {
       this.#failed(copy);
       this.#ask(copy);
+      if (copy.source === undefined) this.#arm(this.#askAgainMs);
       return;
     }
     copy.state = "merging";
@@ -201,9 +234,19 @@ export class Transfer {
   }
 
   #begin(): void {
-    for (const partition of this.owed()) {
+    const missing = this.#missing();
+    if (missing.length === 0) {
+      this.#empty.clear();
+      this.#askAgainMs = ASK_AGAIN_MS;
+      return;
+    }
+    const awaited = this.#empty.ask(
+      missing.filter((partition) => !this.#copies.has(partition) && this.#forest.root(partition) === 0),
+      (partition) => this.#sources(partition),
+    );
+    for (const partition of missing) {
       if (this.#copies.size >= this.#env.config.transfersInFlightMax) break;
-      if (this.#copies.has(partition) || this.#ready.has(partition)) continue;
+      if (this.#copies.has(partition) || this.#ready.has(partition) || awaited.has(partition)) continue;
       const copy: Copy = {
         partition,
         tried: new Set(),
@@ -218,8 +261,20 @@ export class Transfer {
       this.#copies.set(partition, copy);
       this.#ask(copy);
     }
-    if (this.#copies.size > 0 && !this.#env.timers.has("transfer"))
-      this.#env.timers.set("transfer", this.#env.now + this.#env.config.transferTimeoutMs / 2);
+    if (this.#copies.size > 0 || this.#empty.isWaiting) this.#arm(Infinity);
+  }
+
+  /** Owed partitions that are not copied yet. */
+  #missing(): Partition[] {
+    return this.owed().filter((partition) => !this.#ready.has(partition));
+  }
+
+  /** The timer fires within this time, and always often enough to notice a silent source. */
+  #arm(withinMs: Millis): void {
+    const at = this.#env.now + Math.min(withinMs, this.#env.config.transferTimeoutMs / 2);
+    if (at >= this.#dueAt) return;
+    this.#dueAt = at;
+    this.#env.timers.set("transfer", at);
   }
 
   /** The other quorum members. A newcomer begins with a different one for each partition. */
@@ -287,10 +342,19 @@ export class Transfer {
   }
 
   #copied({ partition }: Copy): void {
-    this.#end(partition);
-    this.#ready.set(partition, "ready");
+    this.#finish([partition]);
+  }
+
+  /** These partitions have everything that their source had. */
+  #finish(partitions: readonly Partition[]): void {
+    const { now, timers } = this.#env;
+    for (const partition of partitions) {
+      this.#end(partition);
+      if (!this.#ready.has(partition)) this.#ready.set(partition, "ready");
+    }
     this.#begin();
-    this.#env.timers.set("announce", this.#env.now + (this.#copies.size === 0 ? 0 : ANNOUNCE_MS));
+    if (this.#missing().length === 0) timers.set("announce", now);
+    else if (partitions.length > 0 && !timers.has("announce")) timers.set("announce", now + ANNOUNCE_MS);
   }
 
   #failed(copy: Copy): void {

@@ -11,7 +11,7 @@ import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { TraceRecord } from "../worlds/world.ts";
 
 const ROUND_MS = defaultConfig.gossipMs;
-const GOSSIP: ReadonlySet<string> = new Set(["gossip-digest", "gossip-versions", "gossip-news"]);
+const GOSSIP: ReadonlySet<string> = new Set(["gossip-digest", "gossip-versions", "gossip-news", "gossip-entry"]);
 
 export interface NewsSpread {
   /** The node that first saw something new. */

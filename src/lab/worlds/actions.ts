@@ -110,6 +110,7 @@ export const CATCHABLE_KINDS = [
   "gossip-digest",
   "gossip-versions",
   "gossip-news",
+  "gossip-entry",
   "ping",
   "pong",
 ] as const satisfies readonly Message["kind"][];

@@ -1042,6 +1042,26 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'if (own.departure.standing !== "leaving") {',
     },
   },
+  "core/membership/gossip.ts": {
+    "entry-merged-without-its-view": {
+      trap: "A node knows too few holders of a partition, so its quorums are too small.",
+      bug: "A member's changed entry is merged although other parts of that member's view are missing here.",
+      caughtBy: ["scenario"],
+      scenario: "released-before-it-is-held",
+      find: "if (!hasRest) this.#sendVersions(from);",
+      replace: "if (!hasRest && known.claims !== claims) this.#sendVersions(from);",
+    },
+  },
+  "core/transfer/empty-partitions.ts": {
+    "filled-partition-taken-for-empty": {
+      trap: "A node counts for a partition whose records it lacks.",
+      bug: "A newcomer takes every partition for empty that its source has not refused.",
+      caughtBy: ["scenario"],
+      scenario: "join-of-a-sparse-ring",
+      find: "!this.#toCopy.has(partition) && !refused.includes(partition)",
+      replace: "!refused.includes(partition)",
+    },
+  },
   "core/transfer/partition-release.ts": {
     "removed-goes-empty-handed": {
       trap: "Data is lost that only a removed node had.",
@@ -1070,8 +1090,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "An acknowledged put has fewer copies than promised.",
       bug: "A former owner drops a partition when one owner has all of it.",
       caughtBy: ["copies-kept", "no-lost-write", "strict-quorum"],
-      find: "      if (missing.size > 0) continue;\n      round.missing",
-      replace: "      round.missing",
+      find: "      if (missing.size > 0) continue;\n      advanced = true;",
+      replace: "      missing.clear();\n      advanced = true;",
     },
     "record-dropped-when-refused": {
       trap: "A write is lost while a partition changes owners.",
