@@ -9,6 +9,8 @@ export const NODE_FLAGS = {
   history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
   "reap-after": ["TIME", "remove tombstones after this time, as with reapAfterMs in the tabs, such as 1h"],
   "remove-after": ["TIME", "remove closed tabs after this time, as with removeAfterMs in the tabs, such as 10m"],
+  "dormant-after": ["TIME", "go on without a closed tab after this time, such as 5m, or never; by default 45s or less"],
+  label: ["NAME", "the server's name in the list of members"],
   quorum: ["LIST", "the parameters of a new cluster, or those that it expects, such as n=3,r=2,w=2"],
   "table-votes": ["RULE", "who votes for tables: servers or shared; servers for new tables with --keep"],
   "writes-protocol": ["N", "use no features of a later protocol version, so that you can go back to an older release"],
@@ -20,7 +22,16 @@ export const LIST_FLAGS: readonly string[] = ["history", "quorum"];
 type NodeFlag = keyof typeof NODE_FLAGS;
 export type NodeOptions = Pick<
   ServerOptions,
-  "dataBytesMax" | "salvage" | "history" | "reapAfterMs" | "removeAfterMs" | "quorum" | "tableVotes" | "writesProtocol"
+  | "dataBytesMax"
+  | "salvage"
+  | "history"
+  | "reapAfterMs"
+  | "removeAfterMs"
+  | "dormantAfterMs"
+  | "label"
+  | "quorum"
+  | "tableVotes"
+  | "writesProtocol"
 >;
 
 interface Quantity {
@@ -76,6 +87,8 @@ export function nodeOptionsOf(
     history: history && Object.fromEntries(history.map(([bucket, keepMs]) => [bucket, { keepMs }])),
     reapAfterMs: single("reap-after", TIME),
     removeAfterMs: single("remove-after", TIME),
+    dormantAfterMs: given["dormant-after"]?.trim().toLowerCase() === "never" ? Infinity : single("dormant-after", TIME),
+    label: given.label,
     quorum: quorum && Object.fromEntries(quorum),
     writesProtocol: single("writes-protocol", COUNT),
   };

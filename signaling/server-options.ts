@@ -15,7 +15,13 @@ import {
   oneOf,
   takeOptions,
 } from "../src/driver/arguments.ts";
-import { defaultConfig, graceFault, parametersFault, parametersFrom } from "../src/core/protocol/config.ts";
+import {
+  defaultConfig,
+  graceFault,
+  profileFault,
+  parametersFault,
+  parametersFrom,
+} from "../src/core/protocol/config.ts";
 import { INVITE } from "../src/invite.ts";
 import { memberOptions } from "../src/driver/member-options.ts";
 import { iceOption } from "../src/driver/ice-option.ts";
@@ -75,6 +81,10 @@ export interface ServerOptions {
   readonly reapAfterMs?: number | undefined;
   /** As for `openStore`: removes a closed tab after this time. Set it alike for all members. */
   readonly removeAfterMs?: number | undefined;
+  /** How long a tab may be absent before it becomes dormant, unless the tab has chosen a time; see `openStore`. */
+  readonly dormantAfterMs?: number | undefined;
+  /** As for `openStore`: the server's name in `nodes()`. */
+  readonly label?: string | undefined;
   /** As for `openStore`: holds back the features of later protocol versions. */
   readonly writesProtocol?: number | undefined;
   /** As for `openStore`: the merges by name that `store` needs to read buckets with the policy `merge:NAME`. */
@@ -153,7 +163,8 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
 /** Checks the ranges of the options that a server shares with tabs. @throws InvalidArgumentError */
 export function checkMemberOptions(options: ServerOptions): void {
   const { quorum = {}, reapAfterMs = defaultConfig.reapAfterMs, removeAfterMs = defaultConfig.removeAfterMs } = options;
-  const fault = parametersFault(parametersFrom(quorum)) ?? graceFault({ reapAfterMs, removeAfterMs });
+  const fault =
+    parametersFault(parametersFrom(quorum)) ?? profileFault(options) ?? graceFault({ reapAfterMs, removeAfterMs });
   if (fault !== undefined) throw new InvalidArgumentError(`The options cannot be used: ${fault}. ${NOTHING_STARTED}`);
 }
 

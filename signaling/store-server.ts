@@ -125,6 +125,8 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       history: own.history,
       reapAfterMs: own.reapAfterMs,
       removeAfterMs: own.removeAfterMs,
+      dormantAfterMs: own.dormantAfterMs,
+      label: own.label,
       writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,

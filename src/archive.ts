@@ -26,6 +26,7 @@ import {
   OverloadedError,
 } from "./base/errors.ts";
 import type { Gathering } from "./core/backup/partition-read.ts";
+import { dormantMembers } from "./core/membership/dormant-entries.ts";
 import type { Key, OperationId, Partition } from "./core/protocol/identifiers.ts";
 import type {
   ArchiveManifestInfo,
@@ -68,6 +69,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
   const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
   const partitions = view.claims.length;
   const w = options.w ?? view.parameters.w;
+  const dormant = () => dormantMembers(host.driver().view ?? view).map((member) => member.node);
   const begin = (partition: Partition) => {
     const wanted: Gathering = {
       partition,
@@ -112,14 +114,22 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
           const { part } = what;
           if (part.coversW > w && options.incomplete !== "tell")
             throw new IncompleteGatheringError(partition, w, part.unread);
+          const { attempts, members } = part;
+          // The caller has asked for the writes of every member, so the dormant ones count as unread.
+          const asleep = options.w === 1 ? dormant() : [];
+          if (asleep.length > 0 && options.incomplete !== "tell")
+            throw new IncompleteGatheringError(partition, w, asleep);
+          const unread = [...new Set([...part.unread, ...asleep])].sort();
+          const coversW = Math.max(part.coversW, asleep.length + 1);
           const endedAt = host.wall();
-          const { coversW, attempts, members, unread } = part;
           writer.part({ partition, beganAt: endedAt - part.elapsedMs, endedAt, coversW, attempts, members, unread });
         }
       }
       ahead.shift();
       const { records, bytes } = writer;
-      callAside(() => options.onProgress?.({ partitions: partition + 1, of: partitions, records, bytes }));
+      callAside(() =>
+        options.onProgress?.({ partitions: partition + 1, of: partitions, records, bytes, dormant: dormant() }),
+      );
     }
     yield writer.manifest(host.wall()).bytes;
   } finally {

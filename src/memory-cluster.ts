@@ -17,7 +17,7 @@ export function nodeId(n: number): NodeId {
   return n.toString(16).padStart(32, "0") as NodeId;
 }
 
-type NodeConfig = Partial<Pick<Config, "history" | "removeAfterMs" | "reapAfterMs">>;
+type NodeConfig = Partial<Pick<Config, "history" | "removeAfterMs" | "reapAfterMs" | "dormantAfterMs" | "dormantMax">>;
 
 interface Build {
   readonly TabringStore: typeof TabringStore;

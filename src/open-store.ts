@@ -30,6 +30,7 @@ import {
   configFault,
   defaultConfig,
   graceFault,
+  profileFault,
   parametersFault,
   parametersFrom,
 } from "./core/protocol/config.ts";
@@ -131,6 +132,7 @@ function demandSound(options: OpenStoreOptions): ClusterParameters {
   const fault =
     parametersFault(parameters) ??
     configFault({ capacity: options.capacity ?? 1, zone: options.zone ?? "default" }) ??
+    profileFault(options) ??
     graceFault({
       removeAfterMs: options.removeAfterMs ?? defaultConfig.removeAfterMs,
       reapAfterMs: options.reapAfterMs ?? defaultConfig.reapAfterMs,

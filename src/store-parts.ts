@@ -33,6 +33,9 @@ const CONFIGURABLE = [
   "durability",
   "reapAfterMs",
   "removeAfterMs",
+  "dormantAfterMs",
+  "dormantMax",
+  "label",
   "history",
   "lightPeersMax",
   "writesProtocol",
@@ -96,6 +99,7 @@ export function configOf(parts: StoreParts): Config {
   const { linksMax } = defaultConfig;
   return {
     ...defaultConfig,
+    dormantAfterMs: "auto",
     ...(Object.fromEntries(given) as Partial<Config>),
     zone: parts.zone,
     linksMax: parts.light === true ? LIGHT_LINKS_MAX : linksMax,

@@ -3,11 +3,19 @@
 import type { NodeInfo, StoreEvents, StoreStatus } from "./api.ts";
 import { defaultConfig } from "./core/protocol/config.ts";
 import type { Note } from "./core/protocol/effect.ts";
-import type { NodeId } from "./core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "./core/protocol/identifiers.ts";
 import { perSecondOf } from "./core/load/load.ts";
-import { type View, holds, isGone, memberOf, stays } from "./core/membership/membership.ts";
+import {
+  type Member,
+  NOBODY,
+  type View,
+  hasDeparted,
+  holds,
+  isDormant,
+  memberOf,
+} from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
-import { Ring, tokenCounts } from "./core/ring/ring.ts";
+import { Ring, ringOf, tokenCounts } from "./core/ring/ring.ts";
 import { PROTOCOL_MIN } from "./core/protocol/protocol-versions.ts";
 import type { StoreParts } from "./store-parts.ts";
 
@@ -53,30 +61,46 @@ export function warningOf(note: Note): StoreEvents["warning"] | undefined {
   return undefined;
 }
 
-export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link"]): NodeInfo[] {
+function stateOf(view: View, member: Member, isUp: boolean): NodeInfo["state"] {
+  if (member.departure !== undefined) return isDormant(member) ? "dormant" : "leaving";
+  if (!isUp) return "absent";
+  const ring = ringOf(view);
+  return view.claims.some((_, p) => !holds(member, p) && ring.owns(member.node, p)) ? "joining" : "active";
+}
+
+/** `wall` is the wall-clock time now. */
+export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link"], wall: Millis): NodeInfo[] {
   const { view } = node;
   if (view === undefined) return [];
   const tokens = tokenCounts(view);
   const peers = new Map(node.peers.map((peer) => [peer.node, peer]));
   const hints = new Map(node.hints.map((hint) => [hint.target, hint.count]));
   const levels = new Map(node.loads.map((load) => [load.node, load.level]));
+  const lastContactOf = (member: Member): Millis | undefined => {
+    if (isDormant(member)) return member.departure?.at;
+    const heardMsAgo = member.node === node.id ? 0 : peers.get(member.node)?.heardMsAgo;
+    return heardMsAgo === undefined ? undefined : Math.round(wall - heardMsAgo);
+  };
   return view.members
-    .filter((member) => !isGone(member))
+    .filter((member) => !hasDeparted(member) && member.node !== NOBODY)
     .map((member) => ({
       node: member.node,
       self: member.node === node.id,
+      label: member.profile?.label,
+      state: stateOf(view, member, member.node === node.id || peers.get(member.node)?.reachability === "up"),
+      lastContact: lastContactOf(member),
       capacity: member.capacity,
       zone: member.zone,
       hidden: member.hidden,
       protocol: member.protocolMax,
-      leaving: !stays(member),
+      leaving: member.departure?.standing === "leaving",
       reachability: member.node === node.id ? "up" : (peers.get(member.node)?.reachability ?? "down"),
       slow: peers.get(member.node)?.slow ?? false,
       slowByMost: node.slowByMost.includes(member.node),
       servedPerSecond: perSecondOf(levels.get(member.node) ?? 0, defaultConfig.loadFromPerSecond),
       link: linkOf(member.node),
       tokens: tokens.get(member.node) ?? 0,
-      partitionsHeld: view.claims.reduce((sum, _, p) => sum + (holds(member, p) ? 1 : 0), 0),
+      partitionsHeld: isDormant(member) ? 0 : view.claims.reduce((sum, _, p) => sum + (holds(member, p) ? 1 : 0), 0),
       hintsOwed: hints.get(member.node) ?? 0,
     }));
 }
@@ -105,7 +129,9 @@ export function statusOf(
   tables?: StoreStatus["tables"],
 ): StoreStatus {
   const view = node?.view;
-  const nodes = node === undefined ? [] : nodesOf(node, () => undefined);
+  const known = node === undefined ? [] : nodesOf(node, () => undefined, 0);
+  const nodes = known.filter((info) => info.state !== "dormant");
+  const dormant = known.length - nodes.length;
   const keepers = nodes.filter((info) => info.capacity > 0);
   const reachable = keepers.filter((info) => info.reachability === "up").length;
   const self = nodes.find((info) => info.self);
@@ -124,7 +150,8 @@ export function statusOf(
     if (owed > 0 && isAlone)
       return ["joining", `This node has ${count(owed, "partition")} to copy, and waits for a node that answers.`];
     if (owed > 0) return ["joining", `Copying ${count(owed, "partition")} to this node.`];
-    if (keepers.length === 0) return ["alone", "No node of this cluster keeps data yet."];
+    if (keepers.length === 0)
+      return ["alone", dormant > 0 ? "No node with data is present." : "No node of this cluster keeps data yet."];
     if (isAlone && others.length > 0) {
       if (isLight) return ["alone", `None of ${count(others.length, "node")} answers this light client.`];
       const isOne = others.length === 1;
@@ -134,6 +161,8 @@ export function statusOf(
     return ["online", keepers.length === 1 ? "A cluster of one." : `All ${keepers.length} nodes answer.`];
   };
   let [state, reason] = stateWithReason();
+  if (dormant > 0 && state !== "closed")
+    reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
   const { loadError, rtcRefusal } = parts.transport;
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
   if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
@@ -153,6 +182,7 @@ export function statusOf(
     cluster: parts.cluster,
     parameters: view?.parameters,
     members: keepers.length,
+    dormant,
     reachable: closure === undefined ? reachable : 0,
     hintsOwed: node?.hintsOwed ?? 0,
     tombstones: node?.reaping.tombstones ?? 0,

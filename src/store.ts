@@ -267,7 +267,7 @@ export class TabringStore implements Store {
 
   nodes(): readonly NodeInfo[] {
     const node = this.#driver.inspect();
-    return node === undefined ? [] : nodesOf(node, (peer) => this.#driver.linkOf(peer));
+    return node === undefined ? [] : nodesOf(node, (peer) => this.#driver.linkOf(peer), this.#host.wall());
   }
 
   preferenceList(key: string | Uint8Array): readonly PreferenceEntry[] {

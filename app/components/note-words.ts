@@ -22,6 +22,7 @@ const REAP_WORDS: Readonly<Record<Extract<Note, { what: "reap-blocked" }>["why"]
   unreachable: "did not answer",
   silent: "did not answer",
   "not-quiet": "still has another record of such a key, or work in progress",
+  dormant: "is dormant",
   "not-reaping": "was started without reapAfterMs",
   older: "runs an older version of this page",
   unknown: "wrote a deleted value, but is not a known member",

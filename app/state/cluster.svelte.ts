@@ -25,8 +25,6 @@ const PATIENCE_MS = 3_000;
 /** A refusal is shown until the refused node has stopped trying for so long. */
 const REFUSAL_MS = 30_000;
 const TRACE_MAX = 60;
-/** A tab of the demo that stays closed for longer than this is removed from its cluster. */
-const REMOVE_AFTER_MS = 30 * 60_000;
 const MEMBER_STATES: ReadonlySet<StoreStatus["state"]> = new Set(["joining", "leaving", "online", "degraded", "alone"]);
 
 export interface TraceLine {
@@ -99,7 +97,7 @@ export class ClusterState {
     const found = !light && tabFact(cluster, "founding") !== undefined;
     try {
       const seeds = [sameBrowser ? "same-browser" : seedAddress()];
-      const store = await this.#openStore({ cluster, secret, seeds, found, light, removeAfterMs: REMOVE_AFTER_MS });
+      const store = await this.#openStore({ cluster, secret, seeds, found, light });
       if (stop.signal.aborted) return void (await store.close());
       this.store = store;
       window.tabring = { store };
@@ -209,11 +207,15 @@ export class ClusterState {
   }
 
   #take(store: Store): void {
-    const [status, nodes, cuts] = [store.status, store.nodes(), store.faults.current];
+    const [status, cuts] = [store.status, store.faults.current];
+    // The status counts the dormant members. They have no place on the ring.
+    const nodes = store.nodes().filter(({ state }) => state !== "dormant");
     // One peer refused this tab, but another has accepted it: the first did not belong to the cluster.
     if (this.phase === "failed" && MEMBER_STATES.has(status.state)) this.#isReady();
-    // The age of a light client's view grows all the time.
-    const taken = JSON.stringify([{ ...status, light: undefined }, nodes, cuts]);
+    // The age of a light client's view and the times of the last contacts change all the time.
+    const taken = JSON.stringify([{ ...status, light: undefined }, nodes, cuts], (name, value: unknown) =>
+      name === "lastContact" ? undefined : value,
+    );
     if (taken === this.#taken) return;
     this.#taken = taken;
     this.status = status;

@@ -45,7 +45,7 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
     if (seed !== before.seed && seed !== "connecting") askServer().catch(() => undefined);
     if (reachable > before.reachable) tell();
     before = { seed, reachable };
-    const nodes = store.nodes();
+    const nodes = store.nodes().filter(({ state }) => state !== "dormant");
     const protocol = nodes.find(({ self }) => self)?.protocol ?? Infinity;
     if (nodes.some((node) => node.reachability === "up" && node.protocol > protocol)) found("tab");
   };

@@ -9,7 +9,7 @@ export interface ExportOptions {
   readonly bucket?: string;
   /**
    * The archive contains every write that at least w nodes acknowledged; the cluster's w by default. With 1, every
-   * member has to answer.
+   * member has to answer. Otherwise dormant members are not waited for, and writes that only they have are missing.
    */
   readonly w?: number;
   /**
@@ -25,6 +25,8 @@ export interface ExportOptions {
     readonly of: number;
     readonly records: number;
     readonly bytes: number;
+    /** The dormant members, which are not read. The archive lacks the writes that only they have. */
+    readonly dormant: readonly NodeId[];
   }) => void;
 }
 

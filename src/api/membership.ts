@@ -8,6 +8,21 @@ export interface NodeInfo {
   readonly node: NodeId;
   /** True for this node itself. */
   readonly self: boolean;
+  /** The name that its application has given it with the option `label`. Treat it as text from a user. */
+  readonly label?: string | undefined;
+  /**
+   * - active: it answers and holds its partitions.
+   * - joining: it answers, and still copies partitions.
+   * - absent: it does not answer. It keeps its partitions, and others keep hints for it.
+   * - dormant: it has been absent for so long that the ring has gone on without it. It can return.
+   * - leaving: it hands its data over before it leaves for good.
+   */
+  readonly state: "active" | "joining" | "absent" | "dormant" | "leaving";
+  /**
+   * When this node last heard from it, in milliseconds since 1970; undefined if it has not since it opened. For a
+   * dormant member: when the node that declared it dormant began to miss it.
+   */
+  readonly lastContact: number | undefined;
   /** Its share of the tokens relative to other nodes; 0 for a node without data. */
   readonly capacity: number;
   /** Its failure domain. */

@@ -87,7 +87,7 @@ export interface OpenStoreOptions {
    * and go, or for many readers.
    *
    * A light client needs the secret like any node and cannot found a cluster. It stores nothing unless you pass
-   * `cache`. `capacity`, `zone` and `durability` have no effect. False by default.
+   * `cache`. `capacity`, `zone`, `durability`, `dormantAfterMs` and `label` have no effect. False by default.
    */
   readonly light?: boolean;
   /**
@@ -106,11 +106,23 @@ export interface OpenStoreOptions {
    */
   readonly reapAfterMs?: number;
   /**
+   * How long this member may be absent before the others declare it dormant and go on without it: at least 1,000
+   * milliseconds. A dormant member keeps its identity and its data, and returns when it is opened again. Until then,
+   * writes that only it has cannot be read. With `Infinity` it stays in the ring, as in the Dynamo paper.
+   *
+   * The value also holds for members that have none, unless a server has one. By default the wait is 45 seconds, and
+   * shorter when nothing is at stake or a newcomer cannot join.
+   */
+  readonly dormantAfterMs?: number;
+  /** A name of 1 to 64 characters for this member, such as "Ada's phone". All members see it in `nodes()`. */
+  readonly label?: string;
+  /**
    * Removes a closed tab from the cluster when this node and most others have not reached it for this many
    * milliseconds, at least 5,000; minutes are better than seconds. Other nodes then copy what it held. If the tab comes
    * back, it hands over its data and starts as a new node.
    *
-   * Set it alike for all members. It cannot be combined with `reapAfterMs`. By default a closed tab stays a member.
+   * Set it alike for all members. It cannot be combined with `reapAfterMs`. By default a closed tab only becomes
+   * dormant, which most applications should prefer.
    */
   readonly removeAfterMs?: number;
   /**

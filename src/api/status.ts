@@ -21,7 +21,7 @@ export interface StoreStatus {
    * - waiting: it has not met a member of its cluster yet, and refuses requests.
    * - joining: it is a member, but still copies some of its partitions.
    * - leaving: it hands its data to other nodes before it leaves for good.
-   * - online: all members are reachable.
+   * - online: all members are reachable. Dormant members do not count, here and below.
    * - degraded: some members are not reachable, or this node's disk refuses new data.
    * - alone: no other member is reachable. A cluster of one is "online".
    * - closed: the store was closed; `reason` says why.
@@ -38,8 +38,10 @@ export interface StoreStatus {
   readonly cluster: string;
   /** The cluster's parameters; undefined until the node has met its cluster. */
   readonly parameters: ClusterParameters | undefined;
-  /** Number of members that keep data. */
+  /** Number of members that keep data, without the dormant ones. */
   readonly members: number;
+  /** Number of dormant members that are remembered. Writes that only they have cannot be read until they return. */
+  readonly dormant: number;
   /** How many of them answer, this node included if it is one; 0 when the store is closed. */
   readonly reachable: number;
   /** Hints that this node keeps for others. */

@@ -22,6 +22,7 @@ import { SlowPeers } from "./load/slow-peers.ts";
 import { AutoRemoval } from "./membership/auto-removal.ts";
 import { ClusterMerge } from "./membership/cluster-merge.ts";
 import { Departure } from "./membership/departure.ts";
+import { Dormancy, dormantToSeek } from "./membership/dormancy.ts";
 import { FailureDetector } from "./membership/failure-detector.ts";
 import { Gossip } from "./membership/gossip.ts";
 import { LocalMembership } from "./membership/local-membership.ts";
@@ -116,6 +117,7 @@ export class NodeParts {
   readonly release: PartitionRelease;
   readonly departure: Departure;
   readonly autoRemoval: AutoRemoval;
+  readonly dormancy: Dormancy;
   readonly sizes: PartitionSizes;
   readonly load: LoadGossip;
   readonly exchange: TreeExchange;
@@ -162,6 +164,7 @@ export class NodeParts {
     this.membership = new LocalMembership(env, options.meta, {
       changed: () => host.ringChanged(),
       merged: (strangers) => this.merge.begin(strangers),
+      returned: () => this.merge.onReturned(),
       leftQuorum: (partitions) => this.release.onLeftQuorum(partitions),
       caughtUp: () => this.recentWrites.caughtUp,
       bucketSet: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "bucket-set", refusal } }),
@@ -230,10 +233,12 @@ export class NodeParts {
       up: (peer) => this.#peerUp(peer),
       down: (peer) => this.#peerDown(peer),
       renewed: () => this.reapWatch.onRenewed(),
-      wanted: () =>
-        (this.membership.ring?.view.members ?? [])
+      wanted: () => [
+        ...(this.membership.ring?.view.members ?? [])
           .filter((member) => member.node !== env.self && !isGone(member))
           .map((member) => member.node),
+        ...(env.ring === undefined ? [] : dormantToSeek(env.ring.view, (node) => env.reachable(node))),
+      ],
     });
     this.channels = new ChannelRouter(env, this.detector, "member");
     this.sender = new PeerSender(env, this.detector, {
@@ -250,6 +255,12 @@ export class NodeParts {
     this.autoRemoval = new AutoRemoval(env, this.membership, {
       isFullMember: () => host.phase() === "member",
       isSeed: (node) => options.seeds.includes(node),
+    });
+    this.dormancy = new Dormancy(env, {
+      wall: () => host.wall(),
+      keepPeers: (isKept) => this.detector.keepOnly(isKept),
+      blockers: () => new Set([...this.transfer.waitsFor.values(), ...this.activation.waitsFor.values()].flat()),
+      declare: (verdicts) => this.membership.declareDormant(verdicts, Math.round(host.wall())),
     });
     const corrected: LeafCorrected = (leaf, digest) => this.#correct(leaf, digest);
     this.exchange = new TreeExchange(env, this.forest, this.replica, {
@@ -372,6 +383,7 @@ export class NodeParts {
     this.gossip.onPeerUp(peer);
     this.merge.onPeerUp();
     this.autoRemoval.onPeerUp(peer);
+    this.dormancy.onPeerUp(peer);
     this.handoff.onPeerUp(peer);
     this.transfer.onPeerUp(peer);
     this.antiEntropy.onPeerUp(peer);
@@ -380,6 +392,7 @@ export class NodeParts {
 
   #peerDown(peer: NodeId): void {
     this.gossip.onPeerDown(peer);
+    this.dormancy.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);
     this.forwarding.onPeerDown(peer);

@@ -27,6 +27,8 @@ export interface NodeView {
     readonly slow: boolean;
     /** The protocol version in which this node talks to it. */
     readonly protocol: number;
+    /** How long ago this node last heard it; undefined if it has not since its start. */
+    readonly heardMsAgo?: Millis | undefined;
   }[];
   /** How many times longer than configured this node waits before it suspects others: 1 to 3. */
   readonly patience: number;
@@ -85,6 +87,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
       ...peer,
       slow: parts.slowPeers.slow(peer.node),
       protocol: parts.sender.versionWith(peer.node),
+      heardMsAgo: parts.detector.heardMsAgo(peer.node),
     })),
     patience: parts.detector.patience,
     hints: parts.hints.targets().map((target) => ({ target, count: parts.hints.count(target) })),
@@ -127,6 +130,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
       surveys: parts.collector.size,
       sizes: parts.sizes.size,
       awaited: parts.autoRemoval.size,
+      absent: parts.dormancy.size,
       busy: parts.load.size,
       gatherings: parts.partitionReader?.size ?? 0,
       archivePages: parts.pageServer.size,
@@ -166,6 +170,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     handOver: parts.release.memory,
     departure: parts.departure.memory,
     grace: parts.autoRemoval.memory,
+    dormancy: parts.dormancy.memory,
     sizes: parts.sizes.memory,
     load: parts.load.memory,
     forest: parts.forest.memory,

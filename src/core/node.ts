@@ -250,6 +250,7 @@ export class MemberNode {
     this.#note({ what: "clock-jump", gapMs });
     this.#parts.detector.onClockJump();
     this.#parts.autoRemoval.onClockJump();
+    this.#parts.dormancy.onClockJump();
   }
 
   readonly #onEvent: Handlers<Happening> = {
@@ -358,6 +359,7 @@ export class MemberNode {
     "hand-over": () => this.#parts.release.onTimer(),
     departure: () => this.#parts.departure.onTimer(),
     grace: () => this.#parts.autoRemoval.onTimer(),
+    dormancy: () => this.#parts.dormancy.onTimer(),
     exchange: () => this.#parts.exchange.onTimer(),
     "anti-entropy": () => this.#parts.antiEntropy.onTimer(),
     "catch-up": () => this.#parts.recentWrites.onTimer(),
@@ -496,6 +498,7 @@ export class MemberNode {
     this.#parts.activation.onRing();
     this.#parts.release.onRing();
     this.#parts.departure.onRing();
+    this.#parts.dormancy.onRing();
     this.#parts.recentWrites.onRing();
     this.#parts.partitionReader?.onRing();
     this.#parts.follower.onRing();
@@ -551,6 +554,7 @@ export class MemberNode {
     "probe-reply": (message, from) => {
       this.#parts.detector.onProbeReply(message);
       this.#parts.autoRemoval.onReply(from, message);
+      this.#parts.dormancy.onReply(from, message);
     },
     "gossip-digest": (message, from) => this.#parts.gossip.onDigest(from, message),
     "gossip-versions": (message, from) => this.#parts.gossip.onVersions(from, message),

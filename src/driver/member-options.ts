@@ -1,7 +1,7 @@
 /** The checks of the options that all members of a cluster share, so that tabs and servers accept the same values. */
 
 import type { ClusterParameters, Config } from "../core/protocol/config.ts";
-import { ANY, type Kind, type Kinds, NUMBER, isPlain, kind, takeArgument, takeOptions } from "./arguments.ts";
+import { ANY, type Kind, type Kinds, NUMBER, TEXT, isPlain, kind, takeArgument, takeOptions } from "./arguments.ts";
 
 const QUORUM: Kinds<ClusterParameters> = {
   n: ANY,
@@ -43,6 +43,8 @@ export function memberOptions(nothing: string) {
     },
     reapAfterMs: SPAN,
     removeAfterMs: SPAN,
+    dormantAfterMs: SPAN,
+    label: TEXT,
     history: history(nothing),
     writesProtocol: NUMBER,
     merges: MERGES,

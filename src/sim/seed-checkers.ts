@@ -14,6 +14,7 @@ import { BackupChecker } from "./checkers/backup-checker.ts";
 import { CatchUpChecker } from "./checkers/catch-up-checker.ts";
 import { ConvergenceChecker } from "./checkers/convergence-checker.ts";
 import { CopyChecker } from "./checkers/copy-checker.ts";
+import { DormancyChecker } from "./checkers/dormancy-checker.ts";
 import { DurabilityChecker } from "./checkers/durability-checker.ts";
 import { FollowChecker } from "./checkers/follow-checker.ts";
 import { HedgingChecker } from "./checkers/hedging-checker.ts";
@@ -45,6 +46,7 @@ export class SeedCheckers {
   readonly statistics: StatisticsChecker;
   readonly backups: BackupChecker;
   readonly followers: FollowChecker;
+  readonly dormancy: DormancyChecker;
   readonly idle = new IdleChecker();
   readonly #answers: AnswerChecker;
   readonly #hedging = new HedgingChecker();
@@ -75,6 +77,7 @@ export class SeedCheckers {
     this.#answers = new AnswerChecker(simulator);
     this.#shortcuts = new ShortcutChecker(simulator);
     this.#removals = new RemovalChecker(simulator);
+    this.dormancy = new DormancyChecker(simulator, (what) => sometimes.count(what));
     this.#catchUp = new CatchUpChecker(simulator);
   }
 
@@ -88,6 +91,7 @@ export class SeedCheckers {
     this.copies.onStep(node, effects, event);
     this.#hedging.onStep(node, event, effects, this.#slowReplyMs, this.#simulator.nameOf(node));
     this.#removals.onStep(node, event, effects);
+    this.dormancy.onStep(node, event, effects);
     this.statistics.onStep(node, event, effects);
     this.throttling.onStep(node, event, effects);
     this.#catchUp.onStep(node, event, effects);
@@ -101,6 +105,8 @@ export class SeedCheckers {
     else if (
       note.what === "membership-changed" ||
       note.what === "tokens-swapped" ||
+      note.what === "dormant" ||
+      note.what === "returned" ||
       (note.what === "phase" && note.phase === "gone")
     )
       this.placement.forgetPeace();
@@ -129,5 +135,6 @@ export class SeedCheckers {
     this.throttling.check();
     this.placement.check();
     this.routing.check();
+    this.dormancy.check();
   }
 }

@@ -13,6 +13,7 @@ import { type ClusterPlan, drawCluster } from "./faults/cluster-plan.ts";
 import { type FaultPlan, drawFaultPlan } from "./faults/fault-plan.ts";
 import { type Ambush, type Distance, type Focus, drawFocus } from "./faults/focused-faults.ts";
 import { ONE_VERSION, type VersionPlan, drawVersions } from "./faults/mixed-versions.ts";
+import { type VisitorPlan, drawVisitors } from "./faults/visitors.ts";
 import {
   BUCKET_CALLERS_MAX,
   type TableMode,
@@ -33,8 +34,8 @@ const VERSIONS = 0x0b_51_0ae3;
 export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
-   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions" and "reaping"; with
-   * tables also "large-items" and "recoveries".
+   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy"
+   * and "visitors"; with tables also "large-items" and "recoveries".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */
@@ -51,6 +52,8 @@ export interface SeedPlan {
   readonly lights: LightPlan;
   readonly versions: VersionPlan;
   readonly workload: Workload;
+  /** Undefined in a seed without dormancy. */
+  readonly visitors: VisitorPlan | undefined;
   readonly ambush: Ambush | undefined;
   readonly founderAway: Distance | undefined;
   /** In one seed of four, nodes take several events in one step. */
@@ -69,8 +72,11 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
   const { workloadFrom, faultsUntil } = plan;
   const faults = drawFaultPlan(prng.fork(), workloadFrom, faultsUntil, [...without, ...(tables?.spared ?? [])], focus);
   const removeAfterMs = drawAutoRemoval(seed, plan, without, focus);
+  // A focused seed aims at one narrow race, which a changing ring would make rarer.
+  const visitors = without.includes("dormancy") || focus !== undefined ? undefined : drawVisitors(seed, plan);
   const config = {
     ...plan.config,
+    ...visitors?.config,
     removeAfterMs,
     reapAfterMs: removeAfterMs < Infinity ? Infinity : drawReaping(seed, faults, without, focus),
     // Low limits, so that clocks are shortened in many seeds.
@@ -92,6 +98,7 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
     faults: { ...faults, actions: faults.actions.filter((_, i) => !dropActions.includes(i)) },
     lights,
     versions,
+    visitors: visitors && (without.includes("visitors") ? { ...visitors, visits: [] } : visitors),
     ambush: without.includes("ambush") ? undefined : focus?.ambush,
     founderAway: without.includes("ambush") ? undefined : focus?.founderAway,
     batchMs: batches.chance(1 / 4) && !without.includes("batches") ? batches.pick([1, 4, 16]) : undefined,

@@ -35,6 +35,7 @@ import { FaultInjector } from "./faults/fault-injector.ts";
 import { describeFault } from "./faults/fault-plan.ts";
 import { HealthyCore } from "./faults/healthy-core.ts";
 import { MixedVersions } from "./faults/mixed-versions.ts";
+import { scheduleVisits } from "./faults/visitors.ts";
 import { SeedCheckers } from "./seed-checkers.ts";
 import { LOAD_SEED, type PlanOptions, type SeedPlan, drawSeedPlan } from "./seed-plan.ts";
 import { SeedTrace } from "./seed-trace.ts";
@@ -173,9 +174,11 @@ export class SeedRun {
       lightShare: lights.share,
       keptBuckets,
       foundedApart,
+      wholeSince: () => this.#checkers.dormancy.wholeSince,
     });
-    // Tables know a server by this zone, and give it two votes.
-    const zone = tables !== undefined && cluster.founderCapacity === 0 ? "seed" : "zone-0";
+    // Tables and dormancy know a server by this zone.
+    const isServer = (tables ?? this.#plan.visitors) !== undefined && cluster.founderCapacity === 0;
+    const zone = isServer ? "seed" : "zone-0";
     this.#founder = simulator.add({
       name: "n0",
       config: this.#versions.configOf(0, { ...config, capacity: cluster.founderCapacity, zone }),
@@ -213,6 +216,7 @@ export class SeedRun {
         this.#checkers.placement.check();
       },
       onServing: (core) => this.#tables?.onCore(core),
+      unhealthy: this.#plan.visitors && ((core) => this.#checkers.dormancy.unhealthy(core)),
     });
     const buckets = prng.fork();
     if (workload.leavesPolicyToBuckets) this.#buckets = new BucketChanges(simulator, buckets, parameters);
@@ -327,7 +331,10 @@ export class SeedRun {
 
   *#runPhases(): Phase {
     yield* this.#runFaults();
-    if (!this.#leavesOut("core") && (yield* this.#core.run())) this.#sometimes.reached("core served alone");
+    if (!this.#leavesOut("core") && (yield* this.#core.run())) {
+      this.#sometimes.reached("core served alone");
+      if (this.#checkers.dormancy.wholeSince === Infinity) this.#sometimes.reached("went on without the absent");
+    }
     this.#heal();
     yield* this.#settle();
     yield* this.#checkSettled();
@@ -356,6 +363,14 @@ export class SeedRun {
     this.#loadOperator?.schedule(workloadFrom, faults.endsAt);
     this.#faultInjector.schedule(faults.actions);
     if (founderAway !== undefined) this.#faultInjector.moveFounderAway(founderAway);
+    scheduleVisits(this.#plan.visitors?.visits ?? [], {
+      simulator,
+      faultInjector: this.#faultInjector,
+      config,
+      seed: this.#founder,
+      until: faults.endsAt,
+      count: (what) => this.#sometimes.count(what),
+    });
     this.#lightClients.schedule();
     this.#versions.schedule();
     if (!this.#leavesOut("exports")) this.#checkers.backups.schedule(workloadFrom, faults.endsAt);
@@ -522,6 +537,7 @@ export class SeedRun {
       ...(this.#faultInjector.wiped ? [" wiped"] : []),
       ...(lights.opens.length > 0 ? [` ${lights.opens.length} light clients`] : []),
       ...(this.#plan.batchMs === undefined ? [] : [" batches"]),
+      ...(this.#plan.visitors === undefined ? [] : [` dormancy=${cluster.config.dormantAfterMs}`]),
       ...(versions.isMixed ? [" mixed versions"] : []),
       ...(tables === undefined ? [] : [tables.hasLease ? " tables" : " tables without leases"]),
       `; faults: ${this.#faultClasses.join(" ")}`,

@@ -230,6 +230,8 @@ const notes: Formats<Note, "what"> = {
   "membership-changed": (note, names) => `${note.change} ${names.node(note.node)}`,
   load: (note, names) => `load ${note.level} slow=${note.slow.map((node) => names.node(node)).join(",")}`,
   "tokens-swapped": (note) => `tokens-swapped ${note.tokens}`,
+  dormant: (note, names) => `dormant ${names.node(note.node)}`,
+  returned: () => "returned",
   "grace-over": (note, names) => `grace-over ${names.node(note.node)}`,
   "hint-entrusted": (note, names) =>
     `hint-entrusted ${note.key} for ${names.node(note.target)} to ${names.node(note.to)}`,

@@ -129,9 +129,11 @@ function members(fixed: ClusterParameters): fc.Arbitrary<Member[]> {
     protocolMax: fc.integer({ min: 9, max: 255 }),
     hidden: fc.boolean(),
   }).chain((fixed) =>
-    maybe(record({ standing: fc.constantFrom("leaving", "left", "removed"), by: nodeId, at: uint })).map(
-      (departure): Member => (departure === undefined ? fixed : { ...fixed, departure }),
-    ),
+    maybe(record({ standing: fc.constantFrom("leaving", "dormant", "left", "removed"), by: nodeId, at: uint }))
+      // Only a member itself decides to leave, and only others declare it dormant.
+      .filter((departure) => departure?.standing !== "dormant" || departure.by !== fixed.node)
+      .map((departure) => (departure?.standing === "leaving" ? { ...departure, by: fixed.node } : departure))
+      .map((departure): Member => (departure === undefined ? fixed : { ...fixed, departure })),
   );
   return sortedBy(({ node }) => node, member, 4);
 }

@@ -28,15 +28,17 @@ import {
   writeUint32,
 } from "./primitives.ts";
 import { caughtUp } from "./repair-messages.ts";
-import { actor, dvvSet, partitions, view } from "./values.ts";
+import { PROFILES_SINCE, actor, dvvSet, partitions, view } from "./values.ts";
 
 const FORMAT = 1;
 /**
  * Format 1 had a view without buckets. Format 3 adds how far the node has caught up with the logs of others, and
  * what it acknowledges from memory. A state with none of that is written in format 2, which version 1 of the
  * protocol also reads. So a cluster can go back to the older build until all nodes have been upgraded.
+ * Format 4 adds the profiles of members, and is written only for a view that has any.
  */
-const META_FORMAT = 3;
+const META_FORMAT = 4;
+const META_FORMAT_WITH_LOGS = 3;
 const META_FORMAT_BEFORE = 2;
 const CHECKSUM_AT = 1;
 const BODY_AT = 5;
@@ -63,7 +65,8 @@ export function encodeMeta(meta: NodeMeta): Uint8Array {
     meta.caughtUp !== undefined ||
     meta.buffering === true ||
     meta.view?.buckets.some(({ properties }) => properties.buffered === true) === true;
-  const format = isNew ? META_FORMAT : META_FORMAT_BEFORE;
+  const hasProfiles = meta.view?.members.some(({ profile }) => profile !== undefined) === true;
+  const format = hasProfiles ? META_FORMAT : isNew ? META_FORMAT_WITH_LOGS : META_FORMAT_BEFORE;
   return encodeGuarded(meta, nodeMeta, format);
 }
 
@@ -93,12 +96,13 @@ const storedRecord: Field<StoredRecord> = {
   }),
 };
 
-/** incarnation view? unopened-partition*, and in format 3 caught-up buffering. The form of the view is one lower. */
+/** incarnation view? unopened-partition*, and from format 3 on caught-up buffering */
+const viewFormOf = (format: number): number => (format >= META_FORMAT ? PROFILES_SINCE : format - 1);
 const optionalView = optional("whether there is a view", view);
 const nodeMeta: Field<NodeMeta> = {
   write(encoder, meta, format, whole) {
     writeUint(encoder, meta.incarnation);
-    optionalView.write(encoder, meta.view, format - 1, whole);
+    optionalView.write(encoder, meta.view, viewFormOf(format), whole);
     partitions.write(encoder, meta.unopened, format, whole);
     if (format < 3) return;
     caughtUp.write(encoder, meta.caughtUp ?? [], format, whole);
@@ -106,7 +110,7 @@ const nodeMeta: Field<NodeMeta> = {
   },
   read(decoder, format, whole) {
     const incarnation = readUint(decoder, "the incarnation", 1);
-    const known = optionalView.read(decoder, format - 1, whole);
+    const known = optionalView.read(decoder, viewFormOf(format), whole);
     const unopened = partitions.read(decoder, format, whole);
     // Development builds before version 2 wrote the logs under format 2.
     const hasLogs = format >= 3 || (format === 2 && bytesLeft(decoder) > 0);

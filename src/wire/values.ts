@@ -19,7 +19,14 @@ import {
   bucketFault,
   mergeNameOf,
 } from "../core/membership/buckets.ts";
-import { type ClusterParameters, type PlacementStrategy, parametersFault } from "../core/protocol/config.ts";
+import {
+  type ClusterParameters,
+  LABEL_CHARACTERS_MAX,
+  type PlacementStrategy,
+  type Profile,
+  parametersFault,
+  profileFault,
+} from "../core/protocol/config.ts";
 import { type Clock, clocksEqual, type Dot, type DvvSet, type Sibling } from "../core/replica/dvvset.ts";
 import {
   type Actor,
@@ -306,10 +313,10 @@ export function sortedNodeIds(what: string): Field<readonly NodeId[]> {
 }
 
 /**
- * member: node incarnation version capacity zone holders protocolMin protocolMax hidden departure, and in
- * placements 1 and 2 tokens. The length of the holders follows from the number of partitions.
+ * member: node incarnation version capacity zone holders protocolMin protocolMax hidden departure, in
+ * placements 1 and 2 tokens, and from form 4 on profile. The length of the holders follows from the number of partitions.
  */
-function writeMember(encoder: Encoder, member: Member, parameters: ClusterParameters): void {
+function writeMember(encoder: Encoder, member: Member, parameters: ClusterParameters, form: number): void {
   assert(member.holders.length === holderBytes(parameters.partitions), "holders have a bit for each partition");
   nodeId.write(encoder, member.node);
   writeUint(encoder, member.incarnation);
@@ -322,8 +329,9 @@ function writeMember(encoder: Encoder, member: Member, parameters: ClusterParame
   writeBoolean(encoder, member.hidden);
   writeDeparture(encoder, member.departure);
   writeTokens(encoder, member.tokens, parameters);
+  if (form >= PROFILES_SINCE) writeProfile(encoder, member.profile ?? {});
 }
-function readMember(decoder: Decoder, parameters: ClusterParameters): Member {
+function readMember(decoder: Decoder, parameters: ClusterParameters, form: number): Member {
   const { partitions } = parameters;
   const node = nodeId.read(decoder);
   const incarnation = readUint(decoder, "an incarnation", 1);
@@ -337,26 +345,47 @@ function readMember(decoder: Decoder, parameters: ClusterParameters): Member {
   const protocolMax = readByte(decoder, "a protocol version");
   if (protocolMin < 1 || protocolMin > protocolMax) throw malformed("the protocol versions of a member are no range");
   const hidden = readBoolean(decoder, "whether a member is hidden");
-  const departure = readDeparture(decoder);
+  const departure = readDeparture(decoder, node);
   const tokens = readTokens(decoder, parameters);
   const member = { node, incarnation, version, capacity, zone, holders, tokens, protocolMin, protocolMax, hidden };
-  return departure === undefined ? member : { ...member, departure };
+  const profile = form >= PROFILES_SINCE ? readProfile(decoder) : undefined;
+  return { ...member, ...(departure && { departure }), ...(profile && { profile }) };
 }
 
-/** departure: 0 for none; or 1 leaving, 2 left, 3 removed, followed by the node that said so and the time */
+/** profile: label (empty for none), then dormantAfterMs (0 for none, 1 for Infinity) */
+export const PROFILES_SINCE = 4;
+function writeProfile(encoder: Encoder, { label = "", dormantAfterMs = 0 }: Profile): void {
+  writeText(encoder, label);
+  writeUint(encoder, dormantAfterMs === Infinity ? 1 : dormantAfterMs);
+}
+function readProfile(decoder: Decoder): Profile | undefined {
+  const label = readText(decoder, "a label", 0, 3 * LABEL_CHARACTERS_MAX);
+  const ms = readUint(decoder, "the time after which a member is dormant");
+  const profile = { ...(label !== "" && { label }), ...(ms > 0 && { dormantAfterMs: ms === 1 ? Infinity : ms }) };
+  const fault = profileFault(profile);
+  if (fault !== undefined) throw malformed(fault);
+  return label === "" && ms === 0 ? undefined : profile;
+}
+
+/**
+ * departure: 0 for none; or 1 leaving, 2 left, 3 removed, followed by the node that said so and the time. Only a member
+ * itself decides to leave, so 1 with another node means dormant. Older builds read that as leaving.
+ */
 const STANDINGS = ["leaving", "left", "removed"] as const;
 function writeDeparture(encoder: Encoder, departure: Departure | undefined): void {
-  writeByte(encoder, departure === undefined ? 0 : 1 + STANDINGS.indexOf(departure.standing));
-  if (departure === undefined) return;
+  if (departure === undefined) return writeByte(encoder, 0);
+  writeByte(encoder, 1 + STANDINGS.indexOf(departure.standing === "dormant" ? "leaving" : departure.standing));
   nodeId.write(encoder, departure.by);
   writeUint(encoder, departure.at);
 }
-function readDeparture(decoder: Decoder): Departure | undefined {
+function readDeparture(decoder: Decoder, node: NodeId): Departure | undefined {
   const code = readByte(decoder, "a departure");
   if (code === 0) return undefined;
   const standing = STANDINGS[code - 1];
   if (standing === undefined) throw malformed(`a departure of kind ${code}`);
-  return { standing, by: nodeId.read(decoder), at: readUint(decoder, "the time of a departure", 0) };
+  const by = nodeId.read(decoder);
+  const at = readUint(decoder, "the time of a departure", 0);
+  return { standing: standing === "leaving" && by !== node ? "dormant" : standing, by, at };
 }
 function holderBytes(partitions: number): number {
   return Math.max(1, partitions >> 3);
@@ -389,16 +418,21 @@ function readTokens(decoder: Decoder, parameters: ClusterParameters): number[] {
 }
 
 /** members: member*, node ids ascending */
-export function writeMembers(encoder: Encoder, members: readonly Member[], parameters: ClusterParameters): void {
+export function writeMembers(
+  encoder: Encoder,
+  members: readonly Member[],
+  parameters: ClusterParameters,
+  form = 1,
+): void {
   writeCount(encoder, members.length);
-  for (const member of sortedByNode(members, ({ node }) => node)) writeMember(encoder, member, parameters);
+  for (const member of sortedByNode(members, ({ node }) => node)) writeMember(encoder, member, parameters, form);
 }
-function readMembers(decoder: Decoder, parameters: ClusterParameters): Member[] {
+function readMembers(decoder: Decoder, parameters: ClusterParameters, form: number): Member[] {
   const count = readCount(decoder, "members", MEMBERS_MAX, MEMBER_BYTES_MIN + holderBytes(parameters.partitions) - 1);
   const members: Member[] = [];
   for (let i = 0; i < count; i++) {
     enter("member");
-    members.push(readMember(decoder, parameters));
+    members.push(readMember(decoder, parameters, form));
     leave();
   }
   demandNodeOrder(members, ({ node }) => node);
@@ -448,8 +482,8 @@ interface OfCluster {
   readonly parameters: ClusterParameters;
 }
 export const members: Field<readonly Member[], OfCluster> = {
-  write: (encoder, some, _form, { parameters }) => writeMembers(encoder, some, parameters),
-  read: (decoder, _form, { parameters }) => readMembers(decoder, parameters),
+  write: (encoder, some, form, { parameters }) => writeMembers(encoder, some, parameters, form),
+  read: (decoder, form, { parameters }) => readMembers(decoder, parameters, form),
 };
 export const claims: Field<readonly Claim[], OfCluster> = {
   write: (encoder, all, _form, { parameters }) => writeClaims(encoder, all, parameters),

@@ -16,7 +16,7 @@
 import type { Gathered, GatheredRecord, Gathering } from "./partition-read.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
-import { presentMembers, isGone } from "../membership/membership.ts";
+import { isDormant, isGone, isKeeper, presentMembers } from "../membership/membership.ts";
 import type { ArchivePage, ArchiveRequest } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { PartitionReadServer } from "./partition-read-server.ts";
@@ -394,10 +394,14 @@ export class PartitionReader {
   }
 
   /** Members that have left since the requested time, and when. Their history left with them. */
-  #departed({ wanted }: Part): Map<NodeId, Millis> {
+  #departed({ wanted, coveredFrom }: Part): Map<NodeId, Millis> {
     const departed = new Map<NodeId, Millis>();
     if (!wanted.stores.includes("history")) return departed;
-    for (const member of this.#env.ring?.view.members ?? []) {
+    const members = this.#env.ring?.view.members ?? [];
+    // A keeper was sent every write, so its history stands for that of the visitors.
+    const hasKeeper = members.some((member) => isKeeper(member) && coveredFrom.has(member.node));
+    for (const member of members) {
+      if (hasKeeper && isDormant(member)) continue;
       const { at = 0 } = member.departure ?? {};
       if (isGone(member) && at >= wanted.moment) departed.set(member.node, at);
     }

@@ -14,7 +14,7 @@
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
-import { type Member, type View, isGone, isKeeper } from "./membership.ts";
+import { type Member, type View, hasDeparted, isKeeper } from "./membership.ts";
 
 /** The zone of a server that keeps no data of buckets. */
 const SEED_ZONE = "seed";
@@ -54,7 +54,7 @@ export function electorsAmong<M>(members: readonly M[], isServer: (member: M) =>
 }
 
 function reachesElectors(view: View, reachable: (node: NodeId) => boolean): boolean {
-  const members = view.members.filter((member) => !isGone(member) && acquaintanceOf(member) !== "newcomer");
+  const members = view.members.filter((member) => !hasDeparted(member) && acquaintanceOf(member) !== "newcomer");
   const electors = electorsAmong(members, isServer);
   return electors.length === 0 || 2 * electors.filter(({ node }) => reachable(node)).length > electors.length;
 }

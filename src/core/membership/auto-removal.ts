@@ -13,7 +13,7 @@
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
-import { isGone, isKeeper, membersDigest, stays } from "./membership.ts";
+import { hasDeparted, isDormant, isKeeper, membersDigest, stays } from "./membership.ts";
 import type { ProbeReply } from "../protocol/message.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -127,8 +127,8 @@ export class AutoRemoval {
     const silences = new Map<NodeId, Millis>();
     for (const member of view.members) {
       const { node } = member;
-      if (isKeeper(member)) continue;
-      if (isGone(member) || member.capacity === 0 || this.#node.isSeed(node) || this.#env.reachable(node)) continue;
+      if (isKeeper(member) || hasDeparted(member)) continue;
+      if (member.capacity === 0 || this.#node.isSeed(node) || this.#env.reachable(node)) continue;
       silences.set(node, (this.#silences.get(node) ?? 0) + awakeMs);
     }
     this.#silences = silences;
@@ -181,7 +181,10 @@ export class AutoRemoval {
   }
 }
 
-/** More than half of the members that are not leaving. After a split, at most one half can remove members. */
+/**
+ * More than half of the members that are not leaving. After a split, at most one half can remove members. Dormant
+ * members count, because both halves can declare each other dormant.
+ */
 function isMajority(count: number, { view }: Ring): boolean {
-  return 2 * count > view.members.filter(stays).length;
+  return 2 * count > view.members.filter((member) => stays(member) || isDormant(member)).length;
 }

@@ -10,6 +10,9 @@
  * Until all reachable members are finished, this node does not serve reads of the partitions concerned, and gets of its
  * callers wait. A node that restarts begins again with all members, because it does not store how far it was. Limits:
  * one question and one exchange with each member at a time; ATTEMPTS_MAX failures of each.
+ *
+ * A member that returns from dormancy is in the same position towards all others, because they kept no hints for it.
+ * They do not know that they lack its writes, so it also sends them what only it has.
  */
 
 import { partitionOf, positionOf } from "../ring/address.ts";
@@ -72,6 +75,7 @@ export class ClusterMerge {
   #version = 0;
   #serials = 0;
   #isBehind = false;
+  #hasReturned = false;
 
   constructor(env: Environment, forest: MerkleForest, exchange: Exchange, actions: ClusterMergeActions) {
     this.#env = env;
@@ -91,12 +95,19 @@ export class ClusterMerge {
   }
 
   get memory(): unknown {
-    return [this.#others, this.#waiting, this.#incarnation, this.#version, this.#serials, this.#isBehind];
+    const entry = [this.#incarnation, this.#version];
+    return [this.#others, this.#waiting, entry, this.#serials, this.#isBehind, this.#hasReturned];
   }
 
   /** This node has restarted, and its cluster was once two: any member may have what it lacks. */
   restart(): void {
     this.#begin(() => ({ isStranger: true, heardAt: undefined }));
+  }
+
+  /** This node has learned that it was dormant. */
+  onReturned(): void {
+    this.#hasReturned = true;
+    this.restart();
   }
 
   /** This node has just learned of these members from the other side. */
@@ -244,7 +255,8 @@ export class ClusterMerge {
     if (open.length === 0) return;
     const serial = ++this.#serials;
     other.comparing = { serial, failures: new Map(open.map((p) => [p, this.#forest.failuresIn(p)])) };
-    if (!this.#exchange.start(node, open, "pull", { kind: "merge", serial })) other.comparing = undefined;
+    const direction = this.#hasReturned ? "both" : "pull";
+    if (!this.#exchange.start(node, open, direction, { kind: "merge", serial })) other.comparing = undefined;
   }
 
   #isCompared({ compared }: Other, partition: Partition): boolean {

@@ -66,7 +66,7 @@ class Fixture {
 function withWord(view: View, word: Word): View {
   const own = memberOf(view, self)!;
   const entry =
-    word.standing === "leaving"
+    word.standing === "leaving" || word.standing === "dormant"
       ? { ...own, version: own.version + 1, departure: word }
       : goneEntry(own, word.standing, word.by, word.at);
   return mergeView(view, [entry], undefined);

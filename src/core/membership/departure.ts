@@ -65,7 +65,8 @@ export class Departure {
   get progress(): DepartureProgress | undefined {
     const { ring, self } = this.#env;
     const departure = ring === undefined ? undefined : memberOf(ring.view, self)?.departure;
-    if (departure === undefined) return undefined;
+    // A node never has a dormant entry of its own.
+    if (departure === undefined || departure.standing === "dormant") return undefined;
     const { standing, by } = departure;
     return { standing, by, partitions: this.#release.remaining, hints: this.#hints.size, departed: this.#departed };
   }

@@ -59,6 +59,7 @@ interface Peer {
   /** Messages that are addressed to an earlier epoch are dropped. */
   oldestEpoch: Epoch;
   heardAt: Millis;
+  wasHeard: boolean;
   /** When the first ping was sent that no sign of life has followed. */
   overdueSince: Millis | undefined;
   /** How many nodes were asked about the peer since it fell silent, when, and how many of them have replied. */
@@ -117,6 +118,16 @@ export class FailureDetector {
   /** How long the peer has been silent. If it has never said anything: since this node first knew of it. */
   silentMs(node: NodeId): Millis {
     return this.#env.now - (this.#peers.get(node)?.heardAt ?? this.#env.now);
+  }
+
+  /** How long ago the peer was last heard; undefined if it has said nothing since this node started. */
+  heardMsAgo(node: NodeId): Millis | undefined {
+    return this.#peers.get(node)?.wasHeard === true ? this.silentMs(node) : undefined;
+  }
+
+  /** Drops what is known of unlinked peers other than these, so that past visitors cost no memory. */
+  keepOnly(isKept: (node: NodeId) => boolean): void {
+    for (const { node, linked } of this.#peers.values()) if (!linked && !isKept(node)) this.#peers.delete(node);
   }
 
   /** The newest protocol version that a linked peer reads. */
@@ -216,6 +227,7 @@ export class FailureDetector {
     const peer = this.#peers.get(from);
     if (peer?.linked !== true) return;
     peer.heardAt = this.#env.now;
+    peer.wasHeard = true;
     trust(peer);
     if (peer.theirEpoch > 0 && peer.state !== "up") {
       peer.state = "up";
@@ -472,6 +484,7 @@ export class FailureDetector {
         ourEpoch: 0,
         oldestEpoch: 0,
         heardAt: this.#env.now,
+        wasHeard: false,
         overdueSince: undefined,
         asked: 0,
         askedAt: 0,

@@ -17,11 +17,12 @@
 
 import { type BucketEntry, MERGE_MARK, mergeBuckets, nextMergeMark } from "./buckets.ts";
 import { parametersDifference } from "../protocol/config.ts";
+import { replacedUnseen } from "./dormant-entries.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
 import type { GossipDigest, GossipEntry, GossipNews, GossipVersions } from "../protocol/message.ts";
-import { type EntryVersion, type Member, type View, memberOf, newer, newest, stays } from "./membership.ts";
+import { type EntryVersion, type Member, type View, isDormant, memberOf, newer, newest, stays } from "./membership.ts";
 import { newsFor, versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
@@ -35,6 +36,15 @@ const SEED_CHANCE = 0.1;
 const GREETED_MAX = 16;
 /** The least time between two rounds with the same peer because its ring differs. */
 const GREET_AGAIN_MS = 250;
+
+const NO_NEWS = {
+  kind: "gossip-news",
+  claims: undefined,
+  buckets: undefined,
+  wanted: [],
+  wantsClaims: false,
+  wantsBuckets: false,
+} as const;
 
 export interface GossipActions {
   /** Seeds that can be reached now. */
@@ -134,6 +144,8 @@ export class Gossip {
     const old = view && memberOf(view, from);
     const member = members.find(({ node }) => node === from);
     if (view === undefined || old === undefined || member === undefined) return this.#sendVersions(from);
+    // A whole round tells the member that it was dormant.
+    if (isDormant(old)) return this.#sendVersions(from);
     const { claims, buckets } = versionsOf(view);
     const hasRest =
       parametersDifference(view.parameters, parameters) === undefined &&
@@ -242,6 +254,8 @@ export class Gossip {
       ? { parameters, members: newest(members), claims, buckets: mergeBuckets([], buckets) }
       : undefined;
     this.#membership.learn(complete, members, claims, buckets);
+    for (const entry of own === undefined ? [] : replacedUnseen(own, members))
+      this.#send(entry.node, { ...NO_NEWS, parameters, members: [entry] });
     const view = this.#env.ring?.view;
     if (view === undefined || (message.wanted.length === 0 && !message.wantsClaims && !message.wantsBuckets)) return;
     this.#send(from, {

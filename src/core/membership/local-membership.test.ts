@@ -22,6 +22,7 @@ class Fixture {
     this.membership = new LocalMembership(this.env, meta, {
       changed: () => undefined,
       merged: () => undefined,
+      returned: () => undefined,
       leftQuorum: () => undefined,
       caughtUp: () => [],
       bucketSet: () => undefined,

@@ -5,6 +5,7 @@
  *   starting   the incarnation of this start is being stored; the node says nothing until that is durable
  *   unknown    it has no view: it has neither met nor founded a cluster
  *   member     it has an entry and, with capacity, tokens: claimed in placement 3, drawn at random in 1 and 2
+ *              (others may declare it dormant; it never takes that over, but refutes it: `dormancy.ts`)
  *   leaving    others own its tokens; it is a quorum member until they have its data too (`departure.ts`)
  *   gone       it has left or was removed, for good: it serves nothing and hands what it still has to the owners
  *
@@ -24,7 +25,8 @@ import {
   nextMergeMark,
   sameProperties,
 } from "./buckets.ts";
-import { type ClusterParameters, parametersFault } from "../protocol/config.ts";
+import { type Verdict, dormantEntries, mayBeForgotten, versionAfter } from "./dormant-entries.ts";
+import { type ClusterParameters, parametersFault, profileOf } from "../protocol/config.ts";
 import type { BucketRefusal } from "../protocol/answer.ts";
 import type { NodeMeta } from "../protocol/effect.ts";
 import type { Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
@@ -34,16 +36,19 @@ import {
   type View,
   allHolders,
   goneEntry,
+  hasDeparted,
+  isDormant,
   isGone,
   memberOf,
   mergeView,
   newer,
   noHolders,
+  stays,
   unclaimed,
   withHolder,
 } from "./membership.ts";
 import { drawTokens } from "../ring/placement.ts";
-import { Ring } from "../ring/ring.ts";
+import { Ring, tokenCounts } from "../ring/ring.ts";
 import { claimsAfterSwaps } from "../load/load-plan.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { type MembershipChange, type ChangeRefusal, changeRefusal } from "./membership-change.ts";
@@ -65,6 +70,8 @@ export interface LocalMembershipActions {
   changed(): void;
   /** This node has just learned of these members of a separately founded cluster; see `cluster-merge.ts`. */
   merged(strangers: ReadonlySet<NodeId>): void;
+  /** This node was dormant: the others have writes that it lacks, and it may have writes that they lack. */
+  returned(): void;
   /** It is durable that this node no longer holds these partitions. */
   leftQuorum(partitions: readonly Partition[]): void;
   /** How far this node has read the write logs of others, to be stored with the rest; see `recent-writes.ts`. */
@@ -121,6 +128,8 @@ export class LocalMembership {
   #buffering: "no" | "soon" | "yes" = "no";
   /** The previous run ended while the disk recorded that, so it may have lost acknowledged writes. */
   #mayHaveLost: boolean;
+  /** The version of the latest dormant entry of this node that it has acted on. */
+  #knownVerdict = 0;
 
   constructor(env: Environment, meta: NodeMeta | undefined, actions: LocalMembershipActions) {
     this.#env = env;
@@ -221,6 +230,7 @@ export class LocalMembership {
       unopened: this.#unopened,
       settingBuckets: this.#settingBuckets,
       buffering: this.#buffering,
+      knownVerdict: this.#knownVerdict,
     };
   }
 
@@ -310,20 +320,56 @@ export class LocalMembership {
     }
     const own = this.self;
     const rumour = members.find((member) => member.node === this.#env.self);
-    const others = members.filter((member) => member !== rumour || isGone(member));
+    const others = members.filter((member) => member !== rumour || hasDeparted(member));
     this.#setView(mergeView(view, others, claims, buckets));
-    if (rumour !== undefined && isGone(rumour)) {
+    if (rumour !== undefined && hasDeparted(rumour)) {
       this.#unopened.clear();
       return;
     }
     this.#onMerge(view, others, buckets);
-    if (rumour === undefined || own === undefined || !newer(rumour, own)) return;
+    if (own === undefined) return;
+    if (rumour !== undefined && newer(rumour, own)) this.#refute(rumour, own);
+    if (rumour !== undefined && isDormant(rumour) ? this.#isNews(rumour) : mayBeForgotten(view, others)) this.#return();
+  }
+
+  #refute(rumour: Member, own: Member): void {
+    // The incarnation stays, because the tables take a higher one for the sign of a restored disk.
+    if (isDormant(rumour) && rumour.incarnation === own.incarnation)
+      return this.#updateSelf({ version: versionAfter(rumour) });
     // Another node knows a newer entry of this node than this node does. Only an earlier start can have
     // written it, so refute it.
     this.#incarnation = rumour.incarnation + 1;
     this.#updateSelf({ incarnation: this.#incarnation, version: 0 });
     const version = this.self?.version ?? Infinity;
     for (const [partition, told] of this.#unopened) if (told < Infinity) this.#unopened.set(partition, version);
+  }
+
+  /** Whether this node has not acted on this verdict yet. Several peers may report the same one. */
+  #isNews(dormant: Member): boolean {
+    if (dormant.version <= this.#knownVerdict) return false;
+    this.#knownVerdict = dormant.version;
+    return true;
+  }
+
+  /** The node keeps its partitions, so that its writes can be read at once, and claims tokens if others took them. */
+  #return(): void {
+    const { self } = this.#env;
+    this.#env.note({ what: "returned" });
+    this.#updateSelf({});
+    const view = this.#ring!.view;
+    if (view.parameters.placement === 3 && stays(this.self!) && tokenCounts(view).get(self) === 0)
+      this.#setView({ ...view, claims: claimsAfterJoin(view, self) });
+    this.#node.returned();
+  }
+
+  /** Makes absent members dormant. `wall` is wall-clock time. */
+  declareDormant(verdicts: readonly Verdict[], wall: Millis): void {
+    const view = this.#ring?.view;
+    if (view === undefined) return;
+    const { self: node, config } = this.#env;
+    const entries = dormantEntries(view, verdicts, { node, wall, dormantMax: config.dormantMax });
+    this.#setView(mergeView(view, entries, undefined));
+    this.#reassignTokens();
   }
 
   /** Merges an entry on whose storage no peer relies. It is stored with the next change, or after a second. */
@@ -563,13 +609,14 @@ export class LocalMembership {
       protocolMin: PROTOCOL_MIN,
       protocolMax: Math.min(PROTOCOL_VERSION, this.#env.config.protocolMax),
       hidden: this.#hidden,
+      ...profileOf(this.#env.config),
     };
     return withAcquaintance(entry, acquaintance);
   }
 
   #join(view: View): void {
     const before = memberOf(view, this.#env.self);
-    if (before !== undefined && isGone(before)) {
+    if (before !== undefined && hasDeparted(before)) {
       this.#setView(view);
       return;
     }
@@ -625,7 +672,8 @@ export class LocalMembership {
   #meta(): NodeMeta {
     // Builds that read only version 1 do not know this field.
     const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;
-    return caughtUp === undefined ? this.#membership() : { ...this.#membership(), caughtUp };
+    const meta = this.protocol >= 4 ? this.#membership() : withoutProfiles(this.#membership());
+    return caughtUp === undefined ? meta : { ...meta, caughtUp };
   }
 
   /** The state as announced, plus the partitions that are about to be announced as held. */
@@ -651,6 +699,13 @@ function roomFault(buckets: readonly BucketEntry[], name: string): string | unde
   if (known !== undefined && known.version >= BUCKET_VERSION_MAX)
     return `it was already set ${BUCKET_VERSION_MAX} times, the maximum`;
   return undefined;
+}
+
+/** Builds before protocol 4 could not read a stored view with profiles. */
+function withoutProfiles(meta: NodeMeta): NodeMeta {
+  const { view } = meta;
+  if (view?.members.some(({ profile }) => profile !== undefined) !== true) return meta;
+  return { ...meta, view: { ...view, members: view.members.map(({ profile: _, ...member }) => member) } };
 }
 
 function holdersWith(holders: Uint8Array, partitions: readonly Partition[], held: boolean): Uint8Array {

@@ -9,7 +9,7 @@
 
 import type { NodeId, RingDigest } from "../protocol/identifiers.ts";
 import { type TokenSwap, areSwaps } from "../load/load-plan.ts";
-import { type Member, holds, isGone, memberOf, stays } from "./membership.ts";
+import { type Member, hasDeparted, holds, isGone, memberOf, stays } from "./membership.ts";
 import { type Ring, placementDigest } from "../ring/ring.ts";
 
 export type MembershipChange = {
@@ -58,7 +58,7 @@ export function changeRefusal(
   const node = change.kind === "leave" ? self : change.node;
   const member = memberOf(ring.view, node);
   if (member === undefined) return { code: "unknown-node", node };
-  if (isGone(member) || (change.kind === "leave" && !stays(member))) return { code: "already-departed", node };
+  if (hasDeparted(member) || (change.kind === "leave" && !stays(member))) return { code: "already-departed", node };
   if (change.planned !== undefined && change.planned !== placementDigest(ring.view)) return { code: "outdated" };
   const takers = ring.view.members.filter((other) => other !== member && stays(other) && other.capacity > 0);
   if (takers.length === 0) return { code: "last-member" };

@@ -2,31 +2,31 @@
  * The gossiped view: which nodes are members, and which tokens they own (paper, section 4.8). Merging views is
  * commutative, associative and idempotent, so every order of gossip ends in the same view. Conflicts between entries:
  *
- *   member   only the member writes its own entry; the higher (incarnation, version) wins. One exception: another
- *            member may write that it was removed, which is final
+ *   member   only the member writes its own entry; the higher (incarnation, version) wins. Two exceptions: another
+ *            member may write that it is dormant, which it can refute, or that it was removed, which is final
  *   claim    the higher (version, node id) wins
  *   bucket   see `buckets.ts`
- *
- * A node that cannot be reached is still a member: silence changes nothing here (section 4.8.1).
  */
 
 import { hash52 } from "../../base/hash52.ts";
 import { type BucketEntry, mergeBuckets } from "./buckets.ts";
-import type { ClusterParameters } from "../protocol/config.ts";
-import { DEPARTED_MAX, type Millis, type NodeId, type Partition } from "../protocol/identifiers.ts";
+import type { ClusterParameters, Profile } from "../protocol/config.ts";
+import { DEPARTED_MAX, MEMBERS_MAX, type Millis, type NodeId, type Partition } from "../protocol/identifiers.ts";
 
 /**
  * A member that is leaving or has departed. "leaving": it owns no tokens any longer, but is still a quorum
  * member for what it holds, until others have that. "left" and "removed" are final: the node can return only
- * as a new one, without its data.
+ * as a new one, without its data. "dormant": it is absent and has no part in the ring, but it can return as itself
+ * (`dormancy.ts`).
  */
 export interface Departure {
-  readonly standing: "leaving" | "left" | "removed";
-  /** The node that decided it: the member itself, or the one on which an operator removed it. */
+  readonly standing: "leaving" | "dormant" | "left" | "removed";
+  /** The node that decided it: the member itself, or the one that removed it or declared it dormant. */
   readonly by: NodeId;
   /**
    * Wall-clock time at the deciding node, in milliseconds since 1970: when the departure was decided or, for
-   * "left", when it was complete. Until then the member's history was there for point-in-time reads.
+   * "left", when it was complete. Until then the member's history was there for point-in-time reads. For
+   * "dormant" it is the time of the last contact.
    */
   readonly at: Millis;
 }
@@ -52,6 +52,7 @@ export interface Member {
   readonly hidden: boolean;
   /** Absent unless the node is leaving or has departed. */
   readonly departure?: Departure;
+  readonly profile?: Profile;
 }
 
 export type EntryVersion = Pick<Member, "incarnation" | "version">;
@@ -76,7 +77,7 @@ export interface View {
   readonly buckets: readonly BucketEntry[];
 }
 
-/** The owner of a claim that no node has made. No node has this id. */
+/** No node has this id. It owns the claims that no node has made, and its entry stands for all forgotten members. */
 export const NOBODY = "0".repeat(32) as NodeId;
 
 /** The claims for placements 1 and 2, where each member's entry has its tokens. */
@@ -126,9 +127,23 @@ export function isKeeper({ capacity, zone }: Member): boolean {
   return capacity > 0 && zone.startsWith("keeper:");
 }
 
-/** True for a member that has left or was removed. */
+/** True for a member that has no part in the ring: it is dormant, has left or was removed. */
 export function isGone({ departure }: Member): boolean {
   return departure !== undefined && departure.standing !== "leaving";
+}
+
+export function isDormant({ departure }: Member): boolean {
+  return departure?.standing === "dormant";
+}
+
+/** True for a member that has left or was removed, and so cannot return under its id. */
+export function hasDeparted(member: Member): boolean {
+  return isGone(member) && !isDormant(member);
+}
+
+/** True if the ring has gone on without a member that did not hand its partitions over. */
+export function lacksAMember({ members }: View): boolean {
+  return members.some((member) => isDormant(member) || member.departure?.standing === "removed");
 }
 
 /** The entry for a departed node. It is newer than all earlier ones of that node; of two removals the later wins. */
@@ -143,15 +158,20 @@ export function goneEntry(member: Member, standing: "left" | "removed", by: Node
   };
 }
 
-/** All members that have not departed yet, including those that are leaving. */
+/** All members that have a part in the ring, including those that are leaving. */
 export function presentMembers({ members }: View): readonly Member[] {
   return members.filter((member) => !isGone(member));
 }
 
-/** Equal for views with the same present members. Views with other members differ, apart from a chance of 2^-52. */
+/** The present and the dormant members: all whose disks may still bring records. */
+export function remainingMembers({ members }: View): readonly Member[] {
+  return members.filter((member) => !hasDeparted(member));
+}
+
+/** Equal for views with the same remaining members. Views with other members differ, apart from a chance of 2^-52. */
 export function membersDigest(view: View): number {
   return hash52(
-    presentMembers(view)
+    remainingMembers(view)
       .map((member) => member.node)
       .join(),
   );
@@ -186,14 +206,17 @@ export function mergeView(
   claims: readonly Claim[] | undefined,
   buckets: readonly BucketEntry[] = [],
 ): View {
-  let changed = false;
   const merged = new Map(view.members.map((member) => [member.node, member]));
+  const taken: Member[] = [];
   for (const member of members) {
     const known = merged.get(member.node);
     if (known !== undefined && !newer(member, known)) continue;
     merged.set(member.node, member);
-    changed = true;
+    taken.push(member);
   }
+  const kept = taken.length === 0 ? view.members : withoutLongGone(withoutForgotten([...merged.values()]));
+  // An entry that is dropped again at once is no change, or a peer that still has it would cause one in each round.
+  let changed = kept.length !== view.members.length || taken.some((member) => kept.includes(member));
   let mergedClaims = view.claims;
   if (claims?.length === view.claims.length) {
     claims.forEach((claim, partition) => {
@@ -207,17 +230,30 @@ export function mergeView(
   if (!changed && mergedBuckets === view.buckets) return view;
   return {
     parameters: view.parameters,
-    members: withoutLongGone([...merged.values()]).sort((a, b) => (a.node < b.node ? -1 : 1)),
+    members: [...kept].sort((a, b) => (a.node < b.node ? -1 : 1)),
     claims: mergedClaims,
     buckets: mergedBuckets,
   };
 }
 
+/**
+ * Drops the dormant entries up to the version of NOBODY's (`dormant-entries.ts`). A present member of an older build
+ * would bring them back in every round, so they stay beside one for as long as the view has room.
+ */
+function withoutForgotten(members: Member[]): Member[] {
+  const mark = members.find(({ node }) => node === NOBODY);
+  if (mark === undefined) return members;
+  if (members.length <= MEMBERS_MAX && members.some((member) => !isGone(member) && member.protocolMax < 4))
+    return members;
+  return members.filter((member) => member === mark || !isDormant(member) || member.version > mark.version);
+}
+
 /** Keeps the last DEPARTED_MAX departures. Which ones those are does not depend on the order of gossip. */
 function withoutLongGone(members: Member[]): Member[] {
-  const gone = members.filter(isGone);
-  if (gone.length <= DEPARTED_MAX) return members;
+  const gone = members.filter(hasDeparted);
+  const room = Math.max(0, Math.min(DEPARTED_MAX, MEMBERS_MAX - (members.length - gone.length)));
+  if (gone.length <= room) return members;
   gone.sort((a, b) => b.version - a.version || (a.node < b.node ? -1 : 1));
-  const forgotten = new Set(gone.slice(DEPARTED_MAX));
+  const forgotten = new Set(gone.slice(room));
   return members.filter((member) => !forgotten.has(member));
 }

@@ -153,6 +153,16 @@ export interface Config {
    * what a removed node brings back.
    */
   readonly removeAfterMs: Millis;
+  /**
+   * How long a member may be absent before it becomes dormant; see `dormancy.ts`. A number is published, and then holds
+   * for this node whoever judges it. "auto", the default of stores, depends on what is at stake. Undefined, the default
+   * of simulations, is the paper's behaviour: this node declares nobody dormant.
+   */
+  readonly dormantAfterMs: Millis | "auto" | undefined;
+  /** The most dormant members that are remembered. Simulations set a lower number. */
+  readonly dormantMax: number;
+  /** A name for this node that people can read. It is published. */
+  readonly label?: string;
   /** How often Merkle trees are compared with one other holder, each in turn (paper, section 4.7). */
   readonly antiEntropyMs: Millis;
   /**
@@ -235,6 +245,42 @@ export function configFault({ capacity, zone }: Pick<Config, "capacity" | "zone"
   return undefined;
 }
 
+/** What a member's application has chosen for it, as part of its entry. Builds before protocol 4 do not pass it on. */
+export interface Profile {
+  readonly label?: string;
+  readonly dormantAfterMs?: Millis;
+}
+
+export const LABEL_CHARACTERS_MAX = 64;
+/** Shorter than this, every reload would move data. */
+const DORMANT_AFTER_MS_MIN: Millis = 1_000;
+
+/** What is wrong with the options that a member publishes, as a sentence; undefined if they are valid. */
+export function profileFault(chosen: {
+  readonly label?: string | undefined;
+  readonly dormantAfterMs?: Millis | undefined;
+}): string | undefined {
+  const { label, dormantAfterMs = Infinity } = chosen;
+  if (label !== undefined && (label.length < 1 || label.length > LABEL_CHARACTERS_MAX))
+    return `label has ${label.length} characters, but must have 1 to ${LABEL_CHARACTERS_MAX}`;
+  if (label !== undefined && /\p{Surrogate}/u.test(label)) return "label contains half of a surrogate pair";
+  if (!(dormantAfterMs >= DORMANT_AFTER_MS_MIN))
+    return `dormantAfterMs is ${dormantAfterMs}, but must be ${DORMANT_AFTER_MS_MIN} or more, or Infinity`;
+  return undefined;
+}
+
+/** The field `profile` of this node's entry, if it has chosen anything. */
+export function profileOf({ label, dormantAfterMs }: Config): { profile?: Profile } {
+  const profile = {
+    ...(label !== undefined && { label }),
+    // Whole numbers that are too large for the wire are longer than any cluster lives.
+    ...(typeof dormantAfterMs === "number" && {
+      dormantAfterMs: dormantAfterMs > Number.MAX_SAFE_INTEGER ? Infinity : Math.round(dormantAfterMs),
+    }),
+  };
+  return Object.keys(profile).length === 0 ? {} : { profile };
+}
+
 /** A reload, or a laptop that is carried to the next room, must not remove a member. */
 export const REMOVE_AFTER_MS_MIN: Millis = 5_000;
 
@@ -279,6 +325,8 @@ export const defaultConfig: Config = {
   transfersInFlightMax: 8,
   rebalanceAfterMs: 1_000,
   removeAfterMs: Number.POSITIVE_INFINITY,
+  dormantAfterMs: undefined,
+  dormantMax: 256,
   antiEntropyMs: 10_000,
   recentWritesMax: 65_536,
   recentWriteBytesMax: 4 * 1_048_576,

@@ -132,6 +132,10 @@ export type Note =
   | { readonly what: "membership-changed"; readonly change: "leave" | "remove"; readonly node: NodeId }
   /** This node removes a member that it has not reached for this long. */
   | { readonly what: "grace-over"; readonly node: NodeId; readonly silentMs: Millis }
+  /** This node declares a member dormant that it has not reached for this long. */
+  | { readonly what: "dormant"; readonly node: NodeId; readonly silentMs: Millis }
+  /** This node has learned that it was dormant, or that it may have been forgotten. */
+  | { readonly what: "returned" }
   | { readonly what: "hint-entrusted"; readonly key: Key; readonly target: NodeId; readonly to: NodeId }
   | {
       readonly what: "minted";
@@ -215,7 +219,7 @@ export type Note =
   | {
       readonly what: "reap-blocked";
       readonly by: NodeId;
-      readonly why: "unreachable" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
+      readonly why: "unreachable" | "dormant" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
     }
   | { readonly what: "table"; readonly change: GroupChange; readonly era: string; readonly term: number }
   | { readonly what: "storage-failed"; readonly reason: string }

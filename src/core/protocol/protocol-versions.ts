@@ -14,7 +14,8 @@
  *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
  *   4   reused operation ids are refused. In the JSON of tables: term histories, paths, key types and `tableVotes`.
  *       A member sends a change of its own entry to its peers in one message.
- *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`)
+ *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`).
+ *       Dormant members (`membership/dormant-entries.ts`), and the label and waiting time in a member's entry
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -46,7 +47,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "gossip-digest": [1],
   "gossip-versions": [1],
   "load-news": [2],
-  "gossip-news": [1, 2],
+  "gossip-news": [1, 2, 4],
   "gossip-entry": [4],
   "replica-put": [1, 2, 3],
   "replica-put-reply": [1, 2],
@@ -87,7 +88,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "table-message": [3],
   "light-hello": [2],
   "view-request": [2],
-  "view-reply": [2],
+  "view-reply": [2, 4],
 };
 
 /**

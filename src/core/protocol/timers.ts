@@ -37,6 +37,7 @@ export type NodeTimer =
   | "gossip-next"
   | "gossip-soon"
   | "grace"
+  | "dormancy"
   | "hand-over"
   | "hint-scan"
   | "history"

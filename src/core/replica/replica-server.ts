@@ -12,7 +12,7 @@ import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
-import { isGone, memberOf } from "../membership/membership.ts";
+import { hasDeparted, memberOf } from "../membership/membership.ts";
 import type { Message, ReplicaGet, ReplicaGetReply, ReplicaPut, ReplicaPutReply } from "../protocol/message.ts";
 import type { Completion, Origin, Environment } from "../protocol/environment.ts";
 import type { Replica } from "./replica.ts";
@@ -126,7 +126,7 @@ export class ReplicaServer {
   #isBeyondProof(node: NodeId): boolean {
     const { ring, config } = this.#env;
     const member = ring === undefined ? undefined : memberOf(ring.view, node);
-    return config.reapAfterMs < Number.POSITIVE_INFINITY && member !== undefined && isGone(member);
+    return config.reapAfterMs < Number.POSITIVE_INFINITY && member !== undefined && hasDeparted(member);
   }
 
   #originOf(from: NodeId, { request, ring, ttlMs }: ReplicaPut | ReplicaGet, has?: number): PeerOrigin {

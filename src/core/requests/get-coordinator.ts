@@ -15,7 +15,7 @@ import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ReplicaGetReply, RequestFailure, RequestReport } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
-import type { Quorum } from "./request-quorum.ts";
+import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type { KnownVersion, Replica } from "../replica/replica.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
@@ -133,7 +133,7 @@ export class GetCoordinator {
       n,
       tally: new Tally(quorumOf(r, n, list.counted.length)),
       counted: new Set(list.counted),
-      owners: new Tally(Math.min(quorum.owners, list.owners.length)),
+      owners: new Tally(ownersNeeded(quorum.owners, list.owners.length, this.#env.ring?.view)),
       asked: new Set(),
       ownReads: 0,
       reserve: new Map(),

@@ -18,7 +18,7 @@ import type { Hedging } from "./hedging.ts";
 import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
-import type { Quorum } from "./request-quorum.ts";
+import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
@@ -137,7 +137,7 @@ export class PutCoordinator {
   ): void {
     const { self, now } = this.#env;
     const needed = quorumOf(w, n, list.counted.length);
-    const owners = Math.min(pw, list.owners.length);
+    const owners = ownersNeeded(pw, list.owners.length, this.#env.ring?.view);
     const others = list.counted.filter((node) => node !== self);
     const last = others.filter((node) => this.#env.reachable(node)).at(-1) ?? others.at(-1) ?? self;
     const put: Put = {

@@ -6,7 +6,7 @@
 import { bucketOf } from "../membership/buckets.ts";
 import type { ForwardedRequest } from "./forwarded-request.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
-import type { View } from "../membership/membership.ts";
+import { type View, isDormant } from "../membership/membership.ts";
 import type { ClientWrite, RequestReport } from "../protocol/message.ts";
 
 /** N; R or W; PR or PW. */
@@ -18,6 +18,16 @@ export interface Quorum {
   readonly strict?: number;
   /** Puts only: whether replicas may acknowledge from memory. */
   readonly buffered?: boolean;
+}
+
+/**
+ * How many owners have to answer for PR or PW. A cluster with fewer members than that asks all of them. Dormant members
+ * count as members here, so that a caller who insists on copies is not served by a ring that has shrunk.
+ */
+export function ownersNeeded(asked: number, owners: number, view: View | undefined): number {
+  if (asked <= owners) return asked;
+  const dormant = view?.members.filter((member) => isDormant(member) && member.capacity > 0).length ?? 0;
+  return Math.min(asked, owners + dormant, Math.max(owners, view?.parameters.n ?? 0));
 }
 
 export function getQuorum(view: View, key: Key, r: number | undefined, pr: number | undefined): Quorum {

@@ -15,7 +15,7 @@ import type { Key, NodeId, Partition, RingDigest } from "../protocol/identifiers
 import { crc32 } from "../../base/crc32.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { bucketsDigest } from "../membership/buckets.ts";
-import { type Claim, type Member, type View, holds, isKeeper, stays } from "../membership/membership.ts";
+import { type Claim, type Member, type View, holds, isDormant, isKeeper, stays } from "../membership/membership.ts";
 import { sharedVersion } from "../protocol/protocol-versions.ts";
 import { partitionOfKey } from "./address.ts";
 import { type Placement, placementOf } from "./placement.ts";
@@ -87,6 +87,7 @@ export class Ring {
       if (old === member) continue;
       if (old?.zone !== member.zone || old.capacity > 0 !== member.capacity > 0 || stays(old) !== stays(member))
         return undefined;
+      if (isDormant(old) !== isDormant(member)) return undefined;
       for (let p = 0; p < claims.length; p++) if (holds(old, p) !== holds(member, p)) lists[p] = undefined;
     }
     return lists;
@@ -99,7 +100,11 @@ export class Ring {
 
   #walk(partition: Partition, nodesMax?: number): NodeId[] {
     const walked = this.placement.walk(partition, nodesMax);
-    return this.#keepers.length === 0 ? walked : [...new Set([...this.#keepers, ...walked])];
+    if (this.#keepers.length > 0) return [...new Set([...this.#keepers, ...walked])];
+    if (walked.length > 0) return walked;
+    // All owners of tokens can be dormant for a moment, when two sides of a partition meet. Without owners, a node
+    // would conclude that all of them have its records and hints, and drop those.
+    return this.view.members.filter((member) => isDormant(member) && member.capacity > 0).map(({ node }) => node);
   }
 
   /** Walks no further than it must to find N zones. */

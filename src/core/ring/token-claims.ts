@@ -13,7 +13,7 @@
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
-import { type Claim, type View, stays } from "../membership/membership.ts";
+import { type Claim, NOBODY, type View, isDormant, isKeeper, stays } from "../membership/membership.ts";
 import { tokenCounts } from "./ring.ts";
 import { crowds, crowdsAt, dealSpaced, mendSpacing, spaced } from "./token-spacing.ts";
 
@@ -108,12 +108,17 @@ export function claimsAfterDepartures(view: View): readonly Claim[] {
   const { n } = view.parameters;
   const total = view.claims.length;
   const members = new Map(view.members.map((member) => [member.node, member]));
+  const takers = view.members.filter(stays);
+  // Keepers own every key without tokens. If they are alone, perhaps only their network is down, and tabs that return
+  // to their own tokens have nothing to copy.
+  const areKeepersAlone = takers.every((member) => member.capacity === 0 || isKeeper(member));
   const isOrphan = (owner: NodeId) => {
     const member = members.get(owner);
-    return member !== undefined && !stays(member);
+    // An owner without an entry is new, unless the view has forgotten members.
+    if (member === undefined) return members.has(NOBODY);
+    return !stays(member) && !(isDormant(member) && areKeepersAlone);
   };
   if (!view.claims.some(({ owner }) => isOrphan(owner))) return view.claims;
-  const takers = view.members.filter(stays);
   const targets = tokenTargets(takers, total, n);
   if (targets.size === 0) return view.claims;
   if (targets.size <= n) return changed(view, dealInTurn(targets, total, n));

@@ -4,7 +4,7 @@
  */
 
 import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
-import { type View, isGone, isKeeper, memberOf } from "../membership/membership.ts";
+import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -124,8 +124,9 @@ export class Tables {
   #membersNow(): readonly GroupMember[] {
     const view = this.#env.ring?.view;
     if (view === this.#members.view) return this.#members.list;
+    // Dormant members count as leaving: they get no seats, but their votes and what they know of tables still matter.
     const list = (view?.members ?? [])
-      .filter((member) => !isGone(member) && reads(member.protocolMax, "table-message"))
+      .filter((member) => !hasDeparted(member) && reads(member.protocolMax, "table-message"))
       .map((member) => ({
         node: member.node,
         zone: member.zone,
@@ -144,7 +145,7 @@ export class Tables {
     const env = this.#env;
     const node = this.#node;
     const entryOf = (id: NodeId) => env.ring && memberOf(env.ring.view, id);
-    const hasDeparted = (id: NodeId): boolean => [entryOf(id)].some((member) => member !== undefined && isGone(member));
+    const isOver = (id: NodeId): boolean => [entryOf(id)].some((member) => member !== undefined && hasDeparted(member));
     return {
       self: env.self,
       get now() {
@@ -159,9 +160,9 @@ export class Tables {
       isLight: node.isLight,
       isSpare: env.config.isSpare,
       incarnation: node.incarnation,
-      incarnationOf: (id) => (hasDeparted(id) ? 0 : (entryOf(id)?.incarnation ?? 0)),
+      incarnationOf: (id) => (isOver(id) ? 0 : (entryOf(id)?.incarnation ?? 0)),
       members: () => this.#membersNow(),
-      hasDeparted,
+      hasDeparted: isOver,
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
       isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
       random: (below) => env.random.below(below),

@@ -16,7 +16,7 @@ import { type Clock, type DvvSet, isDeleted, spareEntries } from "../replica/dvv
 import type { ScannedRecord } from "../protocol/effect.ts";
 import { keepMsOf } from "../backup/history-ledger.ts";
 import { type Key, type Millis, NOT_REAPING, type NodeId, type RequestId } from "../protocol/identifiers.ts";
-import { isKeeper, presentMembers, memberOf, membersDigest } from "../membership/membership.ts";
+import { isDormant, isKeeper, memberOf, membersDigest, remainingMembers } from "../membership/membership.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type {
   ReapDrop,
@@ -44,6 +44,8 @@ const AGAIN_MS_MAX = 30_000;
  * Why a member blocks a round.
  *
  *   unreachable  it cannot be reached
+ *   dormant      it is dormant, and its disk may have the deleted value. The id of 32 zeros stands for all dormant
+ *                members that were forgotten
  *   silent       it does not answer
  *   not-quiet    it has another record of a key, or work under way
  *   not-reaping  it was started without `reapAfterMs`
@@ -51,7 +53,7 @@ const AGAIN_MS_MAX = 30_000;
  *                (`protocol-versions.ts`)
  *   unknown      it wrote a deleted value, and is not a known member
  */
-export type ReapObstacle = "unreachable" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
+export type ReapObstacle = "unreachable" | "dormant" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
 
 export interface ReapingActions {
   /** Sends a message to a member, which may be this node itself. */
@@ -107,6 +109,9 @@ interface Round {
  * So no old copy exists, and none can appear again. It does not matter when each member drops the record, or
  * whether some never hear of it: a tombstone that comes back is harmless, and is reaped again. The proof needs
  * no clock, no order of messages and no limit on delays.
+ *
+ * Dormant members are members in this proof, and they do not answer. So no tombstone is reaped while one exists, and
+ * what it brings back meets the tombstones. Forgetting a dormant member leaves an entry that is dormant for good.
  *
  * **What it assumes.** No disk goes back in time: a browser profile that is restored from a backup has its old
  * records, and nobody is left to say that they were deleted. A removed member never returns under its old id.
@@ -271,7 +276,8 @@ export class Reaping {
       records.push({ key, digest });
     }
     if (records.length === 0) return;
-    const members = presentMembers(ring.view).map((member) => member.node);
+    const remaining = remainingMembers(ring.view);
+    const members = remaining.map((member) => member.node);
     const round: Round = {
       request: this.#env.nextRequest(),
       members,
@@ -284,8 +290,10 @@ export class Reaping {
       tries: 0,
     };
     this.#round = round;
+    const dormant = new Set(remaining.filter(isDormant).map((member) => member.node));
     for (const node of members)
-      if (!this.#env.reads(node, "reap-watch-request")) this.#stop(node, "older");
+      if (dormant.has(node)) this.#stop(node, "dormant");
+      else if (!this.#env.reads(node, "reap-watch-request")) this.#stop(node, "older");
       else if (!this.#env.reachable(node)) this.#stop(node, "unreachable");
     if (this.#round === round && !reads(this.#env.protocol, "reap-watch-request")) this.#stop(this.#env.self, "older");
     for (const node of members) this.#ask(round, node);

@@ -13,7 +13,7 @@
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { MERGE_MARK, bucketNamed } from "../membership/buckets.ts";
-import { memberOf } from "../membership/membership.ts";
+import { isDormant, lacksAMember, memberOf } from "../membership/membership.ts";
 import type { KnownReply } from "../protocol/message.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import type { MerkleForest } from "../repair/merkle-forest.ts";
@@ -23,6 +23,8 @@ import type { Environment } from "../protocol/environment.ts";
 const ASK_MS = 150;
 /** Long enough for gossip to bring a serving holder that the others know and this node does not. */
 const ORPHANED_MS = 20_000;
+/** Dormant holders were awaited already, and a wrong guess about them is corrected when they return. */
+const ORPHANED_BY_DORMANCY_MS = 2_000;
 
 interface Peer {
   /** The open question, and the version of this node's entry that it asks about. */
@@ -191,18 +193,18 @@ export class ReadActivation {
   }
 
   /**
-   * Whether the last serving holder was removed, so that the others would wait for each other for ever. Once this node
-   * has compared with all of them, it has everything that is left.
+   * Whether the last serving holder is removed or dormant, so that the others would wait for each other for ever. Once
+   * this node has compared with all of them, it has everything that is left.
    */
   #isOrphaned(partition: Partition, others: readonly NodeId[], alreadyOpen: readonly NodeId[]): boolean {
     const { ring, now } = this.#env;
     const since = this.#orphaned.get(partition) ?? now;
     this.#orphaned.delete(partition);
-    if (alreadyOpen.length > 0 || !ring?.view.members.some(({ departure }) => departure?.standing === "removed"))
-      return false;
+    if (alreadyOpen.length > 0 || ring === undefined || !lacksAMember(ring.view)) return false;
     if (!others.every((node) => this.#env.reachable(node) && this.#isCompared(node, partition))) return false;
-    if (now - since < ORPHANED_MS) this.#orphaned.set(partition, since);
-    return now - since >= ORPHANED_MS;
+    const waitMs = ring.view.members.some(isDormant) ? ORPHANED_BY_DORMANCY_MS : ORPHANED_MS;
+    if (now - since < waitMs) this.#orphaned.set(partition, since);
+    return now - since >= waitMs;
   }
 
   /**

@@ -15,7 +15,7 @@
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import type { TransferPage, TreeReply } from "../protocol/message.ts";
-import { holds, memberOf } from "../membership/membership.ts";
+import { holds, lacksAMember, memberOf } from "../membership/membership.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import type { MerkleForest } from "../repair/merkle-forest.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
@@ -285,13 +285,10 @@ export class Transfer {
     return [...nodes.slice(first), ...nodes.slice(0, first)];
   }
 
-  /** True when an operator has removed all that held the partition: what is here is then all that is left. */
+  /** True when all holders of the partition are removed or dormant: what is here is then all that can be had. */
   #isGivenUp(partition: Partition): boolean {
-    const members = this.#env.ring?.view.members ?? [];
-    return (
-      members.some(({ departure }) => departure?.standing === "removed") &&
-      !members.some((member) => holds(member, partition))
-    );
+    const view = this.#env.ring?.view;
+    return view !== undefined && lacksAMember(view) && !view.members.some((member) => holds(member, partition));
   }
 
   /** Begins with the next source that can be reached. */

@@ -38,6 +38,8 @@ export type Invariant =
   // A departed node leaves nothing on its disk, and an accepted departure stays in force (fault-injector.ts).
   // Only a majority removes a member that is silent for too long (removal-checker.ts).
   | "departure"
+  // Members become dormant by the rules, and nodes that stay connected go on without them (dormancy-checker.ts).
+  | "dormancy"
   // If R + W > N, a read of R holders that begins after W holders acknowledged a put shows that put; the same
   // holds for owners (quorum-checker.ts). A stand-in that was asked early counts late (hedging-checker.ts).
   | "strict-quorum"

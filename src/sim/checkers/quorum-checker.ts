@@ -13,7 +13,7 @@
 
 import { ringOf } from "../../core/ring/ring.ts";
 import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import { isGone, memberOf } from "../../core/membership/membership.ts";
+import { hasDeparted, memberOf } from "../../core/membership/membership.ts";
 import type { ClientResult } from "../../core/protocol/message.ts";
 import { quorumOf } from "../../core/requests/quorum.ts";
 import { InvariantViolation } from "./invariant.ts";
@@ -110,7 +110,7 @@ export class QuorumChecker {
     return nodes.every((node) =>
       views.some((view) => {
         const member = view === undefined ? undefined : memberOf(view, node);
-        return member !== undefined && isGone(member);
+        return member !== undefined && hasDeparted(member);
       }),
     );
   }

@@ -14,6 +14,8 @@ import { noted } from "./noted.ts";
 const POINTS = {
   "read-repair": "read repaired",
   "grace-over": "removed after the grace time",
+  dormant: "declared dormant",
+  returned: "returned from dormancy",
   "hint-kept": "hint kept",
   "hint-entrusted": "hint entrusted",
   "hint-delivered": "hint delivered",
@@ -95,6 +97,7 @@ export const sometimesPoints = [
   "read of one who does not count",
   "release refused",
   "retry after a failure",
+  "returned after being forgotten",
   "siblings read",
   "sloppy quorum",
   "stale read",
@@ -105,6 +108,8 @@ export const sometimesPoints = [
   "tombstone read",
   "tree exchange failed",
   "upgraded",
+  "visitor left",
+  "went on without the absent",
   "write kept by one who does not count",
 ] as const;
 /** The same for a run with `--tables`, in their place: its clusters are too small for some of the others. */

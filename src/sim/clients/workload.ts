@@ -14,7 +14,7 @@ import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/pro
 import type { BucketEntry } from "../../core/membership/buckets.ts";
 import type { ClusterParameters } from "../../core/protocol/config.ts";
 import type { ClientResult, ClientWrite, RequestReport } from "../../core/protocol/message.ts";
-import { memberOf } from "../../core/membership/membership.ts";
+import { isDormant, memberOf } from "../../core/membership/membership.ts";
 import { quorumOf } from "../../core/requests/quorum.ts";
 import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import type { RecordChecker } from "../checkers/record-checker.ts";
@@ -103,6 +103,8 @@ export interface CallerOptions {
   readonly lightShare?: number;
   /** Some nodes found a cluster of their own although there is one. */
   readonly foundedApart?: boolean;
+  /** Since when no member has been dormant. */
+  readonly wholeSince?: () => Millis;
   /** Buckets whose history is kept, by builds that can. */
   readonly keptBuckets?: readonly string[];
 }
@@ -362,6 +364,8 @@ export class Callers {
   #hasMet(node: NodeId, { acknowledged }: Operation): boolean {
     const simulator = this.#simulator;
     const view = simulator.viewOf(node);
+    // Quorums of a ring without its dormant members need not meet those of the whole ring (docs/guarantees.md).
+    if (acknowledged !== undefined && acknowledged.at <= (this.#options.wholeSince?.() ?? -Infinity)) return false;
     if (this.#options.foundedApart !== true || acknowledged === undefined) return true;
     const { coordinator, needed, strict } = acknowledged;
     if (view === undefined || memberOf(view, coordinator) === undefined) return false;
@@ -502,7 +506,7 @@ export class Callers {
     // A retry may be acknowledged with more copies than the first attempt, which raises the promise. If fewer
     // nodes than W store data, a copy at a node that will soon drop it is not part of the promise.
     const members = this.#simulator.viewOf(coordinator)?.members ?? [];
-    const takers = members.filter((member) => member.capacity > 0).length;
+    const takers = members.filter((member) => member.capacity > 0 && !isDormant(member)).length;
     const promised = Math.max(1, Math.min(asked, counted, takers));
     if (operation.acknowledged !== undefined && operation.acknowledged.needed >= promised) return;
     const strict = hintedFor.length === 0 && needed === enough ? { asked, answered } : undefined;

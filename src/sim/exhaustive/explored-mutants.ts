@@ -26,7 +26,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       trap: "A deleted value returns.",
       bug: "Members that are away are not asked, although they may still have the value.",
       caughtBy: ["no-resurrection"],
-      find: "const members = presentMembers(ring.view).map((member) => member.node);",
+      find: "const members = remaining.map((member) => member.node);",
       replace:
         "const members = ring.view.members.map((member) => member.node).filter((node) => this.#env.reachable(node));",
     },
@@ -35,7 +35,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       trap: "A deleted value returns.",
       bug: "Only quorum members of the key are asked, although a stand-in may keep the value as a hint.",
       caughtBy: ["no-resurrection"],
-      find: "const members = presentMembers(ring.view).map((member) => member.node);",
+      find: "const members = remaining.map((member) => member.node);",
       replace: "const members = this.#env.listOf(records[0]!.key)!.counted;",
     },
   },

@@ -14,7 +14,7 @@ import { Prng } from "../../base/prng.ts";
 import type { Config } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { MembershipChange } from "../../core/membership/membership-change.ts";
-import { isGone, memberOf, stays } from "../../core/membership/membership.ts";
+import { hasDeparted, memberOf, stays } from "../../core/membership/membership.ts";
 import type { Budget } from "./durability-budget.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ambush, Distance } from "./focused-faults.ts";
@@ -308,7 +308,7 @@ export class FaultInjector {
     if (this.#departing.size === 0) return false;
     const [operator] = simulator.running.filter((node) => simulator.inspect(node)?.phase === "member");
     const members = operator === undefined ? [] : (simulator.viewOf(operator)?.members ?? []);
-    const lost = members.filter((member) => !isGone(member) && simulator.stateOf(member.node) === "wiped");
+    const lost = members.filter((member) => !hasDeparted(member) && simulator.stateOf(member.node) === "wiped");
     for (const { node } of lost)
       simulator.changeMembership(operator!, { kind: "remove", node, force: true, planned: undefined }, () => undefined);
     return lost.length > 0;
@@ -393,7 +393,7 @@ export class FaultInjector {
     return simulator.running.every((other) => {
       const view = simulator.viewOf(other);
       const member = view === undefined ? undefined : memberOf(view, node);
-      return member === undefined || isGone(member);
+      return member === undefined || hasDeparted(member);
     });
   }
 

@@ -3,6 +3,7 @@
  * or cut off. States in order:
  * - choosing: at least N members that hold everything they own; the phase is skipped if there are too few
  * - grace: for GRACE_MS the core may detect the missing nodes and fail requests
+ * - recovering: with dormancy, within RECOVER_MS_MAX the core must become a healthy ring without the others
  * - serving: for SERVING_MS every request must succeed, except gets of keys without a quorum member in the core
  * - agreeing: requests stop; within AGREE_MS_MAX the core must agree on one ring and on all records
  *
@@ -24,6 +25,9 @@ import type { Callers } from "../clients/workload.ts";
 
 const WAKE_MS: Millis = 15_000;
 const GRACE_MS: Millis = 40_000;
+const RECOVER_MS_MAX: Millis = 360_000;
+/** Health must last this long: nodes still pass on tokens some seconds after a view has changed. */
+const HEALTHY_MS: Millis = 10_000;
 const SERVING_MS: Millis = 10_000;
 const AGREE_MS_MAX: Millis = 120_000;
 const HINTS_ENOUGH = 1_000;
@@ -38,6 +42,8 @@ export interface CoreWorld {
   checkPlacement(): void;
   /** The grace is over. */
   onServing(core: readonly NodeId[]): void;
+  /** With dormancy: what keeps the core from being a healthy ring; undefined if nothing does. */
+  readonly unhealthy?: ((core: readonly NodeId[]) => string | undefined) | undefined;
 }
 
 export class HealthyCore {
@@ -61,6 +67,7 @@ export class HealthyCore {
     if (core.length < this.#in.plan.parameters.n) return false;
     callers.reach(core);
     yield* this.#wait(GRACE_MS);
+    yield* this.#recover(core);
     callers.mustSucceed((kind, key) => this.#owes(core, kind, key));
     this.#in.onServing(core);
     yield* this.#wait(SERVING_MS);
@@ -156,6 +163,18 @@ export class HealthyCore {
     while (simulator.now < until) {
       yield Math.min(until, simulator.now + 1_000);
       this.#in.checkPlacement();
+    }
+  }
+
+  *#recover(core: readonly NodeId[]): Generator<Millis, void> {
+    const { simulator, unhealthy } = this.#in;
+    if (unhealthy === undefined) return;
+    const until = simulator.now + RECOVER_MS_MAX;
+    for (let since = simulator.now; simulator.now - since < HEALTHY_MS; yield* this.#wait(1_000)) {
+      const fault = unhealthy(core);
+      if (fault === undefined) continue;
+      if (simulator.now >= until) throw new InvariantViolation("dormancy", `a healthy core does not go on: ${fault}`);
+      since = simulator.now;
     }
   }
 

@@ -100,7 +100,8 @@ export function drawVersions(prng: Prng, nodes: number, from: Millis, until: Mil
 }
 
 /** The config of the same node with an older build. */
-export function olderConfig(config: Config, version: OlderVersion = PROTOCOL_MIN): Config {
+export function olderConfig(newer: Config, version: OlderVersion = PROTOCOL_MIN): Config {
+  const config = { ...newer, dormantAfterMs: undefined };
   if (version > PROTOCOL_MIN) return { ...config, protocolMax: version };
   const unknown = { reapAfterMs: Number.POSITIVE_INFINITY, history: {}, recentWritesMax: 0 };
   return { ...config, ...unknown, protocolMax: PROTOCOL_MIN };

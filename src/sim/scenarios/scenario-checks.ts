@@ -1,6 +1,7 @@
 /** What a scenario shows and checks: `owners`, `disk` and everything after `check`. */
 
 import { bucketNamed } from "../../core/membership/buckets.ts";
+import { dormantMembers } from "../../core/membership/dormant-entries.ts";
 import { isGone } from "../../core/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
@@ -108,6 +109,15 @@ export class ScenarioChecks {
         return view === undefined ? 0 : (tokenCounts(view).get(node) ?? 0);
       case "members":
         return view?.members.filter((member) => !isGone(member)).length ?? 0;
+      case "dormant":
+        return view === undefined
+          ? "nobody"
+          : dormantMembers(view)
+              .map((one) => this.#world.nameOf(one.node))
+              .sort()
+              .join(" ") || "nobody";
+      case "phase":
+        return this.#world.inspect(node)?.phase ?? "down";
       case "waits": {
         const waitsFor = this.#world.inspect(node)?.waitsFor ?? [];
         return waitsFor.map((one) => this.#world.nameOf(one.node)).join(" ") || "nobody";

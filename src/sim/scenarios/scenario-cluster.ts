@@ -19,6 +19,7 @@ import type { View } from "../../core/membership/membership.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { AnswerChecker } from "../checkers/answer-checker.ts";
 import { ConvergenceChecker } from "../checkers/convergence-checker.ts";
+import { DormancyChecker } from "../checkers/dormancy-checker.ts";
 import { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { HedgingChecker } from "../checkers/hedging-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
@@ -52,6 +53,7 @@ export class ScenarioCluster {
   /** How often each note was made. */
   readonly notes = new Map<Note["what"], number>();
   readonly #shortcuts: ShortcutChecker;
+  readonly #dormancy: DormancyChecker;
   #answers: AnswerChecker;
   readonly #tables: GroupChecker;
   readonly #hedging = new HedgingChecker();
@@ -79,6 +81,8 @@ export class ScenarioCluster {
       ...defaultConfig,
       hintsMax: numbers.get("hints") ?? defaultConfig.hintsMax,
       removeAfterMs: numbers.get("grace") ?? defaultConfig.removeAfterMs,
+      dormantAfterMs: numbers.get("dormancy") === 0 ? "auto" : numbers.get("dormancy"),
+      dormantMax: numbers.get("remember") ?? defaultConfig.dormantMax,
       reapAfterMs: (numbers.get("reap") ?? Infinity) * 1_000,
       spareClockEntriesMax: numbers.get("spare") ?? defaultConfig.spareClockEntriesMax,
       recentWritesMax: numbers.get("log") ?? defaultConfig.recentWritesMax,
@@ -110,6 +114,7 @@ export class ScenarioCluster {
     this.durability = new DurabilityChecker(simulator, this.history);
     this.convergence = new ConvergenceChecker(simulator, this.history);
     this.#shortcuts = new ShortcutChecker(simulator);
+    this.#dormancy = new DormancyChecker(simulator, () => undefined);
     this.#answers = new AnswerChecker(simulator, { startsAreKept: true });
     this.#tables = new GroupChecker(simulator, () => undefined);
     this.transcript.quiet = true;
@@ -249,6 +254,7 @@ export class ScenarioCluster {
     this.#shortcuts.onStep(node, event, effects);
     this.#hedging.onStep(node, event, effects, this.#config.slowReplyMs, this.simulator.nameOf(node));
     this.transcript.onStep(node, event, effects);
+    this.#dormancy.onStep(node, event, effects);
     this.#tables.onStep(node, event, effects);
     for (const effect of effects)
       if (effect.kind === "channel-heard") this.heard.push({ node, text: effect.text });

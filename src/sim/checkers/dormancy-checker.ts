@@ -1,0 +1,132 @@
+/**
+ * Checks dormancy (core/membership/dormancy.ts):
+ * - A node declares a member dormant only after it was awake, and did not reach that member, for the chosen time.
+ * - No server becomes dormant, and a node that reaches neither a server nor most members declares nobody dormant.
+ * - Nodes that stay connected go on without all others, unless that rule keeps them from it.
+ *
+ * It also knows when dormancy suspends the promise of strict quorums. That no write is lost and no deleted value comes
+ * back is checked as in every run. Limit: one entry for each pair of nodes that were ever linked.
+ */
+
+import { isServer } from "../../core/membership/acquaintance.ts";
+import { PROMPT_MS } from "../../core/membership/dormancy.ts";
+import { dormantMembers } from "../../core/membership/dormant-entries.ts";
+import { NOBODY, memberOf, presentMembers } from "../../core/membership/membership.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
+import type { NodeEvent } from "../../core/protocol/event.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Simulator } from "../world/simulator.ts";
+import { InvariantViolation } from "./invariant.ts";
+
+/** What a node has seen since its last start, by its own clock. */
+interface Row {
+  /** The later of its start and the last jump of its clock. */
+  awakeSince: Millis;
+  /** When it last reached each peer; Infinity while it does. */
+  readonly reachedAt: Map<NodeId, Millis>;
+}
+
+/** A judge counts whole rounds, and the first of them may have begun before it lost the member. */
+const ROUND_SLACK_MS: Millis = 1_000;
+
+export class DormancyChecker {
+  readonly #simulator: Simulator;
+  readonly #count: (what: string) => void;
+  readonly #rows = new Map<NodeId, Row>();
+  #wholeSince: Millis = -Infinity;
+
+  constructor(simulator: Simulator, count: (what: string) => void) {
+    this.#simulator = simulator;
+    this.#count = count;
+  }
+
+  /** Since when every member has been back in the ring of every node; Infinity while one is not. */
+  get wholeSince(): Millis {
+    return this.#wholeSince;
+  }
+
+  onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
+    const { at } = event;
+    if (event.kind === "started") this.#rows.set(node, { awakeSince: at, reachedAt: new Map() });
+    const row = this.#rows.get(node);
+    if (row === undefined) return;
+    const declared: NodeId[] = [];
+    for (const effect of effects) {
+      if (effect.kind !== "note") continue;
+      const { note } = effect;
+      if (note.what === "clock-jump") row.awakeSince = at;
+      else if (note.what === "peer-up") row.reachedAt.set(note.peer, Infinity);
+      else if (note.what === "peer-suspect") row.reachedAt.set(note.peer, at);
+      else if (note.what === "peer-down" && row.reachedAt.get(note.peer) === Infinity) row.reachedAt.set(note.peer, at);
+      else if (note.what === "dormant") declared.push(note.node);
+      else if (note.what === "returned" && this.#isForgotten(node)) this.#count("returned after being forgotten");
+    }
+    for (const member of declared) this.#judge(node, member, row, at);
+  }
+
+  #isForgotten(node: NodeId): boolean {
+    return this.#simulator.running.some((other) => {
+      const view = this.#simulator.viewOf(other);
+      return view !== undefined && memberOf(view, NOBODY) !== undefined && memberOf(view, node) === undefined;
+    });
+  }
+
+  #judge(by: NodeId, node: NodeId, { awakeSince, reachedAt }: Row, at: Millis): void {
+    const simulator = this.#simulator;
+    this.#wholeSince = Infinity;
+    const demand = (holds: boolean, why: string): void => {
+      if (holds) return;
+      throw new InvariantViolation(
+        "dormancy",
+        `${simulator.nameOf(by)} declares ${simulator.nameOf(node)} dormant ${why}`,
+      );
+    };
+    const { capacity, zone } = simulator.configOf(node);
+    // All current builds of a run have the same setting.
+    const { dormantAfterMs } = simulator.configOf(by);
+    const waitMs = (typeof dormantAfterMs === "number" ? dormantAfterMs : PROMPT_MS) - ROUND_SLACK_MS;
+    demand(at - awakeSince >= waitMs, `though it was awake for ${at - awakeSince} ms`);
+    const silentMs = at - (reachedAt.get(node) ?? -Infinity);
+    demand(silentMs >= waitMs, `after ${silentMs} ms of silence`);
+    demand(capacity === 0 ? zone !== "seed" : !zone.startsWith("keeper:"), "although it is a server");
+    const reaches = (other: NodeId): boolean => other === by || reachedAt.get(other) === Infinity;
+    demand(this.#mayJudge(by, reaches), "although it reaches neither a server nor most members");
+  }
+
+  #mayJudge(by: NodeId, reaches: (node: NodeId) => boolean): boolean {
+    const view = this.#simulator.viewOf(by);
+    const present = view === undefined ? [] : presentMembers(view);
+    const reached = present.filter(({ node }) => reaches(node));
+    return !present.some(isServer) || reached.some(isServer) || 2 * reached.length > present.length;
+  }
+
+  /** Call it about once a second. */
+  check(): void {
+    if (this.#wholeSince < Infinity) return;
+    const simulator = this.#simulator;
+    const isWhole = simulator.nodes.every((node) => {
+      if (simulator.stateOf(node) === "wiped") return true;
+      const view = simulator.viewOf(node);
+      return view !== undefined && dormantMembers(view).length === 0 && simulator.inspect(node)?.phase === "member";
+    });
+    if (isWhole) this.#wholeSince = simulator.now;
+  }
+
+  /** What keeps these connected nodes from being a healthy ring without all others; undefined if nothing does. */
+  unhealthy(core: readonly NodeId[]): string | undefined {
+    const simulator = this.#simulator;
+    const isUp = (by: NodeId) => (node: NodeId) => node === by || this.#rows.get(by)?.reachedAt.get(node) === Infinity;
+    for (const node of core) {
+      const view = simulator.viewOf(node);
+      const { dormantAfterMs, protocolMax } = simulator.configOf(node);
+      if (view === undefined || dormantAfterMs === undefined || protocolMax < 4) continue;
+      if (!this.#mayJudge(node, isUp(node))) continue;
+      const absent = presentMembers(view).filter((member) => !isUp(node)(member.node));
+      const awaited = absent.find((member) => !isServer(member));
+      if (awaited !== undefined) return `${simulator.nameOf(node)} still waits for ${simulator.nameOf(awaited.node)}`;
+      const phase = simulator.inspect(node)?.phase;
+      if (absent.length === 0 && phase === "joining") return `${simulator.nameOf(node)} is still joining`;
+    }
+    return undefined;
+  }
+}
