@@ -25,6 +25,7 @@ class Fixture extends StubEnvironment {
     this.membership = new LocalMembership(this, meta, {
       changed: () => {},
       merged: () => {},
+      returned: () => {},
       leftQuorum: () => {},
       caughtUp: () => undefined,
       bucketSet: (request, refusal) => this.answers.set(request, refusal),

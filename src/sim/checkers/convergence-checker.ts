@@ -8,7 +8,7 @@ import { keepMsOf } from "../../core/backup/history-ledger.ts";
 import type { Config } from "../../core/protocol/config.ts";
 import type { Key, Millis, NodeId, RingDigest } from "../../core/protocol/identifiers.ts";
 import { reads, sharedVersion } from "../../core/protocol/protocol-versions.ts";
-import { type View, isGone, memberOf, presentMembers } from "../../core/membership/membership.ts";
+import { type View, isDormant, isGone, memberOf, presentMembers } from "../../core/membership/membership.ts";
 import { type Clock, type DvvSet, covers, equal, isDeleted, spareEntries } from "../../core/replica/dvvset.ts";
 import { partitionOf, recordAddress } from "../../core/ring/address.ts";
 import type { Ring } from "../../core/ring/ring.ts";
@@ -109,6 +109,8 @@ export class ConvergenceChecker {
    */
   #unreaped(ring: Ring, key: Key): string | undefined {
     const world = this.#world;
+    // A dormant member keeps all tombstones, because its disk may have the values that they cover.
+    if (ring.view.members.some(isDormant)) return undefined;
     const members = presentMembers(ring.view);
     const isOn = members.every(({ node }) => {
       const { reapAfterMs, protocolMax, writesProtocol } = world.configOf(node);

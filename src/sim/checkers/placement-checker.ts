@@ -10,7 +10,7 @@
 
 import { bytesEqual } from "../../base/bytes.ts";
 import { bucketsDigest } from "../../core/membership/buckets.ts";
-import { type Member, type View, isGone, memberOf, stays } from "../../core/membership/membership.ts";
+import { type Member, NOBODY, type View, hasDeparted, memberOf, stays } from "../../core/membership/membership.ts";
 import { claimsAfterDepartures, claimsAfterGiving } from "../../core/ring/token-claims.ts";
 import { digestOf } from "../../core/ring/ring.ts";
 import type { Budget } from "../faults/durability-budget.ts";
@@ -82,8 +82,10 @@ export class PlacementChecker {
     const standings = (view: View): string =>
       view.members.map(({ node, departure }) => `${node} ${departure?.standing ?? "stays"}`).join();
     const isUnrest = (member: Member): boolean =>
-      !stays(member) && (!isGone(member) || this.#simulator.stateOf(member.node) !== "wiped");
-    if (first.members.some(isUnrest) || views.some((view) => standings(view) !== standings(first))) return;
+      !stays(member) && (!hasDeparted(member) || this.#simulator.stateOf(member.node) !== "wiped");
+    // The entry that stands for forgotten members is dormant for good.
+    if (first.members.some((member) => member.node !== NOBODY && isUnrest(member))) return;
+    if ( views.some((view) => standings(view) !== standings(first))) return;
     if (views.some((view) => view.members.length !== first.members.length || !sameClaims(view, first))) return;
     const uneven =
       first.parameters.placement === 3 &&

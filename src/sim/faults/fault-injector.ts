@@ -308,7 +308,8 @@ export class FaultInjector {
     if (this.#departing.size === 0) return false;
     const [operator] = simulator.running.filter((node) => simulator.inspect(node)?.phase === "member");
     const members = operator === undefined ? [] : (simulator.viewOf(operator)?.members ?? []);
-    const lost = members.filter((member) => !hasDeparted(member) && simulator.stateOf(member.node) === "wiped");
+    const wiped = simulator.nodes.filter((node) => simulator.stateOf(node) === "wiped");
+    const lost = members.filter((member) => !hasDeparted(member) && wiped.includes(member.node));
     for (const { node } of lost)
       simulator.changeMembership(operator!, { kind: "remove", node, force: true, planned: undefined }, () => undefined);
     return lost.length > 0;
