@@ -27,4 +27,5 @@ export type {
 export type { RequestReport } from "./core/protocol/message.ts";
 export type { ArchivePart } from "./wire/archive.ts";
 export * from "./base/errors.ts";
-export { forgetCluster, InsecureContextError, InvalidClusterError, knownClusters } from "./browser/identity.ts";
+export { forgetCluster } from "./forget-cluster.ts";
+export { InsecureContextError, InvalidClusterError, knownClusters } from "./browser/identity.ts";

@@ -88,6 +88,18 @@ export function newCluster(): { cluster: string; secret: string } {
 
 const stores = new SharedStores<TabringStore>();
 
+/** Runs a node on a slot that is claimed already, and frees the slot if that fails. */
+export type Reopener = (slot: Identity) => Promise<TabringStore>;
+/** By cluster, with the options of this page's last member. The secret is kept in memory only. */
+const reopeners = new Map<string, Reopener>();
+
+/** How to open the nodes of a cluster that this page has had open. It can be taken only once. */
+export function takeReopener(cluster: string): Reopener | undefined {
+  const reopener = reopeners.get(cluster);
+  reopeners.delete(cluster);
+  return reopener;
+}
+
 /**
  * Opens this tab's node of a cluster.
  *
@@ -195,6 +207,7 @@ async function memberOpening(
         memberOpening({ ...options, found: false, persist: false }, secret, parameters, close, undefined, slot),
       undefined,
     );
+  if (spare === undefined) reopeners.set(options.cluster, openSpare);
   try {
     const database = new IndexedDbStorage({
       databaseName: identity.databaseName,

@@ -1,6 +1,13 @@
 /** A page that opens its store with the line from the documentation, twice. */
 
-import { openStore, parseInvite } from "../../src/index.ts";
+import { forgetCluster, openStore, parseInvite } from "../../src/index.ts";
+
+declare global {
+  interface Window {
+    forgetCluster?: typeof forgetCluster;
+  }
+}
+window.forgetCluster = forgetCluster;
 
 const open = () => openStore(parseInvite(location.href) ?? { cluster: "mine" });
 const [store] = await Promise.all([open(), open()]);

@@ -364,23 +364,19 @@ export async function knownClusters(options: IdentityHost = {}): Promise<string[
   return [...(await clusterSlots()).keys()].sort();
 }
 
-/**
- * Deletes this browser's data of a cluster. Slots that a tab is using are kept and returned in `held`. If there are
- * none, the cache and the outbox go too, with the writes that `unspread` still counts. The data of other browsers is
- * not touched. Rejects with an `InsecureContextError` if the browser lacks what a node needs.
- *
- * ```ts
- * const { held } = await forgetCluster("my-app");
- * if (held.length > 0) console.log("Close the other tabs first.");
- * ```
- */
+/** Throws if `forgetCluster` cannot be called with these arguments. */
+export function checkForgetting(cluster: string, options: IdentityHost): void {
+  takeArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
+  // Deleting cannot be undone, so an option such as `dryRun` must not be ignored.
+  takeOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
+}
+
+/** Deletes the slots of a cluster that no tab is using. The public `forgetCluster` lets their nodes leave first. */
 export async function forgetCluster(
   cluster: string,
   options: IdentityHost = {},
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
-  takeArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
-  // Deleting cannot be undone, so an option such as `dryRun` must not be ignored.
-  takeOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
+  checkForgetting(cluster, options);
   // A page that came by plain http has no slots, but a light client may have left its cache there.
   if (globalThis.isSecureContext === false) return forgetDevice(cluster).then(() => ({ deleted: [], held: [] }));
   const host = usable(options);

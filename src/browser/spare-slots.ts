@@ -5,7 +5,7 @@ import { type Identity, clusterSlots, readIdentity, slotDatabaseName, takeLock, 
 import { SCHEMA_BEFORE } from "./indexeddb-storage.ts";
 
 /** Claims the slot of one of these nodes, if it has data and no tab. A reload of this page does not return to it. */
-export async function claimSlotOf(cluster: string, nodes: readonly NodeId[]): Promise<Identity | undefined> {
+export async function claimSlotOf(cluster: string, nodes: readonly NodeId[] | "any"): Promise<Identity | undefined> {
   const host = usable({});
   for (const slot of (await clusterSlots()).get(cluster) ?? []) {
     const databaseName = slotDatabaseName(cluster, slot);
@@ -13,7 +13,7 @@ export async function claimSlotOf(cluster: string, nodes: readonly NodeId[]): Pr
     if (release === undefined) continue;
     // Looking upgrades no database, and a damaged one must not hide the others.
     const read = await readIdentity(host, databaseName, SCHEMA_BEFORE).catch(() => undefined);
-    if (read?.hasData === true && nodes.includes(read.identity.node))
+    if (read?.hasData === true && (nodes === "any" || nodes.includes(read.identity.node)))
       return { ...read.identity, slot, databaseName, origin: "taken-up", release };
     await release();
   }

@@ -330,20 +330,22 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D30: {
     from: "Dynamo 4.8.1",
     title:
-      "membership changes only explicitly, and is stored on disk; an unreachable node stays a member, and no failure " +
-      "moves data; a tab that stays closed may be removed after a grace period",
+      "membership is stored on disk, and only explicit changes are final; a short absence moves no data, and a tab " +
+      "that stays closed becomes dormant until it returns",
     source: [
       "src/core/membership/membership.ts",
       "src/core/membership/membership-change.ts",
+      "src/core/membership/dormancy.ts",
       "src/core/membership/auto-removal.ts",
       "src/core/membership/departure.ts",
       "src/core/membership/local-membership.ts",
     ],
-    scenarios: ["closed-tab-removed"],
-    points: ["departed by itself", "departed after a removal", "removed after the grace time"],
+    scenarios: ["closed-tab-removed", "dormant-and-back"],
+    points: ["departed by itself", "departed after a removal", "removed after the grace time", "declared dormant"],
     faults: ["leaves", "removals", "newcomers", "long-absences"],
-    invariants: ["placement", "departure"],
+    invariants: ["placement", "departure", "dormancy"],
     limits:
+      "The paper has no dormancy; `dormantAfterMs: Infinity` turns it off. " +
       "Automatic removal is off by default. A departure is stored with its time and its author; joins have no time. " +
       "The last 512 departures are kept.",
   },

@@ -148,7 +148,8 @@ export class Dormancy {
   /** Adds `awakeMs` to the silence of each absent member. Without it, their silences begin again. */
   #count(present: readonly Member[], awakeMs: Millis | undefined): void {
     // Servers have an operator, and newcomers join through them.
-    const absent = present.filter((member) => !isServer(member) && !this.#env.reachable(member.node));
+    const tabs = present.filter((member) => !isServer(member));
+    const absent = tabs.filter(({ node }) => this.#env.watches(node) && !this.#env.reachable(node));
     const nodes = new Set(absent.map(({ node }) => node));
     for (const node of this.#absences.keys()) if (!nodes.has(node)) this.#absences.delete(node);
     for (const node of nodes) {
@@ -200,11 +201,11 @@ export class Dormancy {
     const keepers = reached.filter(isKeeper);
     if (blockers.has(member.node)) return keepers.length > 0 ? PROMPT_MS : BLOCKING_MS;
     if (!keepers.some(({ node }) => node === this.#env.self)) return undefined;
+    // After a restart of the server, the tabs need time to connect again.
+    if (!wasReached) return BLOCKING_MS;
     // A newcomer moves data anyway, and with no tab left there is nobody to move it to.
     const hasTabs = reached.some((other) => other.capacity > 0 && !isKeeper(other));
-    if (hasTabs && this.#arrivalAt < since) return undefined;
-    // After a restart of the server, the tabs need time to connect again.
-    return wasReached ? PROMPT_MS : BLOCKING_MS;
+    return hasTabs && this.#arrivalAt < since ? undefined : PROMPT_MS;
   }
 
   /** Only the link between this node and the member may be broken. */

@@ -13,7 +13,7 @@
 import { partitionOf, positionOf } from "../ring/address.ts";
 import type { CaughtUp } from "../protocol/effect.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
-import { holds, memberOf } from "../membership/membership.ts";
+import { holds, isDormant, memberOf } from "../membership/membership.ts";
 import { DEPTH, type Digest, type MerkleForest, leafOf, recordDigest } from "./merkle-forest.ts";
 import type { RecentReply, RecentRequest } from "../protocol/message.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
@@ -179,9 +179,12 @@ export class RecentWrites {
   onRing(): void {
     const { ring } = this.#env;
     if (ring === undefined) return;
-    for (const [peer, { at }] of [...this.#positions])
-      if (memberOf(ring.view, peer) === undefined) this.#positions.delete(peer);
+    for (const [peer, { at }] of [...this.#positions]) {
+      const member = memberOf(ring.view, peer);
+      // Positions are stored with every view, and a dormant member compares whole trees when it returns.
+      if (member === undefined || isDormant(member)) this.#positions.delete(peer);
       else for (const partition of [...at.keys()]) if (!this.#holds(partition)) at.delete(partition);
+    }
   }
 
   /** This node's records of the partition were not as counted, so its positions are invalid. */

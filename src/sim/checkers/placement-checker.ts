@@ -85,7 +85,7 @@ export class PlacementChecker {
       !stays(member) && (!hasDeparted(member) || this.#simulator.stateOf(member.node) !== "wiped");
     // The entry that stands for forgotten members is dormant for good.
     if (first.members.some((member) => member.node !== NOBODY && isUnrest(member))) return;
-    if ( views.some((view) => standings(view) !== standings(first))) return;
+    if (views.some((view) => standings(view) !== standings(first))) return;
     if (views.some((view) => view.members.length !== first.members.length || !sameClaims(view, first))) return;
     const uneven =
       first.parameters.placement === 3 &&

@@ -892,8 +892,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "The cluster keeps wrong information about a member.",
       bug: "A node does not object when others have a newer entry about it than its own.",
       caughtBy: ["convergence"],
-      find: "if (rumour === undefined || own === undefined || !newer(rumour, own)) return;",
-      replace: "if (rumour === undefined || own === undefined || newer(rumour, own)) return;",
+      find: "if (rumour !== undefined && newer(rumour, own)) this.#refute(rumour, own);",
+      replace: "if (rumour !== undefined && !newer(rumour, own)) this.#refute(rumour, own);",
     },
     "holder-told-before-durable": {
       trap: "A partition is left without a holder.",
@@ -1119,7 +1119,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "Automatic removal does not require a majority.",
       caughtBy: ["scenario"],
       scenario: "minority-removes-nobody",
-      find: "return 2 * count > view.members.filter(stays).length;",
+      find: "return 2 * count > view.members.filter((member) => stays(member) || isDormant(member)).length;",
       replace: "return count > 0 && view.members.length > 0;",
     },
     "grace-counts-in-the-sleep": {
@@ -1186,10 +1186,10 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A long clock loses its spare entries although a member that was away has not been asked.",
       caughtBy: ["scenario"],
       scenario: "long-clock-and-one-away",
-      find: "    for (const node of members)\n      if (!this.#env.reads(",
+      find: "    for (const node of members)\n      if (dormant.has(",
       replace:
         '    for (const node of members) this.#node.ask(node, { kind: "reap-drop", watch: "", ' +
-        "records });\n    for (const node of members)\n      if (!this.#env.reads(",
+        "records });\n    for (const node of members)\n      if (dormant.has(",
     },
     "only-the-server-tries-to-reap": {
       trap: "Tombstones stay, and no node says why.",

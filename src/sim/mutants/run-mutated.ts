@@ -10,6 +10,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { dormancyMutants } from "./dormancy-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
@@ -23,7 +24,7 @@ const FOLDERS = ["base", "core", "wire", "sim"];
 /** Inside the project, so that packages are found; ignored by git and the tools. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
-export const mutants = [...bucketMutants, ...tableMutants, ...itemMutants, ...historyMutants];
+export const mutants = [...bucketMutants, ...dormancyMutants, ...tableMutants, ...itemMutants, ...historyMutants];
 
 /** @throws Error if there is no mutant with this name. */
 export function mutantNamed(name: string): Mutant {
