@@ -19,7 +19,7 @@ const PAGES = ["lab.e2e.ts", "lab-*.e2e.ts", "lessons.e2e.ts"];
 /** These use real tabs in spite of their name. */
 const TABS_OF_THE_LAB = "lab-tabs*.e2e.ts";
 const STORES =
-  "{bad-*,keeping-server,light-client,offline,older-build,outages,overwritten-stays,reload,tables,two-clusters}.e2e.ts";
+  "{bad-*,keeping-*,light-client,offline,older-build,outages,overwritten-stays,reload,tables,two-*,visitors}.e2e.ts";
 const ONLY_FULL = "*.full.e2e.ts";
 const PACKAGE = "**/e2e/package/*.e2e.ts";
 

@@ -128,10 +128,10 @@ test("`forgetCluster` at a logout hands the data over and leaves no member behin
   await expect.poll(() => stateOf(page), PATIENT).toBe("online");
   const forgotten = await page.evaluate(async () => {
     const { store } = window.tabring!;
-    store.faults.cut("all");
-    store.faults.cutServer(true);
+    store.faults.cutOff();
     await store.put("raw/offline", new Uint8Array([7]), { w: 1 });
-    await store.close();
+    // The page has opened the store twice, and each user has to close it.
+    await window.closeAll!();
     return window.forgetCluster!(store.status.cluster);
   });
   expect(forgotten).toEqual({ deleted: [0], held: [] });
