@@ -4,6 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import type { Store } from "./api.ts";
 import { IncompleteGatheringError, QuorumError } from "./base/errors.ts";
 import { MemoryCluster, nodeId } from "./memory-cluster.ts";
+import { newCluster, openStore } from "./open-store.ts";
 import { version3 } from "./recorded-store.ts";
 
 let cluster: MemoryCluster;
@@ -68,6 +69,15 @@ test("a member's own `dormantAfterMs` holds whoever misses it, also after all ha
   await cluster.clock.pass(120_000);
   expect(infoOf(first, 2)?.state).toBe("absent");
 });
+
+test.each([{ label: "" }, { label: "x".repeat(65) }, { label: "\ud800" }, { dormantAfterMs: 999 }])(
+  "the option %j is refused",
+  async (options) => {
+    cluster = new MemoryCluster("unused");
+    const opening = openStore({ ...newCluster(), seeds: ["same-browser"], ...options });
+    await expect(opening).rejects.toThrow(new RegExp(`cannot be used: ${Object.keys(options)[0]}`));
+  },
+);
 
 test("a keeper lists and exports while all tabs are closed, and names the members that it has not read", async () => {
   const [keeper, ...tabs] = await besideKeeper(3);

@@ -241,7 +241,8 @@ test("a light client goes on without a lost member, says when none answers, and 
   world.hub.heal();
   await world.clock.pass(60_000);
   expect((await world.clock.during(light.get("carts/1"))).values).toEqual([bytes(1)]);
-  expect([a!.status.members, c!.status.members]).toEqual([3, 3]);
+  // The light client has not become a member, and the closed member is dormant by now.
+  expect([a!.nodes().length, c!.nodes().length]).toEqual([3, 3]);
 });
 
 test("no member accepts a light client with a wrong secret", async () => {

@@ -490,7 +490,7 @@ describe("claims", () => {
   /** A gossip-news for four partitions whose claims have these owners and these (owner, version) pairs. */
   function claimsOf(owners: readonly NodeId[], pairs: readonly (readonly [number, number])[]): Uint8Array {
     const encoder = startEncoding();
-    writeRaw(encoder, Uint8Array.of(2, 7, 0));
+    writeRaw(encoder, Uint8Array.of(4, 7, 0));
     clusterParameters.write(encoder, parameters);
     writeRaw(encoder, Uint8Array.of(0, 1));
     writeUint(encoder, owners.length);

@@ -109,7 +109,7 @@ test("the older format is written as long as it can express the state", () => {
 
 test("a state from a newer build is refused by name, with both formats", () => {
   const bytes = encodeMeta({ incarnation: 1, view: undefined, unopened: [] });
-  bytes[0] = 4;
+  bytes[0] = 5;
   expect(() => decodeMeta(bytes)).toThrow(NewerFormatError);
-  expect(() => decodeMeta(bytes)).toThrow(/format 4, and this build reads up to 3\. Nothing was touched/);
+  expect(() => decodeMeta(bytes)).toThrow(/format 5, and this build reads up to 4\. Nothing was touched/);
 });

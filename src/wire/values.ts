@@ -314,7 +314,8 @@ export function sortedNodeIds(what: string): Field<readonly NodeId[]> {
 
 /**
  * member: node incarnation version capacity zone holders protocolMin protocolMax hidden departure, in
- * placements 1 and 2 tokens, and from form 4 on profile. The length of the holders follows from the number of partitions.
+ * placements 1 and 2 tokens, and from form 4 on profile. The length of the holders follows from the number of
+ * partitions.
  */
 function writeMember(encoder: Encoder, member: Member, parameters: ClusterParameters, form: number): void {
   assert(member.holders.length === holderBytes(parameters.partitions), "holders have a bit for each partition");
