@@ -14,7 +14,6 @@ async function run<Result>(work: Promise<Result>): Promise<Result> {
   let isOver = false;
   const watched = work.finally(() => (isOver = true));
   watched.catch(() => undefined);
-  // oxlint-disable-next-line no-unmodified-loop-condition -- the work sets it
   while (!isOver) await cluster.clock.pass(100);
   return watched;
 }
@@ -128,7 +127,8 @@ test("a tab of version 3 routes around dormant members, and becomes dormant and 
   await cluster.clock.pass(60_000);
   expect(old.inspector.view?.ringDigest).toBe(keeper.inspector.view?.ringDigest);
   for (let i = 0; i < 20; i++) {
-    expect(old.preferenceList(`raw/${i}`)?.owners).toEqual(keeper.preferenceList(`raw/${i}`)?.owners);
+    for (const store of [old, keeper])
+      expect(store.preferenceList(`raw/${i}`).map(({ node }) => node)).toEqual([1, 2].map(nodeId));
     await run(old.put(`raw/${i}`, new Uint8Array([i])));
   }
   expect(old.status.hintsOwed).toBe(0);

@@ -61,6 +61,10 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
     change === "leave"
       ? "Leaves the cluster, after giving its data to the other nodes."
       : `Removed ${tab(node)} from the cluster.`,
+  dormant: ({ node, silentMs }) =>
+    `Goes on without ${tab(node)}, which has been away for ${Math.round(silentMs / 1_000)} s. ` +
+    "It is dormant until it returns.",
+  returned: () => "Learns that it was dormant, and compares its data with the other nodes.",
   "grace-over": ({ node, silentMs }) =>
     `Removes ${tab(node)}: neither this node nor most others have reached it for ` +
     `${Math.round(silentMs / 1_000)} s.`,
