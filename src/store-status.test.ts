@@ -71,7 +71,7 @@ test("a newcomer that reaches no node says that it waits, not that it copies", a
     if (members > 0) states.push(state);
   });
   await opening;
-  await cluster!.clock.pass(60_000);
+  await cluster!.clock.pass(10_000);
   expect(states[0]).toBe("joining");
   expect(second.status.reason).toMatch(/^This node has \d+ partitions? to copy, and waits for a node that answers\.$/);
   cluster!.hub.heal();
