@@ -51,18 +51,20 @@ async function arrive(): Promise<Page> {
   return tab.page;
 }
 
-/** Each visitor reads, writes one key and closes its window. Returns the keys whose write has reached a quorum. */
+/** Each visitor reads, writes one key and closes its window. Returns the keys that another node has acknowledged. */
 async function visitAll(): Promise<string[]> {
   const keys: string[] = [];
   for (let i = 0; i < VISITORS; i++) {
     const page = await arrive();
     const key = `visitor-${100 + i}`;
-    const { reached } = await page.evaluate(async (own) => {
-      const notes = window.tabring!.store.bucket("notes");
+    const isSpread = await page.evaluate(async (own) => {
+      const { store } = window.tabring!;
+      const notes = store.bucket("notes");
       await notes.get("welcome").catch(() => undefined);
-      return notes.put(own, own);
+      const { report } = await notes.put(own, own);
+      return report.answered.some((node) => node !== store.status.node);
     }, key);
-    if (reached) keys.push(key);
+    if (isSpread) keys.push(key);
     await page.context().close();
   }
   return keys;

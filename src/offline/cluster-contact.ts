@@ -4,6 +4,7 @@ import type { Store } from "../api.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
 import { isGone } from "../core/membership/membership.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { presentMembers } from "../core/membership/membership.ts";
 import { writersOf } from "../core/requests/request-quorum.ts";
 import type { StoreHost } from "../store-parts.ts";
 
@@ -76,6 +77,6 @@ export class ClusterContact {
   expectsQuorum(key: Key, w: number | undefined): boolean {
     const ring = this.#host.ringOf(this.view);
     if (ring?.listOf(key).counted.includes(this.#host.parts().node) !== true) return false;
-    return ring.view.members.length === 1 || this.reaches(this.writersOf(key, w));
+    return presentMembers(ring.view).length === 1 || this.reaches(this.writersOf(key, w));
   }
 }
