@@ -133,6 +133,31 @@ test("today's build opens the database of an old tab that had the only copy, as 
   expect([await notesAt(tab), await buy(tab, "A1", "bob")]).toEqual([["only here"], "ada"]);
 });
 
+test("today's lists have the keys that the old build stored after the database had been indexed", async ({
+  context,
+}) => {
+  const tab = await open(context, local("new", "?held"));
+  await write(tab, "before");
+  await load(tab, local("old"));
+  await write(tab, "meanwhile");
+  // A start folds the rows that it finds. Only then is the key missing from both the journal and the index.
+  await load(tab, local("old"));
+  const folded = () =>
+    tab.page.evaluate(async () => {
+      const done = <T>(request: IDBRequest<T>) =>
+        new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
+      const database = await done(indexedDB.open("tabring/local/0"));
+      const read = (store: string) =>
+        done(database.transaction(store).objectStore(store).getAllKeys(IDBKeyRange.lowerBound(0)));
+      const [rows, records] = [await read("journal"), await read("records")];
+      database.close();
+      return rows.length === 0 && records.some((address) => (address as string).endsWith("meanwhile"));
+    });
+  await expect.poll(folded, PATIENT).toBe(true);
+  await load(tab, local("new"));
+  expect(await notesAt(tab)).toEqual(["before", "meanwhile"]);
+});
+
 test("with writesProtocol 3, the old build opens a database that today's has made", async ({ context }) => {
   const tab = await open(context, local("new", "?held"));
   await write(tab, "only here");

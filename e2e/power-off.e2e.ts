@@ -80,9 +80,10 @@ function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>>
     for (const { name = "" } of await indexedDB.databases()) {
       if (!/\/\d+$/.test(name)) continue;
       const database = await done(indexedDB.open(name));
-      // From 0 on, to leave out the sentinels.
+      // From row 2 on, to leave out the sentinels and the marker of the index by key.
+      const range = IDBKeyRange.lowerBound(2 * 65_536);
       for (const store of ["records", "journal"] as const)
-        counts[store] += await done(database.transaction(store).objectStore(store).count(IDBKeyRange.lowerBound(0)));
+        counts[store] += await done(database.transaction(store).objectStore(store).count(range));
       database.close();
     }
     return counts;

@@ -14,6 +14,7 @@
 import { mkdir, rename, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../src/base/errors.ts";
+import type { KeyRange } from "../src/core/ring/key-range.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageWrite, StoreName } from "../src/driver/ports.ts";
 import { DataLimit } from "./data-limit.ts";
 import { lockFolder } from "./folder-lock.ts";
@@ -167,6 +168,11 @@ export class FileStorage implements Storage {
     if (this.#state !== "open") throw this.#refusal;
     const page = this.#disk.stores[store].scan(range);
     return { entries: page.entries.map(([key, value]) => [key, value.slice()] as const), done: page.done };
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[]> {
+    if (this.#state !== "open") throw this.#refusal;
+    return this.#disk.recordKeys.list(range);
   }
 
   refusals(commits: readonly (readonly StorageWrite[])[]): readonly (StorageError | undefined)[] {

@@ -165,13 +165,13 @@ export function operatorChange(given: OperatorChange): OperatorChange {
   return change as OperatorChange;
 }
 
-/** The most keys in a list. */
+/** The largest page. A list without a limit has all keys. */
 const LIST_MAX = 10_000;
 const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
   prefix: TEXT,
   after: TEXT,
   reverse: FLAG,
-  limit: kind(`a whole number from 1 to ${LIST_MAX}`, (given) => {
+  limit: kind(`a whole number from 1 to ${LIST_MAX} (omit it for all keys)`, (given) => {
     return typeof given === "number" && Number.isInteger(given) && given >= 1 && given <= LIST_MAX;
   }),
   signal: SIGNAL,
@@ -181,7 +181,7 @@ export function listOptions(call: "list" | "live", given: unknown): ListOptions 
   const options = takeOptions(call, given, LIST, "Nothing is listed.", isNotShared);
   if (call === "live" && options.signal !== undefined)
     warnIgnored(call, "signal", "Call the function that `subscribe` returns to stop.");
-  return { limit: LIST_MAX, ...options };
+  return options;
 }
 
 const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {

@@ -5,10 +5,11 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { deleteDB, openDB } from "idb";
 import { expect, onTestFinished, test } from "vitest";
-import { IndexedDbStorage } from "./browser/indexeddb-storage.ts";
+import { IndexedDbStorage, rowRange } from "./browser/indexeddb-storage.ts";
 import { pageClock as clock } from "./browser/page-clock.ts";
 import { JOURNAL_LIMITS, Journal } from "./driver/journal.ts";
 import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
+import { STORAGE_ROW } from "./driver/ports.ts";
 import { nodeId } from "./memory-cluster.ts";
 import { expectRecordedBuckets, expectRecordedTables } from "./recorded-contents.ts";
 import { TabringStore } from "./store.ts";
@@ -57,13 +58,20 @@ async function expectAllBuckets(store: TabringStore): Promise<void> {
 
 async function rowsInJournal(): Promise<number> {
   const database = await openDB(databaseName);
-  return database.count("journal", IDBKeyRange.lowerBound(0)).finally(() => database.close());
+  return database.count("journal", rowRange(STORAGE_ROW + 1, Infinity)).finally(() => database.close());
 }
 
 test("a database of version 3 has its buckets and tables, and keeps them when its journal is folded", async () => {
   onTestFinished(() => deleteDB(databaseName));
   const cursor = await createDatabase();
   expect(await rowsInJournal()).toBeGreaterThan(5);
+  // Pages are closed ever later while the index by key is being built.
+  for (const pages of [0, 1]) {
+    const storage = new IndexedDbStorage({ databaseName });
+    await storage.open();
+    if (pages > 0) await storage.listKeys({ from: "", before: "~", reverse: false, countMax: 1 });
+    storage.abandon();
+  }
   const first = await openOnDatabase({ ...JOURNAL_LIMITS, foldAfterMs: 0 });
   await expectAllBuckets(first);
   await expectRecordedTables(first, cursor);

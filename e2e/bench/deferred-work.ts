@@ -21,8 +21,8 @@ export async function journalRow(which: "oldest" | "newest"): Promise<number> {
     try {
       if (!database.objectStoreNames.contains("journal")) continue;
       const rows = database.transaction("journal").objectStore("journal");
-      // Row 0 only reserves room.
-      const cursor = await resultOf(rows.openKeyCursor(rowRange(1, Infinity), which === "oldest" ? "next" : "prev"));
+      // Row 0 only reserves room, and row 1 marks the index by key.
+      const cursor = await resultOf(rows.openKeyCursor(rowRange(2, Infinity), which === "oldest" ? "next" : "prev"));
       return Number(cursor?.key ?? 0);
     } finally {
       database.close();

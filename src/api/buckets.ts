@@ -1,7 +1,7 @@
 /** Buckets: keys under one name, with one type of value and their own defaults. */
 
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
-import type { Entry, ListOptions, Live, LiveValue } from "./live.ts";
+import type { Entry, ListOptions, Listing, Live, LiveValue } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
 
 export type { BucketEntry, BucketPolicy };
@@ -187,13 +187,13 @@ export interface Bucket<Value> {
   ): Promise<{ value: Value; result: BucketPutResult }>;
   /**
    * What is in the bucket now, sorted by key. Rejects with an `IncompleteListError` if too few nodes answer, unless
-   * `offline` is "keep": then it is what there is.
+   * `offline` is "keep": then it is what there is, and its `complete` is false.
    *
    * ```ts
    * for (const { key, value } of await notes.list({ prefix: "2026-" })) console.log(key, value);
    * ```
    */
-  list(options?: ListOptions & { readonly signal?: AbortSignal }): Promise<readonly Entry<Value>[]>;
+  list(options?: ListOptions & { readonly signal?: AbortSignal }): Promise<Listing<Value>>;
   /**
    * One key, kept up to date: the nodes that have it tell of each change. A write of this page is there at once. You
    * get the same object for the same key. Throws an `InvalidKeyError` if it is not a valid key.

@@ -41,6 +41,17 @@ export interface Entry<Value> {
   readonly local?: true;
 }
 
+/** The entries that `list` has found. Its two properties are not enumerable, and copies of the array lack them. */
+export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
+  /**
+   * False if too few nodes answered, so that keys may be missing or old. Only a bucket with `offline: "keep"` returns
+   * such a list; others reject with an `IncompleteListError`.
+   */
+  readonly complete: boolean;
+  /** The nodes that were needed and did not answer, as far as they are known. Empty if the list is complete. */
+  readonly unreached: readonly string[];
+}
+
 export interface ListOptions {
   /** Only keys that begin with this text. */
   readonly prefix?: string;
@@ -48,6 +59,6 @@ export interface ListOptions {
   readonly after?: string;
   /** Lists the keys in descending order of their code units. By default the order is ascending. */
   readonly reverse?: boolean;
-  /** At most this many; 10,000 by default, which is also the most. */
+  /** At most this many, from 1 to 10,000. By default there is no limit. */
   readonly limit?: number;
 }

@@ -472,11 +472,29 @@ export class ChangedArchiveError extends ArchiveError {
 
 /** Too few nodes answer to be sure that no key is missing from a list. Nothing was changed. */
 export class IncompleteListError extends TabringError {
-  constructor(bucket: string) {
+  /** The nodes that were needed and did not answer, as far as they are known. */
+  readonly unreached: readonly string[];
+  constructor(bucket: string, unreached: readonly string[] = []) {
     super(
       "incomplete-list",
       `Too few nodes answer to list all keys of ${bucket}. Nothing was changed and all data is safe. ` +
         `Open the tabs or devices that have it, or give the bucket \`offline: "keep"\` to list what there is.`,
+    );
+    this.unreached = unreached;
+  }
+}
+
+/**
+ * A store follows at most 16,384 live values and lists at a time, and a member serves a limited number for others.
+ * `list` rejects with this error. A live value reports it like an error of an event listener, is "offline", and becomes
+ * "live" by itself when there is room.
+ */
+export class FollowLimitError extends TabringError {
+  constructor(prefix: string) {
+    super(
+      "follow-limit",
+      `${prefix} cannot be followed, because this store or a node that it needs follows too many live values and ` +
+        "lists. Nothing was changed. Unsubscribe from some, or replace many live values by one live list.",
     );
   }
 }

@@ -319,8 +319,9 @@ describe("the sentinels", () => {
   async function folded(databaseName: string): Promise<IndexedDbStorage> {
     const storage = new IndexedDbStorage({ databaseName });
     await storage.open();
-    await storage.append(put("a", 1), "relaxed", [1, Uint8Array.of(1), Uint8Array.of(2)]);
-    await storage.removeRows(0, 1);
+    await storage.append(put("a", 1), "relaxed", [2, Uint8Array.of(1), Uint8Array.of(2)]);
+    await storage.listKeys({ from: "", before: "", reverse: false, countMax: 1 });
+    await storage.removeRows(0, 2);
     return storage;
   }
 
@@ -332,8 +333,10 @@ describe("the sentinels", () => {
     expect(puts).not.toHaveBeenCalled();
     puts.mockRestore();
     const { database } = await openNodeDatabase(databaseName);
+    // The record has an entry in the index by key, and the index has its marker.
+    const others: Record<string, unknown[]> = { records: ["a"], meta: [[""]], journal: [65_536] };
     for (const store of [...STORE_NAMES, "journal", "bodies"] as const)
-      expect(await database.getAllKeys(store), store).toEqual(store === "records" ? [-1, "a"] : [-1]);
+      expect(await database.getAllKeys(store), store).toEqual([-1, ...(others[store] ?? [])]);
     database.close();
     const { entries } = await storage.scan("records", { after: "", before: "~", countMax: 9, bytesMax: 99 });
     expect([entries, await storage.readRows(0, Infinity)]).toEqual([[["a", Uint8Array.of(1)]], []]);

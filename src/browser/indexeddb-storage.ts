@@ -11,22 +11,25 @@
 
 import { openDB, unwrap, type DBSchema, type IDBPDatabase } from "idb";
 import { StorageError } from "../base/errors.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
 import { closedError } from "../driver/group-commit.ts";
 import { DiskFullError } from "../driver/journal.ts";
 import { STORE_NAMES } from "../driver/memory-storage.ts";
-import type {
-  BodySpan,
-  Durability,
-  NumberedRow,
-  RowStorage,
-  ScanPage,
-  ScanRange,
-  StorageRead,
-  StorageWrite,
-  StoreName,
+import {
+  type BodySpan,
+  type Durability,
+  type NumberedRow,
+  type RowStorage,
+  STORAGE_ROW,
+  type ScanPage,
+  type ScanRange,
+  type StorageRead,
+  type StorageWrite,
+  type StoreName,
 } from "../driver/ports.ts";
 import { asError } from "../driver/request-errors.ts";
 import { KeyFilter } from "./key-filter.ts";
+import { type IndexedDatabase, KeyIndex, isMarker, writeEntry } from "./key-index.ts";
 import { deadline, pageClock } from "./page-clock.ts";
 
 const SCHEMA_VERSION = 5;
@@ -230,7 +233,7 @@ export function rowsOf(keys: readonly number[], pieces: readonly Uint8Array[]): 
   let start = 0;
   for (const [i, number] of numbers.entries())
     if (number !== numbers[i + 1]) rows.push([number, joined(pieces.slice(start, (start = i + 1)))]);
-  return rows;
+  return rows.filter(([number, head]) => number !== STORAGE_ROW || !isMarker(head));
 }
 
 /** The pieces that a span touches, and where each begins, counted from the start of the span. */
@@ -321,19 +324,65 @@ export class IndexedDbStorage implements RowStorage {
       return (await resultsOf<[string[]]>(transaction, [request]))[0];
     }),
   );
+  /** Undefined in a database without a journal, which has no place for the index's marker. */
+  #index: KeyIndex | undefined;
 
   constructor(options: IndexedDbStorageOptions) {
     this.#options = options;
     this.#storeId = options.storeId;
   }
 
-  async open(): Promise<void> {
+  async open(slicesPerSecond = (): number => Infinity): Promise<void> {
     if (this.#state === "open") return;
     if (this.#state === "new") await this.#connect();
     // The storage may have been closed while it opened.
     if (this.#database === undefined) throw this.#refusal;
     this.hasRows = this.#database.version > SCHEMA_BEFORE;
     this.#state = "open";
+    if (!this.hasRows) return;
+    this.#index = this.#keyIndex();
+    try {
+      await this.#index.open(slicesPerSecond);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+    if (this.#state !== "open") throw this.#refusal;
+    return this.#index?.list(range);
+  }
+
+  #keyIndex(): KeyIndex {
+    const database: IndexedDatabase = {
+      read: <Result>(store: Scope["stores"][number], ask: (source: IDBObjectStore) => IDBRequest) =>
+        this.#perform("reading", { stores: [store], mode: "readonly" }, async (transaction) => {
+          return (await resultsOf<[Result]>(transaction, [ask(transaction.objectStore(store))]))[0];
+        }),
+      write: (store, change) =>
+        this.#perform("writing", { stores: [store], mode: "readwrite", durability: "relaxed" }, async (transaction) => {
+          try {
+            change(transaction.objectStore(store));
+          } catch (error) {
+            transaction.abort();
+            throw error;
+          }
+          transaction.commit();
+          await completed(transaction);
+        }),
+      lastKeys: (range, count) =>
+        this.#perform("reading", { stores: ["meta"], mode: "readonly" }, async (transaction) => {
+          const keys: IDBValidKey[] = [];
+          const request = transaction.objectStore("meta").openKeyCursor(range, "prev");
+          request.onsuccess = () => {
+            if (request.result !== null && keys.push(request.result.key) < count) request.result.continue();
+          };
+          await completed(transaction);
+          return keys;
+        }),
+    };
+    return new KeyIndex(database, STORAGE_ROW * PIECES_MAX);
   }
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
@@ -359,7 +408,13 @@ export class IndexedDbStorage implements RowStorage {
   /** Spans only the stores that it writes, so that it neither waits for reads and folds nor holds them up. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void> {
     const rowStores = row?.[2] === undefined ? (["journal"] as const) : ROW_STORES;
-    return this.#write([...rowStores, ...storesOf(writes)], writes, durability, row);
+    const stores = storesOf(writes);
+    return this.#write(
+      [...rowStores, ...stores, ...(stores.includes("records") ? (["meta"] as const) : [])],
+      writes,
+      durability,
+      row,
+    );
   }
 
   readRows(first: number, last: number): Promise<NumberedRow[]> {
@@ -391,11 +446,23 @@ export class IndexedDbStorage implements RowStorage {
 
   async removeRows(first: number, last: number): Promise<void> {
     const scope: Scope = { stores: ROW_STORES, mode: "readwrite", durability: "relaxed" };
+    const hasStorageRow = first <= STORAGE_ROW && STORAGE_ROW <= last;
+    const freesRow = hasStorageRow && this.#index?.isRowTaken === true;
+    // The marker of the index stays.
+    const spans =
+      hasStorageRow && !freesRow
+        ? [
+            [first, STORAGE_ROW - 1],
+            [STORAGE_ROW + 1, last],
+          ]
+        : [[first, last]];
     await this.#perform("writing", scope, (transaction) => {
-      for (const store of ROW_STORES) transaction.objectStore(store).delete(rowRange(first, last));
+      for (const [from = 0, to = 0] of spans)
+        if (from <= to) for (const store of ROW_STORES) transaction.objectStore(store).delete(rowRange(from, to));
       transaction.commit();
       return completed(transaction);
     });
+    if (freesRow) this.#index?.onRowFreed();
     if (this.#hasSentinels) return;
     this.#hasSentinels = true;
     // Sentinels only save time, so a full disk may refuse them. In the upgrade, that would keep the data from opening.
@@ -424,6 +491,7 @@ export class IndexedDbStorage implements RowStorage {
         for (const { store, key, value } of writes) {
           if (value === null) transaction.objectStore(store).delete(key);
           else transaction.objectStore(store).put(alone(value), key);
+          if (store === "records" && this.hasRows) writeEntry(transaction.objectStore("meta"), key, value !== null);
         }
         const [number = 0, ...parts] = row ?? [];
         for (const [i, bytes] of parts.entries())
@@ -666,6 +734,7 @@ export class IndexedDbStorage implements RowStorage {
     if (this.#state === "closed") return;
     this.#state = state;
     this.#refusal = refusal;
+    this.#index?.close();
     for (const { refuse } of this.#waiting.splice(0)) refuse(refusal);
     // Running transactions still complete.
     this.#database?.close();

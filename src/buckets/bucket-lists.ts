@@ -1,15 +1,16 @@
 /** Lists and live values of one bucket, made of the keys that its store follows (`followed-keys.ts`). */
 
-import type { BucketOptions, Entry, ListOptions, Live, LiveValue } from "../api.ts";
-import { IncompleteListError } from "../base/errors.ts";
+import type { BucketOptions, Entry, ListOptions, Listing, Live, LiveValue } from "../api.ts";
+import { FollowLimitError, IncompleteListError } from "../base/errors.ts";
 import { listOptions } from "../call-options.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import { takeNoOptions } from "../driver/arguments.ts";
 import { expiring } from "../expiry.ts";
 import { LiveSource, reportAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
-import type { FollowedKeys, Shown } from "./followed-keys.ts";
-import { commonPrefix, formsOf } from "./key-forms.ts";
+import { type Shown, limitReporter } from "./followed-keys.ts";
+import { formsOf } from "./key-forms.ts";
+import { ListedKeys } from "./listed-keys.ts";
 import type { VersionReader } from "./versions.ts";
 import { WeakValues } from "./weak-values.ts";
 
@@ -29,25 +30,36 @@ export class BucketLists<Value> {
     this.#versions = versions;
   }
 
-  async list(given: unknown): Promise<readonly Entry<Value>[]> {
+  async list(given: unknown): Promise<Listing<Value>> {
     const { signal, ...options } = listOptions("list", given);
     signal?.throwIfAborted();
-    const keys = this.#host.followed.of(this.#prefixOf(options));
+    const keys = this.#keysOf(options);
     let wake = (): void => undefined;
     const changed = (): void => wake();
     const stop = keys.watch(changed);
     signal?.addEventListener("abort", changed);
     try {
-      while (keys.state === "loading") {
-        await new Promise<void>((resolve) => (wake = resolve));
-        signal?.throwIfAborted();
+      for (;;) {
+        while (!keys.isSettled) {
+          await new Promise<void>((resolve) => (wake = resolve));
+          signal?.throwIfAborted();
+        }
+        this.#host.demandOpen();
+        const { windows, state, unreached, cutShort } = keys;
+        const limited = windows.find(({ isLimited }) => isLimited);
+        if (limited !== undefined) throw new FollowLimitError(limited.prefix);
+        const hasSomething =
+          windows.every(({ hasAnswers }) => hasAnswers) ||
+          this.#host.device.serves(`${this.#name}/` as Key, this.#options);
+        const isKept = this.#options.offline === "keep" && hasSomething;
+        if (state === "offline" && !isKept) throw new IncompleteListError(this.#name, unreached);
+        for (const window of windows) window.expire();
+        const entries = this.#page(keys, options, (shown) => this.#read(shown));
+        if (entries.length === options.limit || cutShort === undefined)
+          return listing(entries, state === "live", unreached);
+        if (cutShort.isStuck) return listing(entries, false, unreached);
+        cutShort.widen();
       }
-      this.#host.demandOpen();
-      const hasSomething = keys.hasAnswers || this.#host.device.serves(`${this.#name}/` as Key, this.#options);
-      if (keys.state === "offline" && !(this.#options.offline === "keep" && hasSomething))
-        throw new IncompleteListError(this.#name);
-      keys.expire();
-      return this.#page(keys, options, (shown) => this.#read(shown));
     } finally {
       stop();
       signal?.removeEventListener("abort", changed);
@@ -84,22 +96,26 @@ export class BucketLists<Value> {
   }
 
   #liveList(options: ListOptions): Live<readonly Entry<Value>[]> {
-    const prefix = this.#prefixOf(options);
+    // Throws at once if the prefix is not valid.
+    formsOf(this.#name, options.prefix ?? "", this.#options.keys);
     // Listeners get a copy, which they may sort.
     let before: readonly Entry<Value>[] = [];
     const source: LiveSource<readonly Entry<Value>[]> = new LiveSource<readonly Entry<Value>[]>([], "loading", () => {
-      const keys = this.#host.followed.of(prefix);
+      const keys = this.#keysOf(options);
+      const reportLimit = limitReporter(keys.windows);
       let changed: Set<Key> | undefined;
       const show = (): void => {
         const addresses = changed;
         changed = new Set();
         const entries =
-          (addresses && this.#patched(before, addresses, keys, options)) ??
+          (addresses && keys.windows.length === 1 ? this.#patched(before, addresses, keys, options) : undefined) ??
           this.#page(keys, options, (shown) => this.#liveEntry(shown));
         const isSame = entries.length === before.length && entries.every((entry, i) => entry === before[i]);
         before = entries;
         source.set(isSame ? source.current : [...entries], keys.state);
         if (this.#host.closed.aborted) source.end();
+        else if (entries.length !== options.limit) keys.cutShort?.widen();
+        reportLimit();
       };
       const stop = keys.watch((addresses) => {
         for (const address of addresses) changed?.add(address);
@@ -111,8 +127,8 @@ export class BucketLists<Value> {
     return source;
   }
 
-  #prefixOf({ prefix = "" }: ListOptions): string {
-    return commonPrefix(formsOf(this.#name, prefix, this.#options.keys));
+  #keysOf(options: ListOptions): ListedKeys {
+    return new ListedKeys(this.#host.followed, this.#name, this.#options.keys, options);
   }
 
   /** Those of the addresses that the list is about, in order. */
@@ -123,10 +139,10 @@ export class BucketLists<Value> {
     return reverse === true ? wanted.reverse() : wanted;
   }
 
-  #page(keys: FollowedKeys, options: ListOptions, entryOf: (shown: Shown) => Entry<Value> | undefined): Entry<Value>[] {
+  #page(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Entry<Value> | undefined): Entry<Value>[] {
     const entries: Entry<Value>[] = [];
-    for (const address of this.#wanted(keys.shown.keys(), options)) {
-      const entry = entryOf(keys.shown.get(address)!);
+    for (const address of this.#wanted(keys.addresses(), options)) {
+      const entry = entryOf(keys.shown(address)!);
       if (entry !== undefined && entries.push(entry) === options.limit) break;
     }
     return entries;
@@ -139,7 +155,7 @@ export class BucketLists<Value> {
   #patched(
     before: readonly Entry<Value>[],
     changed: Set<Key>,
-    keys: FollowedKeys,
+    keys: ListedKeys,
     options: ListOptions,
   ): Entry<Value>[] | undefined {
     const { limit = Infinity, reverse } = options;
@@ -150,7 +166,7 @@ export class BucketLists<Value> {
       while (at < before.length && precedes(before[at]!.key, key, reverse)) entries.push(before[at++]!);
       // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
       if (entries.length >= limit) break;
-      const shown = keys.shown.get(address);
+      const shown = keys.shown(address);
       const entry = shown && this.#liveEntry(shown);
       if (entry !== undefined) entries.push(entry);
       if (before[at]?.key !== key) continue;
@@ -187,6 +203,12 @@ export class BucketLists<Value> {
       ...(isLocal === true && { local: true }),
     };
   }
+}
+
+/** The two properties are not enumerable, so that the listing still equals a plain array of its entries. */
+function listing<Value>(entries: Entry<Value>[], complete: boolean, unreached: readonly string[]): Listing<Value> {
+  const properties = { complete: { value: complete }, unreached: { value: complete ? [] : unreached } };
+  return Object.defineProperties(entries, properties) as unknown as Listing<Value>;
 }
 
 function precedes(a: string, b: string, reverse: boolean | undefined): boolean {

@@ -1,18 +1,20 @@
 /**
- * What a store knows of the keys that its lists and live values show: the records under a prefix, as the members tell
- * of them, and this store's own writes until then. Everything that shows the same keys shares them.
+ * What a store knows of the keys that its lists and live values show: the records in a window of keys, as the members
+ * tell of them, and this store's own writes until then. Everything that shows the same keys shares them.
  *
  * States: loading, live, offline (too few members answer, or the store is closed). Keys are followed while something
- * shows them, and for LINGER_MS longer, because the next page of a list often follows.
+ * shows them, and for LINGER_MS longer, because a page that is drawn again often asks for the same keys.
  *
  * Members with an older build cannot be followed. If they are needed, the keys are read again every POLL_MS.
  */
 
 import type { Live } from "../api.ts";
-import type { Followed } from "../core/follow/followed.ts";
-import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { FollowLimitError } from "../base/errors.ts";
+import { type Followed, type WantedKeys, contains, isBeyond, nameOf } from "../core/follow/followed.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, EMPTY, descends, equal, sync } from "../core/replica/dvvset.ts";
 import { deadlineOf, readableAt } from "../expiry.ts";
+import { reportAside } from "../live.ts";
 import type { CompleteSince, Device } from "../offline/device.ts";
 import { type RequestHost, pause } from "./kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
@@ -21,6 +23,8 @@ import type { Version } from "./versions.ts";
 const LINGER_MS: Millis = 3_000;
 const POLL_MS: Millis = 1_000;
 const AGAIN_MS: Millis = 250;
+/** How often keys are asked for again that were refused because too many are followed. */
+const LIMITED_MS: Millis = 5_000;
 /** Keys are "offline" if nothing has arrived for so long while they were loading. */
 const LOADING_MS: Millis = 15_000;
 /** How long a stored write is shown at most before the members tell of it. */
@@ -31,7 +35,7 @@ const DEADLINES_MS: Millis = 10_000;
 type State = Live<unknown>["state"];
 
 export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed"> {
-  follow(prefix: string, signal: AbortSignal, isOneKey: boolean): AsyncIterable<Followed>;
+  follow(wanted: WantedKeys, signal: AbortSignal): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
   onRead(key: Key, set: DvvSet): void;
@@ -62,6 +66,20 @@ export class FollowedKeys {
   readonly prefix: string;
   /** Only the key that equals the prefix is wanted. */
   readonly isOneKey: boolean;
+  /** The last key that is followed; undefined if all wanted keys are. */
+  until: Key | undefined;
+  /** Keys beyond `until` are being fetched. */
+  isWidening = false;
+  /** They were not fetched in time. The attempt goes on. */
+  isStuck = false;
+  /** Why it is offline: these holders do not answer, or too many keys are followed. */
+  unreached: readonly NodeId[] = [];
+  isLimited = false;
+  #wanted: WantedKeys;
+  /** Ends the present attempt to follow the keys. */
+  #attempt = new AbortController();
+  /** No record has changed since the present window was fetched. */
+  #isFresh = true;
   readonly #host: FollowHost;
   readonly #records = new Map<Key, DvvSet>();
   readonly #own = new Map<Key, { readonly write: Version; stored?: Stored; cancel?: () => void }>();
@@ -73,17 +91,38 @@ export class FollowedKeys {
   #older = false;
   #isPolling = false;
 
-  constructor(host: FollowHost, prefix: string, isOneKey: boolean, stopped: () => void) {
+  constructor(host: FollowHost, wanted: WantedKeys, stopped: () => void) {
     this.#host = host;
-    this.prefix = prefix;
-    this.isOneKey = isOneKey;
+    this.#wanted = wanted;
+    this.prefix = wanted.prefix;
+    this.isOneKey = wanted.isOneKey;
     this.#stop.signal.addEventListener("abort", stopped);
     if (host.closed.aborted) this.state = "offline";
     else void this.#follow();
   }
 
   has(key: string): boolean {
-    return this.isOneKey ? key === this.prefix : key.startsWith(this.prefix);
+    return contains(this.#wanted, key) && !isBeyond(this.#wanted, key, this.until);
+  }
+
+  /** A page needs keys beyond `until`, because too many of those before it are deleted, expired or unreadable. */
+  widen(): void {
+    const { limit } = this.#wanted;
+    if (this.isWidening || this.isStuck || this.state === "loading" || limit === undefined) return;
+    // A window that was too short from its start would be so again.
+    this.#followAnew(this.#isFresh ? 2 * limit : limit);
+  }
+
+  #followAnew(limit: number | undefined): void {
+    if (this.#stop.signal.aborted) return;
+    this.#wanted = { ...this.#wanted, limit };
+    this.isWidening = true;
+    this.#arm("widening", LOADING_MS, () => {
+      [this.isWidening, this.isStuck] = [false, true];
+      this.#merge([], "offline");
+      this.#show([]);
+    });
+    this.#attempt.abort();
   }
 
   /** Calls `changed` with the keys of each change, until the returned function is called. */
@@ -128,6 +167,8 @@ export class FollowedKeys {
 
   stop(): void {
     this.#stop.abort();
+    this.#attempt.abort();
+    this.isWidening = false;
     for (const cancel of this.#timers.values()) cancel();
     for (const { cancel } of this.#own.values()) cancel?.();
     this.state = "offline";
@@ -142,21 +183,64 @@ export class FollowedKeys {
     this.#arm("cut-off", device.patienceMs(this.shown.size > 0), () => {
       if (device.isUsable && device.contact.isCutOff) this.#merge([], "offline");
     });
-    while (!signal.aborted) {
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      const attempt = (this.#attempt = new AbortController()).signal;
       try {
-        for await (const followed of this.#host.follow(this.prefix, signal, this.isOneKey)) {
-          const { records, complete, waits, answered, older } = followed;
-          this.#older = older;
-          this.hasAnswers ||= answered;
-          this.#merge(records, complete ? "live" : waits || older ? this.state : "offline");
-          if (older && !this.#isPolling) void this.#poll();
-        }
+        await this.#followOnce(attempt, isFirst);
       } catch {
         // The node is closed for now. The store may come back with its page.
-        if (this.state === "live") this.#merge([], "offline");
+        if (this.state === "live" && !attempt.aborted) this.#merge([], "offline");
       }
-      await pause(this.#host, AGAIN_MS, signal);
+      await pause(this.#host, this.isLimited ? LIMITED_MS : AGAIN_MS, attempt);
     }
+  }
+
+  async #followOnce(attempt: AbortSignal, isFirst: boolean): Promise<void> {
+    // A later attempt has another end. Its records are held back until that end is known, so that a page has no gaps.
+    let held: Followed["records"][] | undefined = isFirst || this.#wanted.limit === undefined ? undefined : [];
+    let isSettled = false;
+    for await (const followed of this.#host.follow(this.#wanted, attempt)) {
+      const { records, complete, waits, answered, older, until, unreached = [], limited = false } = followed;
+      if (attempt.aborted) return;
+      // Older builds are read in full, so a limit saves nothing.
+      if (older && this.#wanted.limit !== undefined) return this.#followAnew(undefined);
+      held?.push(records);
+      if (held !== undefined && waits) continue;
+      this.#older = older;
+      this.hasAnswers ||= answered;
+      this.#isFresh = !isSettled || (this.#isFresh && records.length === 0);
+      isSettled ||= !waits;
+      const becomesLimited = limited && !this.isLimited;
+      if (!waits) [this.unreached, this.isLimited] = [unreached, limited];
+      const hasGrown = this.until !== undefined && (until === undefined || isBeyond(this.#wanted, until, this.until));
+      this.#endAt(until);
+      this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline");
+      if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
+      held = undefined;
+      if (becomesLimited) this.#show([]);
+      if (!waits && !older && !attempt.aborted) this.#endWidening();
+      if (older && !this.#isPolling) void this.#poll();
+      if (limited && !answered) return;
+    }
+  }
+
+  #endAt(until: Key | undefined): void {
+    if (until === this.until) return;
+    this.until = until;
+    const beyond = [...this.shown.keys()].filter((key) => !this.has(key));
+    for (const key of beyond) {
+      this.#records.delete(key);
+      this.#own.get(key)?.cancel?.();
+      this.#own.delete(key);
+    }
+    this.#show(beyond);
+  }
+
+  #endWidening(): void {
+    if (!this.isWidening && !this.isStuck) return;
+    this.isWidening = this.isStuck = false;
+    this.#timers.get("widening")?.();
+    this.#show([]);
   }
 
   async #poll(): Promise<void> {
@@ -169,6 +253,7 @@ export class FollowedKeys {
       const records = await read().catch(() => undefined);
       this.hasAnswers ||= records !== undefined;
       if (this.#older) this.#merge(records ?? [], records === undefined ? "offline" : "live");
+      if (this.#older) this.#endWidening();
       await pause(this.#host, POLL_MS, signal);
     }
     this.#isPolling = false;
@@ -205,9 +290,11 @@ export class FollowedKeys {
   }
 
   #showKey(address: Key, wall: Millis): void {
+    this.#deadlines.delete(address);
+    // The members say nothing about a key beyond the window, and the cache must not take that for "absent".
+    if (!this.has(address)) return void this.shown.delete(address);
     const { set, isLocal } = this.#host.device.over(address, this.#records.get(address) ?? EMPTY, this.#liveSince);
     const own = this.#own.get(address);
-    this.#deadlines.delete(address);
     if (own !== undefined) {
       const { write, stored, cancel } = own;
       const isTold =
@@ -229,11 +316,21 @@ export class FollowedKeys {
     this.#host.onRead(address, set);
   }
 
-  #arm(name: "linger" | "loading" | "cut-off" | "expiry", ms: Millis, callback: () => void): void {
+  #arm(name: "linger" | "loading" | "cut-off" | "widening" | "expiry", ms: Millis, callback: () => void): void {
     this.#timers.get(name)?.();
     if (!this.#stop.signal.aborted && !this.#host.closed.aborted)
       this.#timers.set(name, this.#host.after(ms, callback));
   }
+}
+
+/** Returns a function that reports a `FollowLimitError` once. A live value has no caller to throw it to. */
+export function limitReporter(windows: readonly FollowedKeys[]): () => void {
+  let isReported = false;
+  return () => {
+    const limited = isReported ? undefined : windows.find(({ isLimited }) => isLimited);
+    if (limited !== undefined) reportAside(new FollowLimitError(limited.prefix));
+    isReported ||= limited !== undefined;
+  };
 }
 
 export interface WatchedKey {
@@ -245,31 +342,43 @@ export interface WatchedKey {
 /** All keys that a store follows. */
 export class FollowedPrefixes {
   readonly #host: FollowHost;
-  readonly #all = new Set<FollowedKeys>();
+  /** By what they follow. */
+  readonly #all = new Map<string, FollowedKeys>();
+  /** Those that are not about a single key. Whole prefixes, mapped to true, serve all wishes for keys under them. */
+  readonly #lists = new Map<FollowedKeys, boolean>();
 
   constructor(host: FollowHost) {
     this.#host = host;
     host.device.watch((changed) => this.#all.forEach((keys) => keys.showAgain(changed)));
     host.closed.addEventListener("abort", () => {
-      for (const keys of [...this.#all]) keys.stop();
+      for (const keys of [...this.#all.values()]) keys.stop();
     });
   }
 
   /** These keys, and maybe more. Watch them at once: they are given up when their last watcher has gone. */
-  of(prefix: string, isOneKey = false): FollowedKeys {
-    for (const keys of this.#all) if (keys.has(prefix) && (isOneKey || !keys.isOneKey)) return keys;
-    const keys: FollowedKeys = new FollowedKeys(this.#host, prefix, isOneKey, () => this.#all.delete(keys));
-    this.#all.add(keys);
+  of(wanted: WantedKeys): FollowedKeys {
+    const name = nameOf(wanted);
+    const same = this.#all.get(name);
+    if (same !== undefined) return same;
+    for (const [keys, isWhole] of this.#lists) if (isWhole && keys.has(wanted.prefix)) return keys;
+    const keys: FollowedKeys = new FollowedKeys(this.#host, wanted, () => {
+      this.#all.delete(name);
+      this.#lists.delete(keys);
+    });
+    this.#all.set(name, keys);
+    if (!wanted.isOneKey) this.#lists.set(keys, wanted.after === undefined && wanted.limit === undefined);
     return keys;
   }
 
   /** Calls `changed` when the key's versions or its state have changed, and when the store closes. */
   watchKey({ all }: KeyForms, changed: () => void): WatchedKey {
-    const forms = all.map((form) => ({ form, keys: this.of(form, true) }));
+    const forms = all.map((form) => ({ form, keys: this.of({ prefix: form, isOneKey: true }) }));
     const shown = () => forms.map(({ form, keys }) => keys.shown.get(form)).find((one) => one !== undefined);
     const state = () => forms.find(({ keys }) => keys.state !== "live")?.keys.state ?? "live";
     let before = [shown(), state()];
+    const reportLimit = limitReporter(forms.map(({ keys }) => keys));
     const look = (): void => {
+      reportLimit();
       if (before[0] === shown() && before[1] === state() && !this.#host.closed.aborted) return;
       before = [shown(), state()];
       changed();
@@ -280,7 +389,9 @@ export class FollowedPrefixes {
 
   /** See `FollowedKeys.writes`. Undefined if nothing shows the key. */
   writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
-    const ends = [...this.#all].filter((keys) => keys.has(key)).map((keys) => keys.writes(key, write));
+    if (this.#all.size === 0) return undefined;
+    const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];
+    const ends = candidates.flatMap((keys) => (keys?.has(key) === true ? [keys.writes(key, write)] : []));
     return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
   }
 }

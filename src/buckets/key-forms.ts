@@ -28,20 +28,10 @@ export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknow
 }
 
 /** The decomposed form is longer, and may be too long. */
-function isKey(text: string): text is Key {
+export function isKey(text: string): text is Key {
   try {
     return clientKey(text) === text;
   } catch {
     return false;
   }
-}
-
-/** What all forms begin with, in whole characters. */
-export function commonPrefix({ all, fresh }: KeyForms): string {
-  let prefix = "";
-  for (const character of fresh) {
-    if (!all.every((form) => form.startsWith(character, prefix.length))) break;
-    prefix += character;
-  }
-  return prefix;
 }

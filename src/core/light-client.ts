@@ -287,7 +287,7 @@ export class LightClient {
     "change-membership": ({ request }) => this.#answer(request, { kind: "report-change", refusal: NOT_READY }),
     "client-gather": ({ request }) => this.#answer(request, NOTHING_GATHERED),
     "client-gather-more": ({ request }) => this.#answer(request, NOTHING_GATHERED),
-    "client-follow": ({ request, prefix, isOneKey }) => this.#follower.start(request, { prefix, isOneKey }),
+    "client-follow": (event) => this.#follower.start(event.request, event),
     "client-follow-more": ({ request }) => this.#follower.more(request),
     "client-table": ({ request }) => {
       if (this.tables === undefined) this.#answer(request, NO_TABLES);
@@ -315,6 +315,7 @@ export class LightClient {
     stored: () => undefined,
     "storage-failed": () => undefined,
     scanned: () => undefined,
+    "keys-listed": () => undefined,
     "leaves-loaded": () => undefined,
   };
 
@@ -366,10 +367,9 @@ export class LightClient {
         this.#collector.onReply(from, message);
         break;
       case "follow-page":
-        this.#follower.onPage(from, message);
-        break;
+      case "follow-renewed":
       case "follow-news":
-        this.#follower.onNews(message);
+        this.#follower.onMessage(from, message);
         break;
       case "channel-message":
         this.#channels.onMessage(message);

@@ -11,7 +11,7 @@ import { PartitionReadServer } from "./backup/partition-read-server.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
 import { ChannelRouter } from "./channels/channel-router.ts";
 import { FollowRelay } from "./follow/follow-relay.ts";
-import { FollowServer } from "./follow/follow-server.ts";
+import { type FollowReplies, FollowServer } from "./follow/follow-server.ts";
 import { Follower } from "./follow/follower.ts";
 import { HintIndex } from "./handoff/hint-index.ts";
 import { HintedHandoff } from "./handoff/hinted-handoff.ts";
@@ -31,8 +31,8 @@ import { PeerSender } from "./membership/peer-sender.ts";
 import type { Config } from "./protocol/config.ts";
 import type { NodeMeta, NodePhase } from "./protocol/effect.ts";
 import type { BackgroundWork, Environment } from "./protocol/environment.ts";
-import type { Epoch, Key, Millis, NodeId, Partition, RequestId } from "./protocol/identifiers.ts";
-import type { ArchivePage, FollowNews, FollowPage, Message } from "./protocol/message.ts";
+import type { Key, Millis, NodeId, Partition, RequestId } from "./protocol/identifiers.ts";
+import type { ArchivePage, Message } from "./protocol/message.ts";
 import { AntiEntropy } from "./repair/anti-entropy.ts";
 import type { LeafCorrected } from "./repair/leaf-check.ts";
 import { type Digest, type Leaf, MerkleForest, partitionOfLeaf } from "./repair/merkle-forest.ts";
@@ -182,24 +182,24 @@ export class NodeParts {
       stored: (key, set) => this.followServer.onStored(key, set),
       isHidden: () => this.membership.hidden,
     });
-    const followers = {
-      reply: (to: NodeId, page: FollowPage, epoch: Epoch) => {
-        if (to === env.self) this.follower.onPage(to, page);
-        else this.sender.answer(to, page, epoch);
+    const followers: FollowReplies = {
+      reply: (to, reply, epoch) => {
+        if (to === env.self) this.follower.onMessage(to, reply);
+        else this.sender.answer(to, reply, epoch);
       },
-      tell: (to: NodeId, news: FollowNews) => {
-        if (to === env.self) this.follower.onNews(news);
+      tell: (to, news) => {
+        if (to === env.self) this.follower.onMessage(to, news);
         else this.sender.send(to, news, "foreground");
       },
     };
     const answersFor = (partition: Partition) => this.eligibility.answersFor(partition);
-    this.followServer = new FollowServer(env, this.writeLog, this.replica, { answersFor, ...followers });
+    this.followServer = new FollowServer(env, this.writeLog, this.replica, this.hints, { answersFor, ...followers });
     this.follower = new Follower(env, {
       followed: (request, what) => {
         if (!this.followRelay.onFollowed(request, what))
           env.emit({ kind: "answer", request, what: { kind: "followed", what } });
       },
-      askSelf: (request) => this.followServer.onRequest(env.self, request),
+      askSelf: (request) => this.followServer.onMessage(env.self, request),
     });
     this.followRelay = new FollowRelay(env, this.follower, followers);
     this.replicaServer = new ReplicaServer(env, this.replica, this.hints, this.membership, {
@@ -449,6 +449,10 @@ export class NodeParts {
     return [...new Set([...this.#seeds, ...tokenless])].filter(
       (node) => node !== this.#env.self && this.detector.reachable(node),
     );
+  }
+
+  followServerFor(peer: NodeId): FollowServer | FollowRelay {
+    return this.detector.isLight(peer) ? this.followRelay : this.followServer;
   }
 
   /** Counts a request that this node serves from its replica. */

@@ -195,6 +195,8 @@ class Bench {
         if (!this.forgetful.has(node) || effect.writes.every(({ store }) => store !== "meta"))
           this.#later(node, { kind: "stored", ticket: effect.ticket });
         break;
+      case "list-keys":
+        throw new Error("These tests follow no keys.");
       case "load-leaves":
         this.#later(node, { kind: "leaves-loaded", ticket: effect.ticket, leaves: [] });
         break;

@@ -225,6 +225,7 @@ export class MemberNode {
         if (effect.kind === "load") this.#parts.admission.onDiskAsked(effect.ticket);
         // It must see every earlier write, also those in the buffer.
         if (effect.kind === "scan" || effect.kind === "load-leaves") this.#parts.replica.flush();
+        if (effect.kind === "list-keys") this.#parts.replica.flush();
         this.#effects.push(effect);
       },
       store: (ticket, writes, asked) => {
@@ -270,7 +271,7 @@ export class MemberNode {
     "change-membership": ({ request, change, wallMs }) => this.#parts.membership.change(request, change, wallMs),
     "client-gather": ({ request, wanted }) => this.#parts.partitionReader!.start(request, wanted),
     "client-gather-more": ({ request }) => this.#parts.partitionReader?.more(request),
-    "client-follow": ({ request, prefix, isOneKey }) => this.#parts.follower.start(request, { prefix, isOneKey }),
+    "client-follow": (event) => this.#parts.follower.start(event.request, event),
     "client-follow-more": ({ request }) => this.#parts.follower.more(request),
     "client-table": ({ request }) => {
       if (this.tables === undefined) this.#effects.push({ kind: "answer", request, what: NO_TABLES });
@@ -313,6 +314,7 @@ export class MemberNode {
     },
     "storage-failed": ({ ticket, reason }) => this.#onStorageFailed(ticket, reason),
     scanned: ({ ticket, entries, done }) => this.#onScanned(ticket, entries, done),
+    "keys-listed": ({ ticket, keys }) => this.#parts.followServer.onListed(ticket, keys),
     "leaves-loaded": ({ ticket, leaves }) => {
       this.#parts.scrub.onLeavesLoaded(ticket, leaves);
       this.#maybeReady();
@@ -429,7 +431,6 @@ export class MemberNode {
       this.#parts.handoff.onScanned(ticket, entries, done) ||
       this.#parts.transferServer.onScanned(ticket, entries, done) ||
       this.#parts.pageServer.onScanned(ticket, entries, done) ||
-      this.#parts.followServer.onScanned(ticket, entries, done) ||
       this.#parts.historyPruner.onScanned(ticket, entries, done) ||
       this.#parts.treeServer.onScanned(ticket, entries, done) ||
       this.#parts.exchange.onScanned(ticket, entries, done) ||
@@ -596,12 +597,12 @@ export class MemberNode {
     "transfer-page": (message, from) => this.#parts.transfer.onPage(from, message),
     "archive-request": (message, from) => this.#parts.pageServer.onRequest(from, message),
     "archive-page": (message, from) => this.#parts.partitionReader?.onPage(from, message),
-    "follow-request": (message, from) => {
-      if (this.#parts.detector.isLight(from)) this.#parts.followRelay.onRequest(from, message);
-      else this.#parts.followServer.onRequest(from, message);
-    },
-    "follow-page": (message, from) => this.#parts.follower.onPage(from, message),
-    "follow-news": (message) => this.#parts.follower.onNews(message),
+    "follow-request": (message, from) => this.#parts.followServerFor(from).onMessage(from, message),
+    "follow-renew": (message, from) => this.#parts.followServerFor(from).onMessage(from, message),
+    "follow-page": (message, from) => this.#parts.follower.onMessage(from, message),
+    "follow-renewed": (message, from) => this.#parts.follower.onMessage(from, message),
+    "follow-news": (message, from) => this.#parts.follower.onMessage(from, message),
+    "follow-version": (message, from) => this.#parts.follower.onMessage(from, message),
     "channel-message": (message) => this.#parts.channels.onMessage(message),
     "table-message": (message, from) => this.tables?.onMessage(from, message),
     "release-request": (message, from) => this.#parts.release.onRequest(from, message),

@@ -67,6 +67,7 @@ export class CrashingDisk {
       close: async () => void (isOpen = false),
       read: (reads) => call("read", "stores", () => reads.map(({ store, key }) => stores[store].get(key)?.slice())),
       scan: (store, range) => call("scan", "stores", () => structuredClone(stores[store].scan(range))),
+      listKeys: (range) => call("scan", "stores", () => this.behind.recordKeys.list(range)),
       commit: (writes, durability) => call("commit", "stores", () => this.#write(writes), durability),
       append: (writes, durability, row) => call("append", "rows", () => this.#write(writes, row), durability),
       readRows: (first, last) => call("readRows", "rows", () => this.#rowsBetween(first, last)),

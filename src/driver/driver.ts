@@ -21,7 +21,7 @@ import {
 } from "../base/errors.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
 import { observed, type ObservedEffect } from "../core/protocol/observed-effect.ts";
-import type { Followed } from "../core/follow/followed.ts";
+import type { Followed, WantedKeys } from "../core/follow/followed.ts";
 import type { Gathered, Gathering } from "../core/backup/partition-read.ts";
 import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../core/protocol/identifiers.ts";
@@ -291,12 +291,12 @@ export class Driver {
   }
 
   /**
-   * Follows all keys with this prefix. Each item has what is new since the one before. Ends with an error when the
+   * Follows a window of keys. Each item has what is new since the one before. Ends with an error when the
    * signal aborts or the node is closed.
    */
-  async *follow(prefix: string, signal: AbortSignal, isOneKey = false): AsyncGenerator<Followed> {
+  async *follow(wanted: WantedKeys, signal: AbortSignal): AsyncGenerator<Followed> {
     const request = this.#callers.nextRequest();
-    let event: CallerEvent = { kind: "client-follow", prefix, isOneKey };
+    let event: CallerEvent = { kind: "client-follow", ...wanted };
     try {
       for (;;) {
         const { what } = await this.#ask(event, (answer: AnswerOf<"followed">) => answer, { request, signal });
@@ -522,6 +522,8 @@ export class Driver {
         return this.#disk.store(effect);
       case "scan":
         return void this.#disk.scan(effect);
+      case "list-keys":
+        return void this.#disk.listKeys(effect);
       case "load-leaves":
         return void this.#disk.loadLeaves(effect);
       case "answer":

@@ -4,6 +4,7 @@
  */
 
 import { StorageError } from "../base/errors.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
 import type { Durability, Storage, StorageWrite } from "./ports.ts";
 
 const ASKED_FOR = "a fault that a test asked for";
@@ -65,6 +66,11 @@ export class FailingStorage implements Storage {
   async scan(...given: Parameters<Storage["scan"]>): ReturnType<Storage["scan"]> {
     this.#failRead();
     return this.#storage.scan(...given);
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+    this.#failRead();
+    return this.#storage.listKeys?.(range);
   }
 
   close(): Promise<void> {

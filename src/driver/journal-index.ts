@@ -2,11 +2,15 @@
  * The latest write of each key in the journal, and reads and scans that see it in front of the stores.
  *
  * Keys are grouped by their first two characters. Addresses begin with a hash, so a scan sorts only the few of 256
- * groups that it passes, and a write sorts nothing. Limits: those of the journal.
+ * groups that it passes. Lists need the records in the order of their keys, which is kept beside the groups.
+ * Limits: those of the journal.
  */
 
+import { keyOfRecord } from "../core/ring/address.ts";
+import { type KeyRange, keysIn } from "../core/ring/key-range.ts";
 import { type Entry, REMOVED } from "./journal-row.ts";
 import type { RowStorage, ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
+import { SortedKeys } from "./sorted-keys.ts";
 
 /** What an entry weighs beside its value. */
 export const ENTRY_WEIGHT = 64;
@@ -17,6 +21,7 @@ export class JournalIndex {
   weight = 0;
   readonly #behind: RowStorage;
   readonly #stores: Partial<Record<StoreName, Map<string, Map<string, Entry>>>> = {};
+  readonly #recordKeys = new SortedKeys();
 
   constructor(behind: RowStorage) {
     this.#behind = behind;
@@ -35,6 +40,7 @@ export class JournalIndex {
     entry.isNew = (replaced ?? entry).isNew;
     this.weight += entry.length + (replaced === undefined ? ENTRY_WEIGHT : -replaced.length);
     group.set(entry.key, entry);
+    if (replaced === undefined && entry.store === "records") this.#recordKeys.add(keyOfRecord(entry.key));
     // A key that came and went within the journal leaves nothing to fold.
     if (entry.isNew && entry.length === REMOVED) this.drop(entry);
   }
@@ -44,6 +50,14 @@ export class JournalIndex {
     if (this.get(entry) !== entry) return;
     this.weight -= entry.length + ENTRY_WEIGHT;
     this.#stores[entry.store]!.get(groupOf(entry.key))!.delete(entry.key);
+    if (entry.store === "records") this.#recordKeys.delete(keyOfRecord(entry.key));
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+    // The journal is asked first: a key that a fold moves meanwhile is then found at least once.
+    const here = this.#recordKeys.list(range);
+    const behind = await this.#behind.listKeys?.(range);
+    return behind && keysIn(range, [...here, ...behind]);
   }
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {

@@ -337,7 +337,7 @@ describe("a damaged row", () => {
     const { disk, write } = await opened();
     for (const key of ["a", "b", "c"]) await write(put(key, "1"));
     disk.crash();
-    disk.rows.get(2)!.fill(0);
+    [...disk.rows.values()][1]!.fill(0);
     const { state, fold } = await opened({}, disk);
     await fold();
     expect([await state(), disk.rows.size]).toEqual([{ a: "1", c: "1" }, 0]);

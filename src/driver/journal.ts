@@ -11,18 +11,20 @@
  */
 
 import { StorageError } from "../base/errors.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
 import { ENTRY_WEIGHT, JournalIndex } from "./journal-index.ts";
 import { type Entry, type Part, type Row, decodeRow, encodeRow } from "./journal-row.ts";
-import type {
-  Clock,
-  Durability,
-  RowStorage,
-  ScanPage,
-  ScanRange,
-  Storage,
-  StorageRead,
-  StorageWrite,
-  StoreName,
+import {
+  type Clock,
+  type Durability,
+  type RowStorage,
+  STORAGE_ROW,
+  type ScanPage,
+  type ScanRange,
+  type Storage,
+  type StorageRead,
+  type StorageWrite,
+  type StoreName,
 } from "./ports.ts";
 
 export const JOURNAL_LIMITS = {
@@ -100,7 +102,7 @@ export class Journal implements Storage {
 
   async open(slicesPerSecond = this.#slicesPerSecond): Promise<void> {
     this.#slicesPerSecond = slicesPerSecond;
-    await this.#storage.open();
+    await this.#storage.open(slicesPerSecond);
     if (this.#isActive || !this.#storage.hasRows) return;
     this.#isActive = true;
     try {
@@ -112,7 +114,7 @@ export class Journal implements Storage {
       await this.close();
       throw error;
     }
-    this.#begun = this.#ended = this.#known;
+    this.#begun = this.#ended = this.#known = Math.max(this.#known, STORAGE_ROW);
     this.#schedule();
   }
 
@@ -124,6 +126,11 @@ export class Journal implements Storage {
   async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
     if (this.#known < this.#ended) await this.#catchUp();
     return (this.#isActive ? this.#index : this.#storage).scan(store, range);
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+    if (this.#known < this.#ended) await this.#catchUp();
+    return (this.#isActive ? this.#index : this.#storage).listKeys?.(range);
   }
 
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {

@@ -10,7 +10,10 @@
  */
 
 import { StorageError } from "../base/errors.ts";
+import { keyOfRecord } from "../core/ring/address.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+import { SortedKeys } from "./sorted-keys.ts";
 
 export type { ScanPage, ScanRange };
 
@@ -19,15 +22,10 @@ export const STORE_NAMES: readonly StoreName[] = ["records", "hints", "meta", "l
 const DISK_BYTES_MAX = 256 * 1_048_576;
 const PENDING_COMMITS_MAX = 65_536;
 
-/** A run of keys is halved above this length, so that a write moves few keys. */
-const RUN_KEYS_MAX = 512;
-
 /** A map from string to bytes that can be scanned in the order of UTF-16 code units. */
 export class SortedBytes {
   readonly #values = new Map<string, Uint8Array>();
-  /** All keys, in order. Those of run i are below `#bounds[i]`, and those of later runs are not. */
-  readonly #runs: string[][] = [[]];
-  readonly #bounds: string[] = [];
+  readonly #keys = new SortedKeys();
 
   get size(): number {
     return this.#values.size;
@@ -39,28 +37,15 @@ export class SortedBytes {
 
   set(key: string, value: Uint8Array): void {
     const { size } = this.#values;
-    if (this.#values.set(key, value).size === size) return;
-    const i = firstBehind(this.#bounds, key);
-    const run = this.#runs[i]!;
-    run.splice(firstBehind(run, key), 0, key);
-    if (run.length <= RUN_KEYS_MAX) return;
-    const upper = run.splice(RUN_KEYS_MAX / 2);
-    this.#runs.splice(i + 1, 0, upper);
-    this.#bounds.splice(i, 0, upper[0]!);
+    if (this.#values.set(key, value).size > size) this.#keys.add(key);
   }
 
   delete(key: string): void {
-    if (!this.#values.delete(key)) return;
-    const i = firstBehind(this.#bounds, key);
-    const run = this.#runs[i]!;
-    run.splice(firstBehind(run, key) - 1, 1);
-    if (run.length > 0 || i === 0) return;
-    this.#runs.splice(i, 1);
-    this.#bounds.splice(i - 1, 1);
+    if (this.#values.delete(key)) this.#keys.delete(key);
   }
 
   keys(): readonly string[] {
-    return this.#runs.flat();
+    return this.#keys.all();
   }
 
   /**
@@ -70,31 +55,16 @@ export class SortedBytes {
   scan(range: ScanRange): ScanPage {
     const entries: (readonly [string, Uint8Array])[] = [];
     let bytes = 0;
-    for (let i = firstBehind(this.#bounds, range.after); i < this.#runs.length; i++) {
-      const run = this.#runs[i]!;
-      for (const key of run.slice(firstBehind(run, range.after))) {
-        if (key >= range.before) return { entries, done: true };
-        const value = this.#values.get(key)!;
-        bytes += value.length;
-        const isFull = entries.length >= range.countMax || bytes > range.bytesMax;
-        if (entries.length > 0 && isFull) return { entries, done: false };
-        entries.push([key, value]);
-      }
+    for (const key of this.#keys.after(range.after)) {
+      if (key >= range.before) break;
+      const value = this.#values.get(key)!;
+      bytes += value.length;
+      const isFull = entries.length >= range.countMax || bytes > range.bytesMax;
+      if (entries.length > 0 && isFull) return { entries, done: false };
+      entries.push([key, value]);
     }
     return { entries, done: true };
   }
-}
-
-/** The index of the first key after `after` in the sorted `keys`. */
-function firstBehind(keys: readonly string[], after: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle]! <= after) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** The size of an entry: two bytes for each UTF-16 unit of its key, and its value. */
@@ -111,14 +81,20 @@ export class MemoryDisk {
     leaves: new SortedBytes(),
     history: new SortedBytes(),
   };
+  /** The index of `records` by key. */
+  readonly recordKeys = new SortedKeys();
   bytes = 0;
 
   apply(writes: readonly StorageWrite[]): void {
     for (const { store, key, value } of writes) {
       const map = this.stores[store];
-      this.bytes += storedBytes(key, value ?? undefined) - storedBytes(key, map.get(key));
+      const before = map.get(key);
+      this.bytes += storedBytes(key, value ?? undefined) - storedBytes(key, before);
       if (value === null) map.delete(key);
       else map.set(key, value);
+      if (store !== "records") continue;
+      if (value === null) this.recordKeys.delete(keyOfRecord(key));
+      else if (before === undefined) this.recordKeys.add(keyOfRecord(key));
     }
   }
 
@@ -183,6 +159,11 @@ export class MemoryStorage implements Storage {
     this.counts.scans++;
     const page = this.disk.stores[store].scan(range);
     return { entries: page.entries.map(([key, value]) => [key, value.slice()] as const), done: page.done };
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[]> {
+    if (this.#state !== "open") throw closedError();
+    return this.disk.recordKeys.list(range);
   }
 
   async close(): Promise<void> {

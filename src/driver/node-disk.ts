@@ -13,6 +13,7 @@ import { decodeMeta, decodeRecord, encodeMeta, lendRecord } from "../wire/record
 import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";
+import { KeyListing } from "./key-listing.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, ScanPage, Storage, StorageWrite } from "./ports.ts";
 import { asError } from "./request-errors.ts";
@@ -37,6 +38,7 @@ export interface NodeDiskHandlers {
 
 export class NodeDisk {
   readonly #storage: GroupCommit;
+  readonly #keys: KeyListing;
   readonly #handlers: NodeDiskHandlers;
   readonly #slab: Slab | undefined;
   #storesUnderWay = 0;
@@ -47,6 +49,7 @@ export class NodeDisk {
 
   constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
     this.#storage = new GroupCommit(storage, clock);
+    this.#keys = new KeyListing(storage, () => this.#storage.committed());
     this.#handlers = handlers;
     this.#slab = storage.takesViews === true ? new Slab() : undefined;
   }
@@ -97,6 +100,7 @@ export class NodeDisk {
     this.#storesUnderWay++;
     this.#storage.addCommit(encoded, durability, leaves, (error) => {
       if (--this.#storesUnderWay === 0) this.#slab?.reuse();
+      this.#keys.onCommitted(encoded, error === undefined);
       if (needsRoom) this.#setRefusal(error?.message);
       if (error !== undefined) return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message });
       this.#handlers.stored(writes);
@@ -110,6 +114,15 @@ export class NodeDisk {
       const page = await this.#storage.scan(store, { after, before, countMax, bytesMax });
       const entries = page.entries.map(([address, bytes]) => ({ address, record: decoded(bytes) }));
       this.#handlers.ended({ kind: "scanned", ticket, entries, done: page.done });
+    } catch (error) {
+      this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
+    }
+  }
+
+  async listKeys({ ticket, range }: EffectOf<"list-keys">): Promise<void> {
+    try {
+      const keys = (await this.#keys.list(range)) as readonly Key[];
+      this.#handlers.ended({ kind: "keys-listed", ticket, keys });
     } catch (error) {
       this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
     }

@@ -6,6 +6,7 @@
 import type { Lane } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
 
 export type StoreName = "records" | "hints" | "meta" | "leaves" | "history";
 
@@ -73,9 +74,18 @@ export interface Storage {
    * least one if there is any.
    */
   scan(store: StoreName, range: ScanRange): Promise<ScanPage>;
+  /**
+   * Lists `records` by an index. The key of a record is its address without the ring position (`keyOfRecord`). The
+   * list has the keys of all commits that had resolved before the call, and may still have keys of removed records.
+   * A storage without an index omits the method or resolves with undefined; the node then keeps one in memory.
+   */
+  listKeys?(range: KeyRange): Promise<readonly string[] | undefined>;
   /** Idempotent. Committed data stays. */
   close(): Promise<void>;
 }
+
+/** A journal gives its rows higher numbers than this one, which the storage may use for itself (`key-index.ts`). */
+export const STORAGE_ROW = 1;
 
 /** A row of a journal (`journal-row.ts`). */
 export type NumberedRow = readonly [number: number, head: Uint8Array, body?: Uint8Array | undefined];

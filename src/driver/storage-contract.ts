@@ -7,6 +7,8 @@ import { describe, expect, test } from "vitest";
 import { utf8Decode, utf8Encode as bytes } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { Prng } from "../base/prng.ts";
+import { keysIn } from "../core/ring/key-range.ts";
+import { KeyListing } from "./key-listing.ts";
 import type { Storage, StorageWrite, StoreName } from "./ports.ts";
 
 /** One disk, empty at first. */
@@ -357,6 +359,43 @@ export function describeStorageContract(name: string, { persistent, makeDisk }: 
       await storage.close();
       await disk.remove();
     });
+
+    contract(
+      "records are listed by key in both orders, by its own index or by the fallback",
+      async (storage, reopen) => {
+        const prng = Prng.fromNumber(35);
+        const keys = [
+          "a",
+          "a\0",
+          "a/",
+          "a/b",
+          "b",
+          "é",
+          "😀",
+          "\uffff",
+          ...Array.from({ length: 20 }, (_, i) => `k${i}`),
+        ];
+        const addresses = new Map(keys.map((key) => [key, prng.hex(4) + key]));
+        const present = new Set<string>();
+        const listingOf = (over: Storage) => new KeyListing(over, () => Promise.resolve());
+        let [now, listing] = [storage, listingOf(storage)];
+        for (let round = 0; round < 40; round++) {
+          const changes = Array.from({ length: 3 }, () => ({ key: prng.pick(keys)!, stays: prng.chance(0.7) }));
+          const writes = changes.map(({ key, stays }) =>
+            stays ? put(addresses.get(key)!, "x") : remove(addresses.get(key)!),
+          );
+          await now.commit([...writes, put("00000000hint", "x", "hints")], "relaxed");
+          listing.onCommitted(writes, true);
+          for (const { key, stays } of changes) present[stays ? "add" : "delete"](key);
+          if (persistent && round % 16 === 15) listing = listingOf((now = await reopen()));
+          const [from = "", before = ""] = [prng.pick(["", ...keys])!, prng.pick([...keys, "\uffff\uffff"])!].sort();
+          const range = { from, before, reverse: prng.chance(0.5), countMax: prng.between(1, 12) };
+          const listed = await listing.list(range);
+          // Keys of removed records may be among them, but none that exists may be passed over.
+          expect(listed).toEqual(keysIn(range, [...present, ...listed.filter((key) => addresses.has(key))]));
+        }
+      },
+    );
 
     // Paper: D37.
     contract("a random history leaves the same data as in a plain map", async (storage, reopen) => {

@@ -192,6 +192,9 @@ const messages: Formats<Message, "kind", string | undefined> = {
     prefix + (optional("since ", since?.position) || (after && ` after ${after}`)),
   "follow-page": formatPage,
   "follow-news": ({ key, set }, names) => `${key} ${formatSet(set, names)}`,
+  "follow-renew": ({ leases }) => `leases=${leases.length}`,
+  "follow-renewed": ({ changes, stale }) => `changes=${changes.length} stale=${stale.length}`,
+  "follow-version": ({ key }) => key,
   "channel-message": ({ channel, author, sequence }, names) => `${channel} ${names.node(author)}:${sequence}`,
   "table-message": ({ text }, names) => formatJson(text, names),
   "recent-request": ({ log, since }) =>
@@ -326,6 +329,7 @@ const events: Formats<NodeEvent, "kind"> = {
   stored: (event) => `stored #${event.ticket}`,
   "storage-failed": (event) => `storage-failed #${event.ticket} ${event.reason}`,
   scanned: (event) => `scanned #${event.ticket} entries=${event.entries.length}${event.done ? " done" : ""}`,
+  "keys-listed": (event) => `keys-listed #${event.ticket} keys=${event.keys.length}`,
   "leaves-loaded": (event) => `leaves-loaded #${event.ticket} leaves=${event.leaves.length}`,
   closing: () => "closing",
   visibility: (event) => `visibility ${event.hidden ? "hidden" : "shown"}`,
@@ -391,6 +395,7 @@ const effects: Formats<Effect, "kind"> = {
     });
     return `store #${ticket} ${texts.join(", ") || "nothing"}${durability === "strict" ? " strictly" : ""}`;
   },
+  "list-keys": ({ ticket, range }) => `list-keys #${ticket} from ${range.from}`,
   "load-leaves": (effect) => `load-leaves #${effect.ticket}`,
   scan: (effect) => `scan #${effect.ticket} ${effect.store} after ${effect.after === "" ? "start" : effect.after}`,
   answer: (effect, names) => `${effect.what.kind} #${effect.request}${formatAnswer(effect.what, names)}`,

@@ -17,6 +17,7 @@ import type { Message } from "../core/protocol/message.ts";
 import { formOf, FORMS, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
 import { channelMessage } from "./channel-messages.ts";
 import type { Field } from "./fields.ts";
+import * as follow from "./follow-messages.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import * as membership from "./membership-messages.ts";
 import {
@@ -96,9 +97,12 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
 
   "archive-request": { id: 30, body: transfer.archiveRequest },
   "archive-page": { id: 31, body: transfer.archivePage },
-  "follow-request": { id: 57, body: transfer.followRequest },
-  "follow-page": { id: 58, body: transfer.followPage },
-  "follow-news": { id: 59, body: transfer.followNews },
+  "follow-request": { id: 57, body: follow.followRequest },
+  "follow-page": { id: 58, body: follow.followPage },
+  "follow-news": { id: 59, body: follow.followNews },
+  "follow-renew": { id: 80, body: follow.followRenew },
+  "follow-renewed": { id: 81, body: follow.followRenewed },
+  "follow-version": { id: 82, body: follow.followVersion },
   "channel-message": { id: 60, body: channelMessage },
   "table-message": { id: 61, body: tableMessage },
   "sizes-request": { id: 55, body: statistics.sizesRequest },

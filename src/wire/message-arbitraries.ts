@@ -322,6 +322,14 @@ const newsOf = (fixed: ClusterParameters) => ({
 const refused = { outcome: fc.constant("refused" as const), records: fc.constant([]), next: fc.constant(undefined) };
 
 /** What messages of each kind contain besides it. The compiler reports a missing one. */
+const windowBounds = record({
+  id: uint,
+  after: maybe(key),
+  reverse: fc.boolean(),
+  limit: maybe(fc.integer({ min: 1 })),
+  until: maybe(key),
+});
+
 const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } = {
   ping: record({ sequence: uint, epoch: uint }),
   pong: record({ sequence: uint, epoch: uint }),
@@ -505,6 +513,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     prefix: fc.constantFrom("", "carts/", "ä/"),
     after: address,
     since: maybe(record({ log: logId, position: uint })),
+    window: maybe(windowBounds),
   }),
   "follow-page": record({
     request: uint,
@@ -514,7 +523,26 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     serves: partitions,
     log: logId,
     upTo: uint,
+    until: maybe(key),
+    unreached: nodeIds,
+    isFull: fc.boolean(),
   }),
+  "follow-renew": record({
+    request: uint,
+    leases: fc.array(
+      record({ prefix: key, isOneKey: fc.boolean(), window: windowBounds, log: logId, position: uint }),
+      { maxLength: 3 },
+    ),
+    values: partitions,
+  }),
+  "follow-renewed": record({
+    request: uint,
+    changes: fc.array(record({ key, digest: fc.nat() }), { maxLength: 3 }),
+    stale: fc.array(uint, { maxLength: 3 }),
+    serves: partitions,
+    upTo: uint,
+  }),
+  "follow-version": record({ key, clock }),
   "follow-news": record({ prefix: fc.constantFrom("", "carts/", "ä/"), key, set: dvvSet }),
   "channel-message": record({
     author: nodeId,

@@ -1,15 +1,12 @@
 /**
- * The messages by which partitions move to their new owners, by which a node collects the records of a partition for an
- * archive or a point-in-time read, and by which it follows keys, as bytes.
+ * The messages by which partitions move to their new owners, and by which a node collects the records of a partition
+ * for an archive or a point-in-time read, as bytes.
  */
 
 import { KEY_BYTES_MAX } from "../core/protocol/identifiers.ts";
 import type {
   ArchivePage,
   ArchiveRequest,
-  FollowNews,
-  FollowPage,
-  FollowRequest,
   KnownReply,
   KnownRequest,
   ReleaseReply,
@@ -17,24 +14,12 @@ import type {
   TransferPage,
   TransferRequest,
 } from "../core/protocol/message.ts";
-import { boolean, choice, message, millis, optional, paged, struct, text, uint, uint32, when } from "./fields.ts";
+import { boolean, choice, message, millis, optional, paged, text, uint, uint32, when } from "./fields.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
-import { logId, position } from "./repair-messages.ts";
-import {
-  address,
-  dvvSet,
-  key,
-  nodeIds,
-  partition,
-  partitions,
-  recordDigests,
-  records,
-  request,
-  ring,
-} from "./values.ts";
+import { address, nodeIds, partition, partitions, recordDigests, records, request, ring } from "./values.ts";
 
 /** The most records in one page, and the most that a request can name as already known. */
-const PAGE_RECORDS_MAX = 65_536;
+export const PAGE_RECORDS_MAX = 65_536;
 const bytesMax = uint("the size of a page", 1, MESSAGE_BYTES_MAX);
 
 export const transferRequest = message<TransferRequest>("transfer-request", {
@@ -97,27 +82,3 @@ export const archivePage = message<ArchivePage>("archive-page", {
   next: optional("whether there is a next page", storedAddress),
   coveredFrom: millis("a moment"),
 });
-
-const prefix = text("the start of keys", 0, KEY_BYTES_MAX);
-/** A storage address, and a mark if it is one of a hint. */
-const followedTo = text("the place where a page ends", 0, 8 + KEY_BYTES_MAX + 32 + 8);
-
-export const followRequest = message<FollowRequest>("follow-request", {
-  request,
-  prefix,
-  isOneKey: boolean("whether one key is wanted"),
-  after: followedTo,
-  since: optional("whether a position is known", struct<NonNullable<FollowRequest["since"]>>({ log: logId, position })),
-});
-
-export const followPage = message<FollowPage>("follow-page", {
-  request,
-  outcome: choice("the outcome of a page", ["page", "restart", "refused"]),
-  records: records(PAGE_RECORDS_MAX),
-  next: optional("whether there is a next page", followedTo),
-  serves: partitions,
-  log: logId,
-  upTo: position,
-});
-
-export const followNews = message<FollowNews>("follow-news", { prefix, key, set: dvvSet });

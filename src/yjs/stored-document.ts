@@ -19,7 +19,6 @@ import { reportAside } from "../live.ts";
 const PIECE_BYTES = 8_192;
 const PART_BYTES = 262_144;
 const COMPACT_FROM_PIECES = 32;
-const KEYS_PER_PAGE = 10_000;
 const AGAIN_MS: Millis = 1_000;
 
 type Part = Pick<Entry<Uint8Array>, "key" | "value">;
@@ -62,13 +61,9 @@ export class StoredDocument {
 
   /** Resolves when all that the reachable nodes have was given to `onUpdate`. */
   async load(): Promise<void> {
-    const live = this.#bucket.live({ prefix: this.#prefix, limit: KEYS_PER_PAGE });
-    const stop = live.subscribe((parts) => {
-      if (parts.length < KEYS_PER_PAGE) this.#take(parts);
-      else this.#takeAllPages().catch(reportUnexpected);
-    });
+    const stop = this.#bucket.live({ prefix: this.#prefix }).subscribe((parts) => this.#take(parts));
     this.#ended.addEventListener("abort", stop);
-    await this.#insist(() => this.#takeAllPages(), this.#ended);
+    await this.#insist(() => this.#takeAll(), this.#ended);
   }
 
   /** Those of the updates that the store is not known to have. */
@@ -95,14 +90,8 @@ export class StoredDocument {
     return reached;
   }
 
-  async #takeAllPages(): Promise<void> {
-    const parts: Part[] = [];
-    for (;;) {
-      const after = parts.at(-1)?.key ?? "";
-      const page = await this.#bucket.list({ prefix: this.#prefix, after, limit: KEYS_PER_PAGE, signal: this.#ended });
-      parts.push(...page);
-      if (page.length < KEYS_PER_PAGE) return this.#take(parts);
-    }
+  async #takeAll(): Promise<void> {
+    this.#take(await this.#bucket.list({ prefix: this.#prefix, signal: this.#ended }));
   }
 
   #take(parts: readonly Part[]): void {

@@ -1,55 +1,58 @@
 /**
  * Follows keys for light clients. A light client has links to a few members, and none of them has all keys. So it asks
- * one member, which follows the whole cluster itself and passes on what it learns.
+ * one member, which follows the whole cluster itself and passes on what it learns. Clients with equal wishes share.
  *
- * States of a prefix: gathering (requests wait), followed. It is given up when the last lease has ended.
+ * States of a window: gathering (requests wait), followed. It is given up when the last lease has ended.
  *
- * Limits: RELAYED_MAX prefixes; WAITING_MAX requests for each; a lease is LEASE_MS long;
+ * Limits: RELAYED_FACTOR × `followedMax` leases; WAITING_MAX requests for each window; a lease is LEASE_MS long;
  * RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` in a page.
  */
 
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { FollowNews, FollowPage, FollowRequest } from "../protocol/message.ts";
+import type { FollowPage, FollowRenew, FollowRenewed, FollowRequest, FollowedWindow } from "../protocol/message.ts";
+import { recordDigest } from "../repair/merkle-forest.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
-import { type Followed, LEASE_MS, type WantedKeys } from "./followed.ts";
+import { emptyPage } from "./empty-page.ts";
+import type { FollowReplies } from "./follow-server.ts";
+import { partitionsOf } from "./follow-sources.ts";
+import { type Followed, LEASE_MS, RENEWED_MAX, type WantedKeys, isBeyond, nameOf } from "./followed.ts";
 import type { Follower } from "./follower.ts";
+import { leaseName, windowOf } from "./leases.ts";
 
-const RELAYED_MAX = 1_024;
+const RELAYED_FACTOR = 4;
 const WAITING_MAX = 256;
 const RECORDS_PER_PAGE_MAX = 1_024;
 
-export interface FollowRelayActions {
-  reply(to: NodeId, page: FollowPage, epoch: Epoch): void;
-  tell(to: NodeId, news: FollowNews): void;
-}
-
 interface Relayed {
-  readonly prefix: string;
+  readonly wanted: WantedKeys;
   /** Before its first answer nobody needs news: the pages will have everything. */
   hasAnswered: boolean;
   readonly request: RequestId;
-  /** Names the order of these changes. Another start of this node counts anew. */
+  /** Names these records. When the window is followed anew, a client has to fetch all of it again. */
   readonly log: string;
-  /** By the number of their last change, ascending. */
+  /** By the position of their last change, ascending. */
   readonly records: Map<Key, { readonly set: DvvSet; readonly position: number }>;
+  /** Of its last change. */
   position: number;
   state: Omit<Followed, "records">;
-  readonly leases: Map<NodeId, Millis>;
+  /** What its clients were last prompted to ask for. */
+  announced: string;
+  readonly leases: Map<string, { readonly node: NodeId; readonly id: number | undefined; readonly endsAt: Millis }>;
   readonly waiting: { readonly to: NodeId; readonly epoch: Epoch; readonly asked: FollowRequest }[];
 }
 
 export class FollowRelay {
   readonly #env: Environment;
   readonly #follower: Pick<Follower, "start" | "more" | "onAbandoned">;
-  readonly #node: FollowRelayActions;
+  readonly #node: FollowReplies;
   readonly #relayed = new Map<string, Relayed>();
+  readonly #byRequest = new Map<RequestId, Relayed>();
+  #leases = 0;
+  /** Counts the changes of all windows, so that one position answers a renewal of many. */
+  #position = 0;
 
-  constructor(
-    env: Environment,
-    follower: Pick<Follower, "start" | "more" | "onAbandoned">,
-    actions: FollowRelayActions,
-  ) {
+  constructor(env: Environment, follower: Pick<Follower, "start" | "more" | "onAbandoned">, actions: FollowReplies) {
     this.#env = env;
     this.#follower = follower;
     this.#node = actions;
@@ -63,84 +66,133 @@ export class FollowRelay {
     return this.#relayed;
   }
 
-  onRequest(from: NodeId, asked: FollowRequest): void {
-    const name = `${asked.isOneKey} ${asked.prefix}`;
+  onMessage(from: NodeId, message: FollowRequest | FollowRenew): void {
+    if (message.kind === "follow-request") this.#onRequest(from, message);
+    else this.#onRenew(from, message);
+  }
+
+  #onRequest(from: NodeId, asked: FollowRequest): void {
+    const wanted = windowOf(asked);
     const epoch = this.#env.epochOf(from);
-    const known = this.#relayed.get(name);
-    if (known === undefined ? this.#relayed.size >= RELAYED_MAX : known.waiting.length >= WAITING_MAX) {
-      this.#node.reply(from, pageOf(asked, "refused"), epoch);
-      return;
-    }
-    const relayed = known ?? this.#begin(name, asked);
-    relayed.leases.set(from, this.#env.now + LEASE_MS);
+    const known = this.#relayed.get(nameOf(wanted));
+    const isFull = !this.#hasRoom(known, from, asked);
+    if (isFull || (known?.waiting.length ?? 0) >= WAITING_MAX)
+      return this.#node.reply(from, { ...emptyPage(asked, "refused"), isFull }, epoch);
+    const relayed = known ?? this.#begin(wanted);
+    this.#lease(relayed, from, asked);
     relayed.waiting.push({ to: from, epoch, asked });
     this.#answer(relayed);
   }
 
-  /** News of a prefix that this relay follows. Returns false if somebody else does. */
+  /** Windows that are incomplete are called stale, so that the client asks for their state. */
+  #onRenew(from: NodeId, { request, leases }: FollowRenew): void {
+    const changes: FollowRenewed["changes"][number][] = [];
+    const stale = leases.filter((lease) => {
+      const relayed = this.#relayed.get(nameOf(windowOf(lease)));
+      if (relayed?.log !== lease.log || !this.#hasRoom(relayed, from, lease)) return true;
+      this.#lease(relayed, from, lease);
+      const { complete, until } = relayed.state;
+      const isShorter = until !== undefined && isBeyond(relayed.wanted, lease.window.until ?? until, until);
+      if (!complete || isShorter || (until !== undefined && lease.window.until === undefined)) return true;
+      if (relayed.position <= lease.position) return false;
+      const changed = [...relayed.records].filter(([, { position }]) => position > lease.position);
+      if (changes.length + changed.length > RENEWED_MAX) return true;
+      for (const [key, { set }] of changed) changes.push({ key, digest: recordDigest(key, set) });
+      return false;
+    });
+    const serves = this.#env.ring?.view.claims.map((_, partition) => partition) ?? [];
+    const reply = { request, changes, stale: stale.map(({ window }) => window.id), serves, upTo: this.#position };
+    this.#node.reply(from, { kind: "follow-renewed", ...reply }, this.#env.epochOf(from));
+  }
+
+  /** News of a window that this relay follows. Returns false if somebody else does. */
   onFollowed(request: RequestId, { records, ...state }: Followed): boolean {
-    for (const relayed of this.#relayed.values()) {
-      if (relayed.request !== request) continue;
-      relayed.state = state;
-      for (const { key, set } of records) {
-        relayed.records.delete(key);
-        relayed.records.set(key, { set, position: ++relayed.position });
-        if (!relayed.hasAnswered) continue;
-        for (const node of relayed.leases.keys())
-          this.#node.tell(node, { kind: "follow-news", prefix: relayed.prefix, key, set });
-      }
-      this.#answer(relayed);
-      this.#follower.more(request);
-      return true;
+    const relayed = this.#byRequest.get(request);
+    if (relayed === undefined) return false;
+    const { wanted } = relayed;
+    if (state.until !== relayed.state.until)
+      for (const key of relayed.records.keys()) if (isBeyond(wanted, key, state.until)) relayed.records.delete(key);
+    relayed.state = state;
+    const clients = new Set(relayed.hasAnswered ? [...relayed.leases.values()].map(({ node }) => node) : []);
+    for (const { key, set } of records) {
+      relayed.records.delete(key);
+      relayed.records.set(key, { set, position: (relayed.position = ++this.#position) });
+      for (const node of clients) this.#node.tell(node, { kind: "follow-news", prefix: wanted.prefix, key, set });
     }
-    return false;
+    this.#answer(relayed);
+    this.#follower.more(request);
+    return true;
   }
 
   onTimer(): void {
-    for (const [name, { request, leases }] of [...this.#relayed]) {
-      for (const [node, until] of leases) if (until <= this.#env.now) leases.delete(node);
+    for (const [name, { request, leases }] of this.#relayed) {
+      for (const [lease, { endsAt }] of leases) if (endsAt <= this.#env.now && leases.delete(lease)) this.#leases--;
       if (leases.size > 0) continue;
       this.#relayed.delete(name);
+      this.#byRequest.delete(request);
       this.#follower.onAbandoned(request);
     }
   }
 
-  #begin(name: string, { prefix, isOneKey }: WantedKeys): Relayed {
+  #hasRoom(relayed: Relayed | undefined, node: NodeId, asked: FollowedWindow): boolean {
+    return (
+      this.#leases < RELAYED_FACTOR * this.#env.config.followedMax ||
+      relayed?.leases.has(leaseName(node, asked)) === true
+    );
+  }
+
+  #lease({ leases }: Relayed, node: NodeId, asked: FollowedWindow): void {
+    const { size } = leases;
+    leases.set(leaseName(node, asked), { node, id: asked.window?.id, endsAt: this.#env.now + LEASE_MS });
+    this.#leases += leases.size - size;
+  }
+
+  #begin(wanted: WantedKeys): Relayed {
     const relayed: Relayed = {
-      prefix,
+      wanted,
       hasAnswered: false,
       request: -this.#env.nextRequest(),
       log: this.#env.random.hex(8),
       records: new Map(),
       position: 0,
       state: { complete: false, waits: true, answered: false, older: false },
+      announced: "",
       leases: new Map(),
       waiting: [],
     };
-    this.#relayed.set(name, relayed);
-    this.#follower.start(relayed.request, { prefix, isOneKey });
+    this.#relayed.set(nameOf(wanted), relayed);
+    this.#byRequest.set(relayed.request, relayed);
+    this.#follower.start(relayed.request, wanted);
     return relayed;
   }
 
   #answer(relayed: Relayed): void {
-    if (!relayed.state.complete && relayed.state.waits) return;
+    const { complete, waits, until } = relayed.state;
+    if (!complete && waits) return;
+    const waiting = relayed.waiting.splice(0);
+    const announced = `${complete} ${until}`;
+    if (relayed.hasAnswered && announced !== relayed.announced)
+      for (const { node, id } of relayed.leases.values())
+        if (id !== undefined && this.#env.reads(node, "follow-renewed"))
+          this.#node.tell(node, { kind: "follow-renewed", request: 0, changes: [], stale: [id], serves: [], upTo: 0 });
+    relayed.announced = announced;
     relayed.hasAnswered = true;
-    for (const { to, epoch, asked } of relayed.waiting.splice(0))
-      this.#node.reply(to, this.#pageFor(relayed, asked), epoch);
+    for (const { to, epoch, asked } of waiting) this.#node.reply(to, this.#pageFor(relayed, asked), epoch);
   }
 
-  #pageFor({ log, records, position, state }: Relayed, asked: FollowRequest): FollowPage {
-    if (!state.answered) return pageOf(asked, "refused");
-    if (asked.since !== undefined && asked.since.log !== log) return { ...pageOf(asked, "restart"), log };
+  #pageFor({ log, records, state, wanted }: Relayed, asked: FollowRequest): FollowPage {
+    const { ring, config } = this.#env;
+    if (!state.answered || state.limited === true || ring === undefined)
+      return { ...emptyPage(asked, "refused"), isFull: state.limited === true };
+    if (asked.since !== undefined && asked.since.log !== log) return { ...emptyPage(asked, "restart"), log };
     const after = asked.since?.position ?? Number(asked.after || 0);
-    const { transferPageBytesMax } = this.#env.config;
     const found: { readonly key: Key; readonly set: DvvSet }[] = [];
     let bytes = 0;
-    let last = position;
+    let last = 0;
     let hasMore = false;
     for (const [key, record] of records) {
       if (record.position <= after) continue;
-      if (found.length === RECORDS_PER_PAGE_MAX || (found.length > 0 && bytes >= transferPageBytesMax)) {
+      if (found.length === RECORDS_PER_PAGE_MAX || (found.length > 0 && bytes >= config.transferPageBytesMax)) {
         hasMore = true;
         break;
       }
@@ -148,21 +200,18 @@ export class FollowRelay {
       for (const { value } of record.set.siblings) bytes += value?.length ?? 0;
       last = record.position;
     }
-    const partitions = this.#env.ring?.view.claims.map((_, partition) => partition) ?? [];
+    // A client of protocol 3 judges all partitions, even for one key.
+    const partitions = partitionsOf(ring, { ...wanted, isOneKey: wanted.isOneKey && asked.window !== undefined });
     return {
-      ...pageOf(asked, "page"),
+      ...emptyPage(asked, "page"),
       records: found,
       next: hasMore ? String(last) : undefined,
       serves: state.complete && !hasMore ? partitions : [],
+      until: state.until,
+      unreached: state.unreached ?? [],
       log,
       // After the first page the changes since then follow. Later it is as far as this page goes.
-      upTo: hasMore && asked.since !== undefined ? last : position,
+      upTo: hasMore && asked.since !== undefined ? last : this.#position,
     };
   }
 }
-
-function pageOf({ request }: FollowRequest, outcome: FollowPage["outcome"]): FollowPage {
-  return { kind: "follow-page", request, outcome, records: [], next: undefined, serves: [], log: NO_LOG, upTo: 0 };
-}
-
-const NO_LOG = "0".repeat(16);

@@ -1,82 +1,132 @@
-/** The limits of a member that is followed. The scenarios `followed-*.txt` show whole clusters. */
+/** The pages and limits of a member that is followed. The scenarios `followed-*.txt` show whole clusters. */
 
 import { expect, test } from "vitest";
+import { HintIndex } from "../handoff/hint-index.ts";
 import type { Key } from "../protocol/identifiers.ts";
-import type { FollowPage, FollowRequest } from "../protocol/message.ts";
+import type { FollowPage, FollowRenewed, FollowRequest, WindowBounds } from "../protocol/message.ts";
 import { WriteLog } from "../repair/write-log.ts";
 import { EMPTY } from "../replica/dvvset.ts";
-import { hintAddress, positionOf, recordAddress } from "../ring/address.ts";
+import { keysIn } from "../ring/key-range.ts";
 import { StubEnvironment, freshWrite, nodeNamed, viewOf } from "../testing/stub-environment.ts";
 import { FollowServer } from "./follow-server.ts";
 import { LEASE_MS } from "./followed.ts";
-import { LEASES_MAX, Leases } from "./leases.ts";
+import { Leases } from "./leases.ts";
 
 const LOG = "1".repeat(16);
+const KEYS = [1, 2, 3, 4, 5].map((i) => `carts/${i}` as Key);
+const WHOLE: WindowBounds = { id: 1, after: undefined, reverse: false, limit: undefined, until: undefined };
 
-/** A member whose log has five records of 40 kB. */
-function member(outcome: "found" | "failed" = "found", logged = 1_000) {
+/** A member with five records, which are all in its log. */
+function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_000 } = {}) {
   const env = new StubEnvironment(nodeNamed(1), viewOf({ nodes: 3, n: 3, r: 2, w: 2 }));
   const log = new WriteLog(LOG, logged, 100_000);
-  for (let i = 1; i <= 5; i++) log.append(0, 8, `carts/${i}` as Key, i);
-  const set = freshWrite(EMPTY, 0, new Uint8Array(40_000));
+  for (const [i, key] of KEYS.entries()) log.append(env.ring!.partitionOf(key), 8, key, i + 1);
+  const set = freshWrite(EMPTY, 0, new Uint8Array(bytes));
+  const hints = new HintIndex();
   const pages: FollowPage[] = [];
+  const renewals: FollowRenewed[] = [];
+  const reads: Key[] = [];
   const server = new FollowServer(
     env,
     log,
-    { read: (key, origin) => env.complete({ kind: "read", origin, key, outcome, set }) },
-    { answersFor: () => true, reply: (_, page) => pages.push(page), tell: () => undefined },
+    {
+      read(key, origin) {
+        reads.push(key);
+        env.complete({ kind: "read", origin, key, outcome: fails ? "failed" : "found", set });
+      },
+      isDamaged: () => isDamaged,
+    },
+    hints,
+    {
+      answersFor: () => true,
+      reply: (_, reply) => (reply.kind === "follow-page" ? pages.push(reply) : renewals.push(reply)),
+      tell: () => undefined,
+    },
   );
   const ask = (asked: Partial<FollowRequest>) => {
-    const usual = { request: 1, prefix: "carts/", isOneKey: false, after: "", since: undefined };
-    server.onRequest(nodeNamed(2), { kind: "follow-request", ...usual, ...asked });
+    const usual = { request: 1, prefix: "carts/", isOneKey: false, after: "", since: undefined, window: undefined };
+    server.onMessage(nodeNamed(2), { kind: "follow-request", ...usual, ...asked });
+    for (const effect of env.effects.splice(0))
+      if (effect.kind === "list-keys")
+        server.onListed(effect.ticket, keysIn(effect.range, ["cars/1", ...KEYS, "carts0"] as Key[]));
     while (env.completions.length > 0) server.onCompletion(env.completions.shift()!);
   };
-  return { server, pages, ask, lastScan: () => env.effects.filter((effect) => effect.kind === "scan").at(-1)! };
+  const sent = () => pages.map(({ records }) => records.map(({ key }) => key.slice("carts/".length)).join(""));
+  return { server, hints, pages, renewals, reads, ask, sent };
 }
 
 test("leases that have ended make room, though nothing was written under their prefixes", () => {
-  const leases = new Leases();
-  for (let i = 0; i < LEASES_MAX; i++) leases.renew(nodeNamed(2), `${i}/`, 0);
-  expect([leases.renew(nodeNamed(2), "new/", 1), leases.renew(nodeNamed(2), "0/", 1)]).toEqual([false, true]);
-  expect(leases.renew(nodeNamed(2), "new/", LEASE_MS)).toBe(true);
+  const leases = new Leases(2);
+  const renew = (prefix: string, now: number) =>
+    leases.renew(nodeNamed(2), { prefix, isOneKey: false, window: undefined }, now);
+  expect([renew("0/", 0), renew("1/", 0), renew("new/", 1), renew("0/", 1)]).toEqual([true, true, false, true]);
+  expect(renew("new/", LEASE_MS)).toBe(true);
   expect(["0/a", "1/a"].map((key) => leases.on(key as Key, LEASE_MS).length)).toEqual([1, 0]);
 });
 
 test("large changes come in several pages, each of them once", () => {
-  const { pages, ask } = member();
+  const { pages, ask, sent } = member();
   do ask({ since: { log: LOG, position: pages.at(-1)?.upTo ?? 0 } });
   while (pages.at(-1)?.next !== undefined && pages.length < 9);
-  expect(pages.map(({ records }) => records.map(({ key }) => key.at(-1)).join(""))).toEqual(["12", "34", "5"]);
+  expect(sent()).toEqual(["12", "34", "5"]);
 });
 
-test("a change that cannot be read is not passed over", () => {
-  const { pages, ask } = member("failed");
-  ask({ since: { log: LOG, position: 0 } });
-  expect(pages).toMatchObject([{ outcome: "restart" }]);
+test.for([
+  [{}, ["12", "34", "5"]],
+  [{ reverse: true }, ["54", "32", "1"]],
+  [{ after: KEYS[0], until: KEYS[3] }, ["23", "4"]],
+  [{ after: KEYS[4], until: KEYS[1], reverse: true }, ["43", "2"]],
+  [{ after: "cars/" as Key, limit: 1 }, ["1", "23", "45"]],
+] as const)("the window %o comes in the order of its keys", ([bounds, wanted]) => {
+  const { pages, ask, sent } = member();
+  do ask({ window: { ...WHOLE, ...bounds }, after: pages.at(-1)?.next ?? "" });
+  while (pages.at(-1)?.next !== undefined && pages.length < 9);
+  expect(sent()).toEqual(wanted);
+});
+
+test("a key of which there is only a hint takes its place among the records", () => {
+  const { hints, ask, sent } = member({ bytes: 1 });
+  for (const key of ["carts/2+", "other/1"]) hints.add(key as Key, nodeNamed(3));
+  ask({ window: { ...WHOLE, limit: 3 } });
+  expect(sent()).toEqual(["122+"]);
+});
+
+test("a record that cannot be read is not passed over, unless it is damaged", () => {
+  const [failing, damaged] = [member({ fails: true }), member({ fails: true, isDamaged: true })];
+  for (const { ask } of [failing, damaged]) for (const since of [undefined, { log: LOG, position: 0 }]) ask({ since });
+  expect(failing.pages.map(({ outcome }) => outcome)).toEqual(["refused", "refused"]);
+  expect(damaged.pages).toMatchObject([0, 1].map(() => ({ outcome: "page", records: [] })));
 });
 
 test("a member without a log has everything read again only if something has changed", () => {
-  const { pages, ask } = member("found", 0);
+  const { pages, ask } = member({ logged: 0 });
   for (const position of [5, 4, 0]) ask({ since: { log: LOG, position } });
   expect(pages.map(({ outcome }) => outcome)).toEqual(["page", "restart", "restart"]);
 });
 
-test("a large disk with other keys is answered in pages, before the follower gives up", () => {
-  const { server, pages, ask, lastScan } = member();
-  ask({});
-  for (let i = 10; i < 99 && pages.length === 0; i++)
-    server.onScanned(lastScan().ticket, [{ address: `000000${i}other/key`, record: "damaged" }], false);
-  expect(pages).toMatchObject([{ outcome: "page", next: "00000025other/key" }]);
+test("for one key only that key is read", () => {
+  const { ask, reads } = member();
+  ask({ prefix: KEYS[1]!, isOneKey: true });
+  expect(reads).toEqual([KEYS[1]]);
 });
 
-test("for one key only its own place on the disk is read", () => {
-  const { ask, lastScan } = member();
-  const [ada, bob] = ["carts/ada" as Key, "carts/bob" as Key];
-  ask({ prefix: ada, isOneKey: true });
-  const { after, before } = lastScan();
-  const addresses = [ada, bob].flatMap((key) => [
-    recordAddress(key, positionOf(key)),
-    hintAddress(key, positionOf(key), nodeNamed(3)),
+test("a renewal names the changes in its windows without reading them, and the windows of another log", () => {
+  const { server, renewals, reads } = member();
+  const leases = [
+    { prefix: KEYS[4]!, isOneKey: true, window: WHOLE, log: LOG, position: 2 },
+    { prefix: "carts/", isOneKey: false, window: { ...WHOLE, id: 2, until: KEYS[2] }, log: LOG, position: 2 },
+    { prefix: "carts/", isOneKey: false, window: { ...WHOLE, id: 3 }, log: "2".repeat(16), position: 2 },
+  ];
+  server.onMessage(nodeNamed(2), { kind: "follow-renew", request: 7, leases, values: [] });
+  expect(renewals).toMatchObject([
+    {
+      changes: [
+        { key: KEYS[2], digest: 3 },
+        { key: KEYS[4], digest: 5 },
+      ],
+      stale: [3],
+      upTo: 5,
+    },
   ]);
-  expect(addresses.map((address) => after < address && address < before)).toEqual([true, true, false, false]);
+  expect(reads).toEqual([]);
 });

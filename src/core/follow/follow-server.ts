@@ -1,36 +1,58 @@
 /**
- * Serves those who follow keys: sends the records that this node has under a prefix, and then each change as soon as it
- * is stored. A follower asks again from time to time, and so renews its lease and gets what was lost on the way.
+ * Serves those who follow keys: sends the records that this node has in a window of keys, and then each change as soon
+ * as it is stored. A follower renews its leases from time to time, and so learns of changes that were lost on the way.
  *
- * States of a page: being read from the disk (records, then hints), or key by key from the log of recent writes.
+ * States of a page: its keys are being listed (from the disk's index, unless the log of recent writes names them), and
+ * then their records are being read.
  *
- * Limits: PAGES_MAX pages at once. A page ends once it has RECORDS_PER_PAGE_MAX records or `transferPageBytesMax`, or
- * after SCANS_PER_PAGE_MAX reads of the disk.
+ * Limits: PAGES_MAX pages at once, and `followedMax` more for single keys; LEASES_FACTOR × `followedMax` leases. A page
+ * ends once it has KEYS_PER_PAGE_MAX keys or `transferPageBytesMax`.
  */
 
-import type { ScannedRecord } from "../protocol/effect.ts";
-import { type Completion, type Environment, scan } from "../protocol/environment.ts";
-import type { Epoch, Key, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
-import type { FollowNews, FollowPage, FollowRequest } from "../protocol/message.ts";
-import { Leases } from "./leases.ts";
+import type { HintIndex } from "../handoff/hint-index.ts";
+import type { Completion, Environment } from "../protocol/environment.ts";
+import {
+  type Epoch,
+  KEY_BYTES_MAX,
+  type Key,
+  type NodeId,
+  type Partition,
+  type Ticket,
+} from "../protocol/identifiers.ts";
+import type {
+  FollowNews,
+  FollowPage,
+  FollowRenew,
+  FollowRenewed,
+  FollowRequest,
+  FollowVersion,
+} from "../protocol/message.ts";
 import type { LogPosition, WriteLog } from "../repair/write-log.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
-import { keyOfRecord, keyRange, parseHintAddress, partitionRange, rangeFrom } from "../ring/address.ts";
+import { type KeyRange, keysIn } from "../ring/key-range.ts";
+import { emptyPage } from "./empty-page.ts";
+import { partitionsOf } from "./follow-sources.ts";
+import { type KeyWindow, RENEWED_MAX, contains } from "./followed.ts";
+import { Leases, windowOf } from "./leases.ts";
+import { WindowIndex } from "./window-index.ts";
 
 const PAGES_MAX = 256;
-const SCANS_PER_PAGE_MAX = 16;
-const RECORDS_PER_PAGE_MAX = 256;
-const CHANGES_PER_PAGE_MAX = 1_024;
-const EVERYTHING = partitionRange(0, 1);
-/** Marks the address of a hint in the place where a page ends. Addresses begin with hexadecimal digits. */
-const HINTS = "hints ";
+const LEASES_FACTOR = 16;
+const KEYS_PER_PAGE_MAX = 256;
+/** Records that are read at once before their size is known. */
+const FIRST_READS = 8;
+/** A prefix followed by this text is greater than every key with the prefix. */
+const BEYOND_ALL = "\uffff".repeat(KEY_BYTES_MAX / 2);
 
-export interface FollowServerActions {
-  answersFor(partition: Partition): boolean;
+export interface FollowReplies {
   /** The asker may be this node itself. */
-  reply(to: NodeId, page: FollowPage, epoch: Epoch): void;
-  tell(to: NodeId, news: FollowNews): void;
+  reply(to: NodeId, reply: FollowPage | FollowRenewed, epoch: Epoch): void;
+  tell(to: NodeId, news: FollowNews | FollowVersion | FollowRenewed): void;
+}
+
+export interface FollowServerActions extends FollowReplies {
+  answersFor(partition: Partition): boolean;
 }
 
 interface Page {
@@ -39,28 +61,41 @@ interface Page {
   readonly asked: FollowRequest;
   readonly records: { readonly key: Key; readonly set: DvvSet }[];
   bytes: number;
-  scans: number;
-  /** Changes of the log that are still to be read, the oldest first. */
-  unread: { readonly key: Key; readonly position: LogPosition }[];
-  /** How far in the log the page goes, and whether the log has more. */
+  /** What the disk is asked to list. */
+  range?: KeyRange;
+  /** The keys that are still to be added, in order. Those from the log have their position. */
+  unread: readonly { readonly key: Key; readonly position?: LogPosition }[];
+  /** How many of them are being read, and the results so far. */
+  reading: number;
+  readonly read: Map<Key, DvvSet | undefined>;
+  /** How far in the log the page goes. */
   upTo: LogPosition;
-  more: boolean;
+  next: string | undefined;
 }
 
 export class FollowServer {
   readonly #env: Environment;
   readonly #log: WriteLog;
-  readonly #replica: Pick<Replica, "read">;
+  readonly #replica: Pick<Replica, "read" | "isDamaged">;
+  readonly #hints: HintIndex;
   readonly #node: FollowServerActions;
-  /** By the ticket of the present scan, or of the page if it comes from the log. */
   readonly #pages = new Map<Ticket, Page>();
-  readonly #leases = new Leases();
+  #rangePages = 0;
+  readonly #leases: Leases;
 
-  constructor(env: Environment, log: WriteLog, replica: Pick<Replica, "read">, actions: FollowServerActions) {
+  constructor(
+    env: Environment,
+    log: WriteLog,
+    replica: Pick<Replica, "read" | "isDamaged">,
+    hints: HintIndex,
+    actions: FollowServerActions,
+  ) {
     this.#env = env;
     this.#log = log;
     this.#replica = replica;
+    this.#hints = hints;
     this.#node = actions;
+    this.#leases = new Leases(LEASES_FACTOR * env.config.followedMax);
   }
 
   get size(): number {
@@ -71,146 +106,176 @@ export class FollowServer {
     return { pages: this.#pages, leases: this.#leases.memory };
   }
 
-  onRequest(from: NodeId, asked: FollowRequest): void {
-    const { ring } = this.#env;
-    const position = this.#log.head;
-    const page = (more = false, upTo = position): Page => ({
+  onMessage(from: NodeId, message: FollowRequest | FollowRenew): void {
+    if (message.kind === "follow-request") this.#onRequest(from, message);
+    else this.#onRenew(from, message);
+  }
+
+  #onRequest(from: NodeId, asked: FollowRequest): void {
+    const { ring, config, now } = this.#env;
+    const epoch = this.#env.epochOf(from);
+    const isBusy = asked.isOneKey ? this.#pages.size >= PAGES_MAX + config.followedMax : this.#rangePages >= PAGES_MAX;
+    if (ring === undefined || isBusy) return this.#node.reply(from, emptyPage(asked, "refused"), epoch);
+    if (!this.#leases.renew(from, asked, now))
+      return this.#node.reply(from, { ...emptyPage(asked, "refused"), isFull: true }, epoch);
+    const window = windowOf(asked);
+    const upTo = this.#log.head;
+    const page: Page = {
       to: from,
-      epoch: this.#env.epochOf(from),
+      epoch,
       asked,
       records: [],
       bytes: 0,
-      scans: 0,
       unread: [],
+      reading: 0,
+      read: new Map(),
       upTo,
-      more,
-    });
-    if (ring === undefined || this.#pages.size >= PAGES_MAX || !this.#leases.renew(from, asked.prefix, this.#env.now)) {
-      this.#reply(page(), "refused", undefined);
-      return;
-    }
-    if (asked.since === undefined) {
-      this.#scan(page(), asked.after);
-      return;
-    }
-    const partitions = ring.view.claims.map((_, partition) => partition);
-    const { log, position: since } = asked.since;
-    const asOf = new Map(partitions.map((partition) => [partition, since]));
-    const excerpt = this.#log.since(asOf, CHANGES_PER_PAGE_MAX, this.#env.config.transferPageBytesMax);
-    if (log !== this.#log.id || (since !== position && excerpt.uncovered.length > 0)) {
-      this.#reply(page(), "restart", undefined);
-      return;
-    }
-    const logged = page(excerpt.more, excerpt.upTo);
+      next: undefined,
+    };
     const ticket = this.#env.nextTicket();
-    this.#pages.set(ticket, logged);
-    logged.unread = excerpt.changes.filter(({ key }) => key.startsWith(asked.prefix));
-    this.#readLogged(ticket, logged);
+    this.#pages.set(ticket, page);
+    if (!asked.isOneKey) this.#rangePages++;
+    if (asked.since !== undefined) {
+      const { log, position } = asked.since;
+      const { changes, uncovered } = this.#changesSince(position, partitionsOf(ring, window));
+      if (log !== this.#log.id || uncovered.length > 0) return this.#end(ticket, page, "restart");
+      page.unread = changes.filter(({ key }) => contains(window, key));
+    } else if (asked.isOneKey) page.unread = asked.prefix === "" ? [] : [{ key: asked.prefix as Key }];
+    else {
+      page.range = rangeOf(window, asked.after);
+      return this.#env.emit({ kind: "list-keys", ticket, range: page.range });
+    }
+    this.#readOn(ticket, page);
   }
 
-  /** A key of the log was read. */
+  /** Renews leases, and names the changes since their positions by digests. It reads no record. */
+  #onRenew(from: NodeId, { request, leases, values }: FollowRenew): void {
+    const { ring, now } = this.#env;
+    if (ring === undefined) return;
+    const wanted = new Set(values);
+    const renewed = leases.filter(
+      (lease) => lease.log === this.#log.id && this.#leases.renew(from, lease, now, wanted),
+    );
+    const since = Math.min(this.#log.head, ...renewed.map(({ position }) => position));
+    const everywhere = partitionsOf(ring, { prefix: "", isOneKey: false });
+    const excerpt = this.#changesSince(since, everywhere);
+    const uncovered = new Set(excerpt.uncovered);
+    const covered = renewed.filter(({ prefix, isOneKey }) =>
+      isOneKey ? !uncovered.has(ring.partitionOf(prefix as Key)) : uncovered.size === 0,
+    );
+    const windows = new WindowIndex();
+    for (const lease of covered) windows.add(windowOf(lease));
+    const changes = excerpt.changes.filter(({ key }) => windows.containing(key).length > 0);
+    const current = new Set(changes.length > RENEWED_MAX ? [] : covered);
+    const reply: FollowRenewed = {
+      kind: "follow-renewed",
+      request,
+      changes: current.size === 0 ? [] : changes.map(({ key, digest }) => ({ key, digest })),
+      stale: leases.filter((lease) => !current.has(lease)).map(({ window }) => window.id),
+      serves: everywhere.filter((partition) => this.#node.answersFor(partition)),
+      upTo: this.#log.head,
+    };
+    this.#node.reply(from, reply, this.#env.epochOf(from));
+  }
+
+  onListed(ticket: Ticket, listed: readonly Key[]): void {
+    const page = this.#pages.get(ticket);
+    if (page?.range === undefined) return;
+    const keys = keysIn(page.range, [...listed, ...this.#hints.keys()]);
+    page.unread = keys.map((key) => ({ key }));
+    page.next = keys[page.range.countMax - 1];
+    this.#readOn(ticket, page);
+  }
+
+  /** A key was read: its record joined with its hints. */
   onCompletion(completion: Completion): void {
     const { origin, key } = completion;
     const page = origin.kind === "follow" ? this.#pages.get(origin.ticket) : undefined;
     if (origin.kind !== "follow" || page === undefined || completion.kind !== "read") return;
-    if (completion.outcome === "failed") {
-      this.#pages.delete(origin.ticket);
-      // A scan tells a damaged record from a disk that fails for a moment.
-      return this.#reply(page, "restart", undefined);
-    }
-    if (completion.outcome === "found") add(page, key, completion.set);
-    this.#readLogged(origin.ticket, page);
-  }
-
-  /** True if the scan belongs to this mechanism. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
-    const page = this.#pages.get(ticket);
-    if (page === undefined) return false;
-    this.#pages.delete(ticket);
-    const { after, prefix } = page.asked;
-    const isHints = after.startsWith(HINTS);
-    for (const { address, record } of entries) {
-      const key = isHints ? parseHintAddress(address).key : keyOfRecord(address);
-      if (!key.startsWith(prefix)) continue;
-      if (record === "failed") {
-        this.#reply(page, "refused", undefined);
-        return true;
-      }
-      // Another replica has a sound copy of a damaged record, and read repair brings it here.
-      if (record === "damaged") continue;
-      add(page, key, record.set);
-    }
-    const last = entries.at(-1)?.address;
-    const next = done || last === undefined ? (isHints ? undefined : HINTS) : `${isHints ? HINTS : ""}${last}`;
-    // Most records may have another prefix. So a page goes on until it is worth a message.
-    if (next === undefined || this.#isFull(page) || ++page.scans >= SCANS_PER_PAGE_MAX) this.#reply(page, "page", next);
-    else this.#scan({ ...page, asked: { ...page.asked, after: next } }, next);
-    return true;
+    // A damaged record is left out: another replica has a sound copy, and repair brings it here.
+    if (completion.outcome === "failed" && !this.#replica.isDamaged(key))
+      return this.#end(origin.ticket, page, "refused");
+    page.read.set(key, completion.outcome === "found" ? completion.set : undefined);
+    if (page.read.size === page.reading) this.#readOn(origin.ticket, page);
   }
 
   onFailed(ticket: Ticket): boolean {
     const page = this.#pages.get(ticket);
-    if (page === undefined) return false;
-    this.#pages.delete(ticket);
-    this.#reply(page, "refused", undefined);
-    return true;
+    if (page !== undefined) this.#end(ticket, page, "refused");
+    return page !== undefined;
   }
 
-  /** The record, or a hint of it, is stored here. */
+  /** The record, or a hint of it, is stored here. A follower that cannot be reached learns of it from the log. */
   onStored(key: Key, set: DvvSet): void {
-    // A follower that cannot be reached learns of the change from the log.
-    for (const { node, prefix } of this.#leases.on(key, this.#env.now))
-      this.#node.tell(node, { kind: "follow-news", prefix, key, set });
+    const leases = this.#leases.on(key, this.#env.now);
+    if (leases.length === 0) return;
+    const partition = this.#env.ring?.partitionOf(key) ?? 0;
+    // The log has no hints, so a follower could not fetch their values later.
+    const isHint = this.#hints.targetsOf(key).size > 0;
+    const wantsValue = new Map<NodeId, boolean>();
+    for (const { node, prefix, values } of leases)
+      if (!this.#env.reads(node, "follow-version")) this.#node.tell(node, { kind: "follow-news", prefix, key, set });
+      else wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? true));
+    for (const [node, isWanted] of wantsValue)
+      if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
+      else this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
   }
 
-  #isFull({ records, bytes }: Page): boolean {
-    return records.length >= RECORDS_PER_PAGE_MAX || bytes >= this.#env.config.transferPageBytesMax;
+  #changesSince(
+    since: LogPosition,
+    partitions: readonly Partition[],
+  ): Pick<ReturnType<WriteLog["since"]>, "changes" | "uncovered"> {
+    if (since === this.#log.head) return { changes: [], uncovered: [] };
+    return this.#log.since(new Map(partitions.map((partition) => [partition, since])), Infinity, Infinity);
   }
 
-  #scan(page: Page, after: string): void {
-    const isHints = after.startsWith(HINTS);
-    const address = isHints ? after.slice(HINTS.length) : after;
-    const range = rangeFrom(address, page.asked.isOneKey ? keyRange(page.asked.prefix as Key) : EVERYTHING);
+  /** Adds what was read to the page, and reads as many further keys as are likely to fit. */
+  #readOn(ticket: Ticket, page: Page): void {
     const { transferPageBytesMax } = this.#env.config;
-    const ticket = scan(this.#env, isHints ? "hints" : "records", range, RECORDS_PER_PAGE_MAX, transferPageBytesMax);
-    this.#pages.set(ticket, page);
-  }
-
-  /** Reads one key after the other, because only its record tells whether the page is full. */
-  #readLogged(ticket: Ticket, page: Page): void {
-    const next = page.unread.shift();
-    if (next !== undefined) {
-      if (!this.#isFull(page)) return this.#replica.read(next.key, { kind: "follow", ticket, key: next.key });
-      page.upTo = next.position - 1;
-      page.more = true;
+    const { records } = page;
+    for (const [i, { key, position }] of page.unread.slice(0, page.reading).entries()) {
+      const set = page.read.get(key);
+      if (set !== undefined) records.push({ key, set });
+      for (const { value } of set?.siblings ?? []) page.bytes += value?.length ?? 0;
+      const isFull = records.length >= KEYS_PER_PAGE_MAX || page.bytes >= transferPageBytesMax;
+      if (!isFull || i === page.unread.length - 1) continue;
+      page.next = position === undefined ? key : "";
+      page.upTo = position ?? page.upTo;
+      return this.#end(ticket, page, "page");
     }
-    this.#pages.delete(ticket);
-    this.#reply(page, "page", page.more ? "" : undefined);
+    page.unread = page.unread.slice(page.reading);
+    if (page.unread.length === 0) return this.#end(ticket, page, "page");
+    const fitting = Math.ceil(((transferPageBytesMax - page.bytes) * records.length) / Math.max(1, page.bytes));
+    const keys = page.unread.slice(0, Math.min(fitting || FIRST_READS, KEYS_PER_PAGE_MAX - records.length));
+    page.reading = keys.length;
+    page.read.clear();
+    for (const { key } of keys) this.#replica.read(key, { kind: "follow", ticket, key });
   }
 
-  #reply({ to, epoch, asked, records, upTo }: Page, outcome: FollowPage["outcome"], next: string | undefined): void {
-    const partitions = this.#env.ring?.view.claims.length ?? 0;
-    const serves: Partition[] = [];
-    if (outcome === "page" && next === undefined)
-      for (let partition = 0; partition < partitions; partition++)
-        if (this.#node.answersFor(partition)) serves.push(partition);
-    const found = outcome === "page" ? records : [];
-    const { request } = asked;
-    const page = {
-      kind: "follow-page",
-      request,
-      outcome,
-      records: found,
-      next,
-      serves,
-      log: this.#log.id,
-      upTo,
-    } as const;
-    this.#node.reply(to, page, epoch);
+  #end(ticket: Ticket, { to, epoch, asked, records, upTo, next }: Page, outcome: FollowPage["outcome"]): void {
+    const { ring } = this.#env;
+    this.#pages.delete(ticket);
+    if (!asked.isOneKey) this.#rangePages--;
+    const page = { ...emptyPage(asked, outcome), log: this.#log.id };
+    if (outcome !== "page" || ring === undefined) return this.#node.reply(to, page, epoch);
+    // A follower of protocol 3 judges all partitions, even for one key.
+    const partitions = partitionsOf(ring, {
+      prefix: asked.prefix,
+      isOneKey: asked.isOneKey && asked.window !== undefined,
+    });
+    const serves = partitions.filter((partition) => this.#node.answersFor(partition));
+    this.#node.reply(to, { ...page, records, next, serves, upTo }, epoch);
   }
 }
 
-function add(page: Page, key: Key, set: DvvSet): void {
-  page.records.push({ key, set });
-  for (const { value } of set.siblings) page.bytes += value?.length ?? 0;
+/** The keys of the page that follows the key `last`, or of the first page if `last` is empty. */
+function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, last: string): KeyRange {
+  const start = last || after;
+  // No key lies between a key and the same key followed by U+0000.
+  const lowest = (reverse ? until : start && `${start}\0`) ?? "";
+  const end = prefix + BEYOND_ALL;
+  const highest = (reverse ? start : until && `${until}\0`) ?? end;
+  // A second page of a short window is needed only behind deleted keys, and there may be many of them.
+  const countMax = Math.min(KEYS_PER_PAGE_MAX, last === "" ? (limit ?? Infinity) : Infinity);
+  return { from: lowest > prefix ? lowest : prefix, before: highest < end ? highest : end, reverse, countMax };
 }

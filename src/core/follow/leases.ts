@@ -1,42 +1,75 @@
-/** Which nodes are sent the news of which prefixes. A lease ends LEASE_MS after it was last renewed. */
+/** Which nodes are sent the news of which keys. A lease ends LEASE_MS after it was last renewed. */
 
-import type { Key, Millis, NodeId } from "../protocol/identifiers.ts";
-import { LEASE_MS } from "./followed.ts";
+import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
+import type { FollowedWindow } from "../protocol/message.ts";
+import { type KeyWindow, LEASE_MS } from "./followed.ts";
+import { WindowIndex } from "./window-index.ts";
 
-export const LEASES_MAX = 16_384;
-
-interface Lease {
+export interface Lease extends KeyWindow {
   readonly node: NodeId;
-  readonly prefix: string;
-  readonly until: Millis;
+  readonly endsAt: Millis;
+  /** The partitions whose values the follower wants from this node. Undefined stands for all. */
+  readonly values: ReadonlySet<Partition> | undefined;
+}
+
+/** The keys that a request or a renewal names. Protocol 3 has no windows. */
+export function windowOf({ prefix, isOneKey, window }: FollowedWindow): KeyWindow {
+  return {
+    prefix,
+    isOneKey,
+    after: window?.after,
+    reverse: window?.reverse,
+    limit: window?.limit,
+    until: window?.until,
+  };
+}
+
+export function leaseName(node: NodeId, { prefix, isOneKey, window }: FollowedWindow): string {
+  return `${node} ${window?.id} ${isOneKey} ${prefix}`;
 }
 
 export class Leases {
+  readonly #sizeMax: number;
   /** In the order in which they end. */
   readonly #leases = new Map<string, Lease>();
+  readonly #index = new WindowIndex<Lease>();
+
+  constructor(sizeMax: number) {
+    this.#sizeMax = sizeMax;
+  }
 
   get memory(): unknown {
     return this.#leases;
   }
 
-  /** False if there is no room for a new one. */
-  renew(node: NodeId, prefix: string, now: Millis): boolean {
+  /** False if there is no room for a new one. Without `values`, the lease keeps those that it had. */
+  renew(node: NodeId, asked: FollowedWindow, now: Millis, values?: ReadonlySet<Partition>): boolean {
     this.#expire(now);
-    if (!this.#leases.delete(node + prefix) && this.#leases.size >= LEASES_MAX) return false;
-    this.#leases.set(node + prefix, { node, prefix, until: now + LEASE_MS });
+    const name = leaseName(node, asked);
+    const before = this.#leases.get(name);
+    if (before !== undefined) this.#end(name, before);
+    else if (this.#leases.size >= this.#sizeMax) return false;
+    const lease = { ...windowOf(asked), node, endsAt: now + LEASE_MS, values: values ?? before?.values };
+    this.#leases.set(name, lease);
+    this.#index.add(lease);
     return true;
   }
 
   on(key: Key, now: Millis): Lease[] {
     if (this.#leases.size === 0) return [];
     this.#expire(now);
-    return [...this.#leases.values()].filter(({ prefix }) => key.startsWith(prefix));
+    return this.#index.containing(key);
   }
 
   #expire(now: Millis): void {
-    for (const [name, { until }] of this.#leases) {
-      if (until > now) return;
-      this.#leases.delete(name);
+    for (const [name, lease] of this.#leases) {
+      if (lease.endsAt > now) return;
+      this.#end(name, lease);
     }
+  }
+
+  #end(name: string, lease: Lease): void {
+    this.#leases.delete(name);
+    this.#index.delete(lease);
   }
 }

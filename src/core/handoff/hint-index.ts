@@ -56,6 +56,10 @@ export class HintIndex {
     return [...this.#byTarget.keys()];
   }
 
+  keys(): Iterable<Key> {
+    return this.#byKey.keys();
+  }
+
   /** The nodes for which a hint of this key is kept. */
   targetsOf(key: Key): ReadonlySet<NodeId> {
     return this.#byKey.get(key) ?? NONE;

@@ -40,6 +40,7 @@ export function limitedWork(message: Message): LimitedWork | undefined {
     case "transfer-request":
     case "archive-request":
     case "follow-request":
+    case "follow-renew":
       return "background";
     case "statistics-request":
     case "sizes-request":

@@ -3,6 +3,7 @@
  * reply is refused; all other messages get no reply.
  */
 
+import { emptyPage } from "../follow/empty-page.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { RequestId, RingDigest } from "../protocol/identifiers.ts";
 import type { CoordinateReply, Message, TransferPage, TransferRequest } from "../protocol/message.ts";
@@ -34,17 +35,8 @@ export function refusalOf(message: Message, ring: RingDigest): Refusal | undefin
       const page = { request: message.request, ring, ...refused, next: undefined, coveredFrom: 0 };
       return { lane: "background", message: { kind: "archive-page", ...page } };
     }
-    case "follow-request": {
-      const refused = {
-        outcome: "refused",
-        records: [],
-        next: undefined,
-        serves: [],
-        log: "0".repeat(16),
-        upTo: 0,
-      } as const;
-      return { lane: "foreground", message: { kind: "follow-page", request: message.request, ...refused } };
-    }
+    case "follow-request":
+      return { lane: "foreground", message: emptyPage(message, "refused") };
     default:
       return undefined;
   }

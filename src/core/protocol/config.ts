@@ -231,6 +231,8 @@ export interface Config {
   readonly tableVotes?: "servers" | "shared";
   /** A page runs this node only for its vote for the tables, and closes it as soon as its seat has moved. */
   readonly isSpare: boolean;
+  /** The most live values and lists that a node follows for its own callers. Its limits for others are multiples. */
+  readonly followedMax: number;
   /** The most records cached in memory. */
   readonly cachedRecordsMax: number;
   /** The most bytes of values cached in memory. */
@@ -354,6 +356,7 @@ export const defaultConfig: Config = {
   tableLeaseMs: 2_000,
   tableOperationsMax: 16_384,
   isSpare: false,
+  followedMax: 16_384,
   cachedRecordsMax: 65_536,
   cachedBytesMax: 64 * 1_048_576,
 };

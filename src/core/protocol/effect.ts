@@ -3,6 +3,7 @@
  * carries its ticket.
  */
 
+import type { KeyRange } from "../ring/key-range.ts";
 import type { Clock, DvvSet } from "../replica/dvvset.ts";
 import type { Answer } from "./answer.ts";
 import type { Actor, Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
@@ -110,6 +111,11 @@ export type Effect =
       readonly countMax: number;
       readonly bytesMax: number;
     }
+  /**
+   * Lists the keys of records in the order of the keys, and perhaps some whose record was removed. Sees every store
+   * that was emitted earlier. Answered by `keys-listed` or `storage-failed`.
+   */
+  | { readonly kind: "list-keys"; readonly ticket: Ticket; readonly range: KeyRange }
   /** Reads all durable sums of leaves that are not 0. Answered by `leaves-loaded` or `storage-failed`. */
   | { readonly kind: "load-leaves"; readonly ticket: Ticket }
   /**

@@ -4,6 +4,7 @@ import type { BucketProperties } from "../membership/buckets.ts";
 import type { ClusterParameters } from "./config.ts";
 import type { ReadRecord, ScannedRecord } from "./effect.ts";
 import type { Gathering } from "../backup/partition-read.ts";
+import type { WantedKeys } from "../follow/followed.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
 import type { MembershipChange } from "../membership/membership-change.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
@@ -56,13 +57,8 @@ export type NodeEvent = {
     | { readonly kind: "client-gather"; readonly request: RequestId; readonly wanted: Gathering }
     /** Asks for the next page. */
     | { readonly kind: "client-gather-more"; readonly request: RequestId }
-    /** Follows all keys with this prefix; see `follower.ts`. */
-    | {
-        readonly kind: "client-follow";
-        readonly request: RequestId;
-        readonly prefix: string;
-        readonly isOneKey: boolean;
-      }
+    /** Follows a window of keys; see `follower.ts`. */
+    | ({ readonly kind: "client-follow"; readonly request: RequestId } & WantedKeys)
     /** Waits for the next news. */
     | { readonly kind: "client-follow-more"; readonly request: RequestId }
     /** Answered by `table-result`. */
@@ -104,6 +100,7 @@ export type NodeEvent = {
         readonly entries: readonly ScannedRecord[];
         readonly done: boolean;
       }
+    | { readonly kind: "keys-listed"; readonly ticket: Ticket; readonly keys: readonly Key[] }
     /** Missing leaves are 0. So are those whose sum was lost or is damaged; the scrub corrects them in time. */
     | {
         readonly kind: "leaves-loaded";

@@ -444,16 +444,28 @@ export interface ArchivePage {
   readonly coveredFrom: Millis;
 }
 
-/**
- * "Send me your records of the keys with this prefix, and then each change, for half a minute." With `since`: only what
- * has changed after that position of your log.
- */
-export interface FollowRequest {
-  readonly kind: "follow-request";
-  readonly request: RequestId;
+/** Narrows a prefix; see `KeyWindow`. The follower chooses the `id`, which names its lease. */
+export interface WindowBounds {
+  readonly id: number;
+  readonly after: Key | undefined;
+  readonly reverse: boolean;
+  readonly limit: number | undefined;
+  readonly until: Key | undefined;
+}
+export interface FollowedWindow {
   readonly prefix: string;
   /** Only the key that equals the prefix is needed. */
   readonly isOneKey: boolean;
+  /** Since protocol 4. */
+  readonly window: WindowBounds | undefined;
+}
+/**
+ * "Send me your records of these keys, and then each change, for half a minute." With `since`: only what has changed
+ * after that position of your log.
+ */
+export interface FollowRequest extends FollowedWindow {
+  readonly kind: "follow-request";
+  readonly request: RequestId;
   /** The `next` of the page before; empty at the start. */
   readonly after: string;
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;
@@ -466,15 +478,48 @@ export interface FollowPage {
   readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
   /** Where the next page begins; undefined after the last one. */
   readonly next: string | undefined;
-  /** With the last page: the partitions whose reads the sender serves; ascending. */
+  /** The partitions whose reads the sender serves; ascending. Protocol 3 has them with the last page only. */
   readonly serves: readonly Partition[];
   readonly log: string;
   /** Later changes are not in these pages. */
   readonly upTo: LogPosition;
+  /** From a relay, since protocol 4: where its window ends, and the holders that it lacks for a complete answer. */
+  readonly until: Key | undefined;
+  readonly unreached: readonly NodeId[];
+  /** Since protocol 4: it is refused because the sender has as many leases as it can. */
+  readonly isFull: boolean;
+}
+/** "Renew these leases, and name what has changed after their positions. Send me values of these partitions only." */
+export interface FollowRenew {
+  readonly kind: "follow-renew";
+  readonly request: RequestId;
+  readonly leases: readonly (FollowedWindow & {
+    readonly window: WindowBounds;
+    readonly log: string;
+    readonly position: LogPosition;
+  })[];
+  readonly values: readonly Partition[];
+}
+export interface FollowRenewed {
+  readonly kind: "follow-renewed";
+  /** 0 if a relay sends it unasked. */
+  readonly request: RequestId;
+  readonly changes: readonly { readonly key: Key; readonly digest: number }[];
+  /** The ids of the windows whose changes are not named. The follower has to ask for each of them. */
+  readonly stale: readonly number[];
+  readonly serves: readonly Partition[];
+  readonly upTo: LogPosition;
+}
+/** "This record has changed here, and another holder sends you its value." Not answered. */
+export interface FollowVersion {
+  readonly kind: "follow-version";
+  readonly key: Key;
+  readonly clock: Clock;
 }
 /** "This record has changed here." Not answered. */
 export interface FollowNews {
   readonly kind: "follow-news";
+  /** Followers of protocol 3 find their window by it. Later ones go by the key. */
   readonly prefix: string;
   readonly key: Key;
   readonly set: DvvSet;
@@ -555,6 +600,9 @@ export type Message =
   | FollowRequest
   | FollowPage
   | FollowNews
+  | FollowRenew
+  | FollowRenewed
+  | FollowVersion
   | ChannelMessage
   | TableMessage
   | StatisticsRequest

@@ -14,6 +14,7 @@
  *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
  *   4   reused operation ids are refused. In the JSON of tables: term histories, paths, key types and `tableVotes`.
  *       A member sends a change of its own entry to its peers in one message.
+ *       Followers ask for windows of keys, renew their leases together, and get each value from one holder.
  *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`).
  *       Dormant members (`membership/dormant-entries.ts`), and the label and waiting time in a member's entry
  */
@@ -81,9 +82,12 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "reap-drop": [2],
   "archive-request": [2],
   "archive-page": [2],
-  "follow-request": [3],
-  "follow-page": [3],
+  "follow-request": [3, 4],
+  "follow-page": [3, 4],
   "follow-news": [3],
+  "follow-renew": [4],
+  "follow-renewed": [4],
+  "follow-version": [4],
   "channel-message": [3],
   "table-message": [3],
   "light-hello": [2],

@@ -155,6 +155,11 @@ export class Replica {
     return set === EMPTY ? undefined : { set, digest: digestOf(state, set) };
   }
 
+  /** Tells why a read has just failed: for a damaged record, and not for a disk that did not answer. */
+  isDamaged(key: Key): boolean {
+    return this.#keys.get(key)?.damaged === true;
+  }
+
   /** Completes with "read": only the record. */
   readRecord(key: Key, origin: Origin): void {
     this.#enter(key, { kind: "read-record", origin });

@@ -110,6 +110,8 @@ export class AnswerChecker {
   }
 }
 
-function isAnswer({ kind }: Message): boolean {
-  return kind.endsWith("-reply") || kind === "transfer-page" || kind === "archive-page" || kind === "follow-page";
+function isAnswer(message: Message): boolean {
+  const { kind } = message;
+  if (kind === "follow-renewed") return message.request !== 0;
+  return kind.endsWith("-reply") || kind.endsWith("-page");
 }

@@ -1,13 +1,14 @@
 /**
  * Lets nodes and light clients follow keys while faults happen, and checks what they learn:
  * - each record is one that clients have written, as in any other answer (`record-checker.ts`)
- * - at rest everybody who follows has all keys, with the versions that their owners hold
+ * - it lies in the follower's window, whose end only moves towards its start, and not before `limit` keys were known
+ * - at rest everybody who follows has all keys of the window, with the versions that their owners hold
  *
  * If the node ends, another one follows in its place. Limits: FOLLOWERS_MAX at a time, in a quarter of the seeds.
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Followed } from "../../core/follow/followed.ts";
+import { type Followed, type KeyWindow, contains, isBeyond } from "../../core/follow/followed.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
 import { positionOf, recordAddress } from "../../core/ring/address.ts";
@@ -28,7 +29,7 @@ const EMPTY: DvvSet = { siblings: [], clock: [] };
 
 interface Following {
   readonly node: NodeId;
-  readonly prefix: string;
+  window: KeyWindow;
   request: RequestId;
   readonly known: Map<Key, DvvSet>;
   complete: boolean;
@@ -65,7 +66,7 @@ export class FollowChecker {
     for (const following of this.#followings) {
       const lack = this.#lackOf(following);
       if (lack !== undefined)
-        return `${this.#simulator.nameOf(following.node)}, which follows "${following.prefix}", ${lack}`;
+        return `${this.#simulator.nameOf(following.node)}, which follows ${JSON.stringify(following.window)}, ${lack}`;
     }
     if (this.#followings.size > 0) this.#sometimes.reached("followed to the end");
     return undefined;
@@ -88,14 +89,14 @@ export class FollowChecker {
     if (node === undefined) return void this.#simulator.after(1_000, () => this.#begin());
     const following: Following = {
       node,
-      prefix: this.#prng.pick(PREFIXES)!,
+      window: this.#drawWindow(),
       request: -1,
       known: new Map(),
       complete: false,
       older: false,
     };
     this.#followings.add(following);
-    following.request = this.#simulator.follow(node, following.prefix, (what) => {
+    following.request = this.#simulator.follow(node, following.window, (what) => {
       if (!this.#followings.has(following)) return;
       if (what === undefined) {
         this.#followings.delete(following);
@@ -105,11 +106,33 @@ export class FollowChecker {
     });
   }
 
-  #take(following: Following, { records, complete, older }: Followed): void {
+  #drawWindow(): KeyWindow {
+    const prng = this.#prng;
+    const key = prng.pick([...this.#history.keys.keys()]);
+    if (key !== undefined && prng.chance(0.3)) return { prefix: key, isOneKey: true };
+    const whole = { prefix: prng.pick(PREFIXES)!, isOneKey: false };
+    if (prng.chance(0.4)) return whole;
+    return {
+      ...whole,
+      after: prng.chance(0.3) ? key : undefined,
+      reverse: prng.chance(0.5),
+      limit: prng.between(1, 4),
+    };
+  }
+
+  #take(following: Following, { records, complete, older, until }: Followed): void {
+    const before = following.window;
+    const window = (following.window = { ...before, until });
+    const violated = (what: string) =>
+      new InvariantViolation("follow", `${this.#simulator.nameOf(following.node)} ${what}: ${JSON.stringify(window)}`);
+    if (before.until !== undefined && (until === undefined || isBeyond(window, until, before.until)))
+      throw violated(`has a window that ended at ${before.until} before`);
+    const room = [...this.#history.keys.keys()].filter((key) => contains(window, key)).length;
+    if (until !== undefined && room < (window.limit ?? Infinity)) throw violated(`has a window of only ${room} keys`);
     for (const { key, set } of records) {
+      if (!contains(window, key)) throw violated(`is told of ${key}, outside its window`);
       this.#records.judge(key, set, following.node, "follows", true);
-      const before = following.known.get(key);
-      following.known.set(key, before === undefined ? set : sync(before, set));
+      following.known.set(key, sync(following.known.get(key) ?? EMPTY, set));
     }
     following.complete = complete;
     following.older = older;
@@ -119,7 +142,7 @@ export class FollowChecker {
     });
   }
 
-  #lackOf({ node, prefix, known, complete, older }: Following): string | undefined {
+  #lackOf({ node, window, known, complete, older }: Following): string | undefined {
     const simulator = this.#simulator;
     const view = simulator.viewOf(node);
     // Members with an older build cannot be followed, and the follower says so.
@@ -127,7 +150,7 @@ export class FollowChecker {
       return undefined;
     if (!complete) return "does not know whether it has everything";
     for (const [key, history] of this.#history.keys) {
-      if (!key.startsWith(prefix)) continue;
+      if (!contains(window, key)) continue;
       const [owner] = ringOf(view).listOf(key).owners;
       if (owner === undefined) continue;
       const held = simulator.diskOf(owner).get("records", recordAddress(key, positionOf(key)))?.set;

@@ -45,6 +45,7 @@ const LIGHT_SAYS: ReadonlySet<Message["kind"]> = new Set([
   "coordinate-put",
   "statistics-request",
   "follow-request",
+  "follow-renew",
   "table-message",
 ]);
 const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([
@@ -55,6 +56,7 @@ const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "coordinate-reply",
   "statistics-reply",
   "follow-page",
+  "follow-renewed",
   "follow-news",
   "table-message",
 ]);
@@ -68,7 +70,7 @@ const STRANGER_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "gossip-news",
 ]);
 
-const DISK: ReadonlySet<Effect["kind"]> = new Set(["load", "store", "scan", "load-leaves"]);
+const DISK: ReadonlySet<Effect["kind"]> = new Set(["load", "store", "scan", "list-keys", "load-leaves"]);
 
 interface LightBook {
   /** Digests that members sent in reply to its requests. */

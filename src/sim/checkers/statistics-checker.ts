@@ -27,7 +27,12 @@ import { noted } from "./noted.ts";
 import type { Simulator, StatisticsReport } from "../world/simulator.ts";
 
 const MINUTE_MS = 60_000;
-const BACKGROUND: ReadonlySet<Message["kind"]> = new Set(["transfer-request", "archive-request", "follow-request"]);
+const BACKGROUND: ReadonlySet<Message["kind"]> = new Set([
+  "transfer-request",
+  "archive-request",
+  "follow-request",
+  "follow-renew",
+]);
 
 interface Asked {
   readonly kind: "get" | "put";

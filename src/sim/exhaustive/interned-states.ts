@@ -188,6 +188,8 @@ export class InternedStates {
         case "note":
           shows ||= effect.note.what === "tombstone-reaped" || effect.note.what === "clock-shortened";
           break;
+        case "list-keys":
+          throw new Error("No explored world follows keys.");
         case "connect":
         case "channel-heard":
         case "departed":

@@ -47,6 +47,7 @@ const ASKED: ReadonlySet<Message["kind"]> = new Set([
   "reap-proof-request",
   "archive-request",
   "follow-request",
+  "follow-renew",
   "light-hello",
   "view-request",
 ]);

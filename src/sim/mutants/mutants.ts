@@ -1596,8 +1596,44 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A follower that was away too long for the log gets what the log still has.",
       caughtBy: ["scenario"],
       scenario: "followed-through-losses",
-      find: "log !== this.#log.id || (since !== position && excerpt.uncovered.length > 0)",
+      find: "log !== this.#log.id || uncovered.length > 0",
       replace: "log !== this.#log.id",
+    },
+    "renewal-past-the-end-of-the-log": {
+      trap: "A live list lacks a change for ever.",
+      bug: "A renewal names what the log still has, and calls the window current.",
+      caughtBy: ["scenario"],
+      scenario: "followed-past-a-short-log",
+      find: "const uncovered = new Set(excerpt.uncovered);",
+      replace: "const uncovered = new Set<Partition>();",
+    },
+    "listed-without-hints": {
+      trap: "A list lacks a write that only a stand-in has.",
+      bug: "A page has the keys of the index alone, which knows no hints.",
+      caughtBy: ["scenario"],
+      scenario: "followed-at-a-stand-in",
+      find: "[...listed, ...this.#hints.keys()]",
+      replace: "listed",
+    },
+  },
+  "core/follow/follow-sources.ts": {
+    "one-key-without-stand-ins": {
+      trap: "A live value misses writes while an owner is down.",
+      bug: "Only the holders of a key are asked.",
+      caughtBy: ["scenario"],
+      scenario: "followed-at-a-stand-in",
+      find: "absent === 0 ? []",
+      replace: "absent >= 0 ? []",
+    },
+  },
+  "core/follow/window-records.ts": {
+    "tombstones-fill-a-window": {
+      trap: "A page behind deleted keys is empty.",
+      bug: "Deleted keys count towards the limit.",
+      caughtBy: ["scenario"],
+      scenario: "followed-in-a-window",
+      find: "set === undefined || isDeleted(set) ? 0 : 1",
+      replace: "set === undefined ? 0 : 1",
     },
   },
   "core/follow/follow-relay.ts": {
@@ -1611,6 +1647,14 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/follow/follower.ts": {
+    "announced-value-never-fetched": {
+      trap: "A live value is ten seconds late when one holder is slow.",
+      bug: "The follower relies on the one holder that is to send the value.",
+      caughtBy: ["scenario"],
+      scenario: "followed-from-one-holder",
+      find: "if (this.#lacking(version).length === 0) return;",
+      replace: "if (this.#lacking(version).length >= 0) return;",
+    },
     "follower-asks-only-once": {
       trap: "A live list lacks a change for ever.",
       bug: "A follower relies on the news alone and never asks what it has missed.",
@@ -1624,8 +1668,8 @@ export const mutants = mutantsIn<Mutant>({
       bug: "What a member serves is learned only when its lease is renewed.",
       caughtBy: ["scenario"],
       scenario: "followed-while-joining",
-      find: "if (told?.complete === true) return false;",
-      replace: "if (told !== undefined) return false;",
+      find: "if (following.told?.complete === true) return false;",
+      replace: "if (following.told !== undefined) return false;",
     },
     "follower-never-waits-longer": {
       trap: "A list never loads from a slow disk.",

@@ -350,7 +350,7 @@ describe("the recorded build of version 2 in a ring of current nodes", () => {
     const { simulator } = world;
     const light = world.add(quick, { light: true });
     let followed: Followed | undefined;
-    const request = simulator.follow(today[0]!, "carts/", (what) => {
+    const request = simulator.follow(today[0]!, { prefix: "carts/", isOneKey: false }, (what) => {
       followed = what;
       simulator.followMore(today[0]!, request);
     });

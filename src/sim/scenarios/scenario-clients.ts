@@ -6,6 +6,7 @@
 import { Prng } from "../../base/prng.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { type BucketPolicy, bucketNameOf } from "../../core/membership/buckets.ts";
+import { isBeyond } from "../../core/follow/followed.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult } from "../../core/protocol/message.ts";
@@ -55,7 +56,7 @@ export class ScenarioClients {
     const node = this.#cluster.node(nodeName);
     const [verb, keyText = "", ...rest] = words;
     if (verb === "bucket") return this.#setBucket(node, keyText, rest);
-    if (verb === "follow") return this.#follow(node, keyText);
+    if (verb === "follow") return this.#follow(node, keyText, rest);
     if (verb === "send") {
       const to = rest.length === 0 ? undefined : this.#cluster.several(rest);
       return this.#world.post(node, { channel: "chat", text: keyText, to });
@@ -77,12 +78,16 @@ export class ScenarioClients {
     }
   }
 
-  #follow(node: NodeId, prefix: string): void {
+  #follow(node: NodeId, prefix: string, words: readonly string[]): void {
+    const after = words.find((word) => word.startsWith("after="))?.slice("after=".length) as Key | undefined;
+    const [isOneKey, reverse] = [words.includes("only"), words.includes("reverse")];
+    const wanted = { prefix, isOneKey, after, reverse, limit: numbersOf(words).get("limit") };
     const followed = { records: new Map<Key, DvvSet>(), state: "waiting" };
     this.followed.set(node, followed);
-    const request = this.#world.follow(node, prefix, (what) => {
+    const request = this.#world.follow(node, wanted, (what) => {
       if (what === undefined) return;
       for (const { key, set } of what.records) followed.records.set(key, set);
+      for (const key of followed.records.keys()) if (isBeyond(wanted, key, what.until)) followed.records.delete(key);
       followed.state = what.complete ? "complete" : what.waits ? "waiting" : "incomplete";
       this.#world.followMore(node, request);
     });

@@ -470,6 +470,8 @@ export class Host {
         return storage.commit(effect.ticket, effect.writes, effect.durability);
       case "scan":
         return storage.scan(effect.ticket, effect);
+      case "list-keys":
+        return storage.listKeys(effect.ticket, effect.range);
       case "load-leaves":
         return storage.loadLeaves(effect.ticket);
       case "answer":

@@ -11,7 +11,7 @@ import type { BucketProperties } from "../../core/membership/buckets.ts";
 import type { AnswerOf, BucketRefusal } from "../../core/protocol/answer.ts";
 import type { Config } from "../../core/protocol/config.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Followed } from "../../core/follow/followed.ts";
+import type { Followed, WantedKeys } from "../../core/follow/followed.ts";
 import type { Gathered, Gathering } from "../../core/backup/partition-read.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/protocol/identifiers.ts";
 import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../../core/protocol/message.ts";
@@ -394,9 +394,9 @@ export class Simulator extends EventQueue {
    * Follows keys at a node. Calls `answer` for each piece of news, and with undefined if the node ends; `followMore`
    * requests the next one.
    */
-  follow(node: NodeId, prefix: string, answer: (what: Followed | undefined) => void): RequestId {
+  follow(node: NodeId, wanted: WantedKeys, answer: (what: Followed | undefined) => void): RequestId {
     return this.#host(node).ask(
-      { kind: "client-follow", request: this.#nextRequest++, prefix, isOneKey: false },
+      { kind: "client-follow", request: this.#nextRequest++, ...wanted },
       "followed",
       ({ what }) => answer(what),
       () => answer(undefined),

@@ -22,6 +22,8 @@ import type {
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, Ticket } from "../../core/protocol/identifiers.ts";
 import { type Digest, type Leaf, addDigests } from "../../core/repair/merkle-forest.ts";
+import { keyOfRecord } from "../../core/ring/address.ts";
+import { type KeyRange, keysIn } from "../../core/ring/key-range.ts";
 import { type Span, draw } from "./virtual-network.ts";
 
 export const COMMITS_WAITING_MAX = 100_000;
@@ -380,6 +382,14 @@ export class VirtualStorage {
         bytes += typeof record === "string" ? 0 : roughBytes(record);
       }
       this.#host.answer({ kind: "scanned", ticket, entries, done });
+    });
+  }
+
+  listKeys(ticket: Ticket, range: KeyRange): void {
+    this.#afterCommits(() => {
+      if (this.#failsRead()) return this.#fail(ticket, "the keys could not be listed");
+      const keys = Array.from(this.#shelves.records.all(), ([address]) => keyOfRecord(address));
+      this.#host.answer({ kind: "keys-listed", ticket, keys: keysIn(range, keys) });
     });
   }
 

@@ -1,0 +1,128 @@
+/** How a database without the index by key gains it, on an IndexedDB in memory. */
+
+import "fake-indexeddb/auto";
+import { deleteDB, openDB } from "idb";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
+import { decodeRow, encodeRow } from "../driver/journal-row.ts";
+import { KeyListing } from "../driver/key-listing.ts";
+import { STORAGE_ROW } from "../driver/ports.ts";
+import { IndexedDbStorage, type NodeDatabase, openNodeDatabase, rowRange } from "./indexeddb-storage.ts";
+import { BUILD_PAGE_KEYS } from "./key-index.ts";
+import { pageClock } from "./page-clock.ts";
+
+const ALL = { from: "", before: "~", reverse: false, countMax: 10_000 };
+const VALUE = Uint8Array.of(1);
+const MARKER_KEY = rowRange(STORAGE_ROW, STORAGE_ROW).lower as number;
+const PATIENT = { timeout: 30_000 };
+/** Addresses are in another order than their keys. */
+const addressOf = (key: string) => [...key.padStart(8, "0")].reverse().join("") + key;
+const keysUpTo = (count: number) => Array.from({ length: count }, (_, i) => String(1_000 + i));
+
+let databases = 0;
+
+/** Changes the database as a build without the index does. */
+async function asOlderBuild(name: string, change: (database: NodeDatabase) => Promise<unknown>): Promise<void> {
+  const { database } = await openNodeDatabase(name);
+  await change(database).finally(() => database.close());
+}
+
+async function olderDatabase(keys: readonly string[]): Promise<string> {
+  const name = `tabring/index/${databases++}`;
+  onTestFinished(() => deleteDB(name));
+  await asOlderBuild(name, (database) => {
+    const { store, done } = database.transaction("records", "readwrite");
+    for (const key of keys) void store.put(VALUE, addressOf(key));
+    return done;
+  });
+  return name;
+}
+
+/** With `slicesPerSecond` near 0, a start indexes one page and no more. */
+async function open(databaseName: string, slicesPerSecond = Infinity) {
+  const database = new IndexedDbStorage({ databaseName });
+  await database.open(() => slicesPerSecond);
+  const storage = new Journal(database, pageClock, { ...JOURNAL_LIMITS, foldAfterMs: 0 });
+  await storage.open();
+  const listed = () => new KeyListing(storage, () => Promise.resolve()).list(ALL);
+  const write = (key: string, value: Uint8Array | null) =>
+    storage.commit([{ store: "records", key: addressOf(key), value }], "relaxed");
+  return { storage, listed, write };
+}
+
+async function journalKeys(name: string): Promise<unknown[]> {
+  const database = await openDB(name);
+  return database.getAllKeys("journal", IDBKeyRange.lowerBound(0)).finally(() => database.close());
+}
+
+test("each start continues an interrupted build, and lists are whole meanwhile", async () => {
+  const keys = new Set(keysUpTo(2.5 * BUILD_PAGE_KEYS));
+  const name = await olderDatabase([...keys]);
+  const isIndexed: boolean[] = [];
+  for (let start = 0; start < 3; start++) {
+    const { storage, listed, write } = await open(name, 0.001);
+    isIndexed.push((await storage.listKeys(ALL)) !== undefined);
+    // One address lies before what the build has passed, and one behind it.
+    for (const key of [`new${start}0`, `new${start}9`]) await write(key, VALUE).then(() => keys.add(key));
+    await write(`100${start}`, null).then(() => keys.delete(`100${start}`));
+    await expect.poll(() => journalKeys(name), PATIENT).toEqual([MARKER_KEY]);
+    expect(await listed()).toEqual([...keys].sort());
+    await storage.close();
+  }
+  expect(isIndexed).toEqual([false, false, true]);
+});
+
+test.for([1, BUILD_PAGE_KEYS + 1, BUILD_PAGE_KEYS + 2, BUILD_PAGE_KEYS + 5])(
+  "a build whose disk is full from write %i on leaves no gap in the index",
+  async (failing) => {
+    const keys = keysUpTo(BUILD_PAGE_KEYS + 3);
+    const name = await olderDatabase(keys);
+    const { put } = Object.getOwnPropertyDescriptors(IDBObjectStore.prototype);
+    let count = 0;
+    const puts = vi.spyOn(IDBObjectStore.prototype, "put").mockImplementation(function (this: unknown, ...given) {
+      if (++count >= failing) throw new DOMException("The disk is full.", "QuotaExceededError");
+      return put.value!.apply(this, given);
+    });
+    const first = await open(name);
+    await expect.poll(() => count, PATIENT).toBeGreaterThanOrEqual(failing);
+    expect(await first.listed()).toEqual(keys);
+    await first.storage.close();
+    puts.mockRestore();
+    const { storage } = await open(name);
+    await expect.poll(() => storage.listKeys(ALL), PATIENT).toEqual(keys);
+    await storage.close();
+  },
+);
+
+test("the index is built again after an older build has folded, and is then trusted at the next start", async () => {
+  const name = await olderDatabase(["kept", "removed"]);
+  const first = await open(name);
+  expect(await first.storage.listKeys(ALL)).toEqual(["kept", "removed"]);
+  await first.storage.close();
+
+  await asOlderBuild(name, async (database) => {
+    // It finds nothing to fold in the marker, and numbers its rows from 1 again once the journal is empty.
+    expect(decodeRow(STORAGE_ROW, (await database.get("journal", MARKER_KEY))!).entries).toEqual([]);
+    await database.put("records", VALUE, addressOf("folded"));
+    await database.delete("records", addressOf("removed"));
+    const row = encodeRow(1, [{ store: "records", key: addressOf("in a row"), value: VALUE }], Infinity);
+    await database.put("journal", row.head, MARKER_KEY);
+  });
+  const second = await open(name);
+  expect(await second.storage.listKeys(ALL)).toEqual(["folded", "in a row", "kept"]);
+  const marker = async () => {
+    const database = await openDB(name);
+    return new TextDecoder().decode(
+      (await database.get("journal", MARKER_KEY).finally(() => database.close())) as Uint8Array,
+    );
+  };
+  await expect.poll(marker, PATIENT).toMatch(/^tabring key index/);
+  await second.storage.close();
+
+  const puts = vi.spyOn(IDBObjectStore.prototype, "put");
+  const third = await open(name);
+  expect(await third.storage.listKeys(ALL)).toEqual(["folded", "in a row", "kept"]);
+  expect(puts).not.toHaveBeenCalled();
+  puts.mockRestore();
+  await third.storage.close();
+});

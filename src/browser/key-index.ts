@@ -1,0 +1,122 @@
+/**
+ * The index of a database's records by key: one empty entry for each record, written in the record's transaction.
+ * Behind a journal that is the transaction of a fold, so no request waits for it.
+ *
+ * The index needs no new schema, and older builds can still open the database. Its entries are in `meta` under array
+ * keys, which sort after all strings, where those builds never look.
+ *
+ * An older build writes records without entries, though. So the index is trusted only while its **marker** exists. The
+ * marker is stored as row 1 of the journal. An older build takes it for an unreadable row and removes it with its first
+ * fold, and it stores no record outside the journal before that fold.
+ *
+ * Without a marker the index is built in the background, a page at a time. The marker records the progress, so the
+ * next start continues an interrupted build.
+ */
+
+import { utf8Encode } from "../base/bytes.ts";
+import { keyOfRecord } from "../core/ring/address.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
+import { pageClock } from "./page-clock.ts";
+
+export const BUILD_PAGE_KEYS = 256;
+const BUILD_PAUSE_MS = 20;
+/** After a failure, such as a full disk. */
+const BUILD_AGAIN_MS = 30_000;
+/** The marker is this text, followed by the last address that is indexed, or by BUILT. */
+const MARKER = "tabring key index 1:";
+const BUILT = "built";
+
+export interface IndexedDatabase {
+  /** Makes one request in a transaction of its own. */
+  read<Result>(store: "records" | "meta" | "journal", ask: (source: IDBObjectStore) => IDBRequest): Promise<Result>;
+  write(store: "meta" | "journal", change: (target: IDBObjectStore) => void): Promise<void>;
+  /** The first `count` keys of a range of `meta`, descending. */
+  lastKeys(range: IDBKeyRange, count: number): Promise<IDBValidKey[]>;
+}
+
+/** Adds the entry of a record to `meta`, or removes it. */
+export function writeEntry(meta: IDBObjectStore, address: string, exists: boolean): void {
+  if (exists) meta.put(0, [keyOfRecord(address)]);
+  else meta.delete([keyOfRecord(address)]);
+}
+
+export function isMarker(row: Uint8Array): boolean {
+  return new TextDecoder().decode(row.subarray(0, MARKER.length)) === MARKER;
+}
+
+export class KeyIndex {
+  /** Row 1 is a real row of an older build. The marker can be stored only after that row has been folded. */
+  isRowTaken = false;
+  readonly #database: IndexedDatabase;
+  readonly #markerKey: number;
+  #progress = "";
+  #firstPage: Promise<void> | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(database: IndexedDatabase, markerKey: number) {
+    this.#database = database;
+    this.#markerKey = markerKey;
+  }
+
+  async open(slicesPerSecond: () => number): Promise<void> {
+    const row = await this.#database.read<Uint8Array | undefined>("journal", (rows) => rows.get(this.#markerKey));
+    if (row !== undefined && isMarker(row)) this.#progress = new TextDecoder().decode(row).slice(MARKER.length);
+    else this.isRowTaken = row !== undefined;
+    if (this.#progress !== BUILT) this.#firstPage = this.#build(slicesPerSecond);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelTimer?.();
+  }
+
+  /** Undefined while the index is being built. */
+  async list({ from, before, reverse, countMax }: KeyRange): Promise<string[] | undefined> {
+    // One page is enough for a new or small database.
+    await this.#firstPage;
+    if (this.#progress !== BUILT) return undefined;
+    if (from >= before) return [];
+    const range = IDBKeyRange.bound([from], [before], false, true);
+    const entries = await (reverse
+      ? this.#database.lastKeys(range, countMax)
+      : this.#database.read<IDBValidKey[]>("meta", (meta) => meta.getAllKeys(range, countMax)));
+    return entries.map((entry) => (entry as [string])[0]);
+  }
+
+  onRowFreed(): void {
+    this.isRowTaken = false;
+    // Without the marker, the next start only builds the index again.
+    this.#mark().catch(() => undefined);
+  }
+
+  async #build(slicesPerSecond: () => number): Promise<void> {
+    let pauseMs = BUILD_AGAIN_MS;
+    try {
+      await this.#indexPage();
+      pauseMs = BUILD_PAUSE_MS + 1_000 / slicesPerSecond();
+    } catch {
+      // Lists do not depend on the index meanwhile (`key-listing.ts`).
+    }
+    if (this.#progress !== BUILT && !this.#isClosed)
+      this.#cancelTimer = pageClock.after(pauseMs, () => void this.#build(slicesPerSecond));
+  }
+
+  async #indexPage(): Promise<void> {
+    const after = this.#progress;
+    // An older build may have removed records since their entries were written.
+    if (after === "") await this.#database.write("meta", (meta) => meta.delete(IDBKeyRange.lowerBound([])));
+    const addresses = await this.#database.read<string[]>("records", (records) =>
+      records.getAllKeys(IDBKeyRange.lowerBound(after, true), BUILD_PAGE_KEYS),
+    );
+    if (addresses.length > 0)
+      await this.#database.write("meta", (meta) => addresses.forEach((address) => writeEntry(meta, address, true)));
+    this.#progress = addresses[BUILD_PAGE_KEYS - 1] ?? BUILT;
+    await this.#mark();
+  }
+
+  async #mark(): Promise<void> {
+    const marker = utf8Encode(MARKER + this.#progress).slice();
+    if (!this.isRowTaken) await this.#database.write("journal", (rows) => rows.put(marker, this.#markerKey));
+  }
+}

@@ -1,0 +1,8 @@
+/** The answer to a `follow-request` before anything is in it. */
+
+import type { FollowPage, FollowRequest } from "../protocol/message.ts";
+
+export function emptyPage({ request }: FollowRequest, outcome: FollowPage["outcome"]): FollowPage {
+  const nothing = { records: [], next: undefined, serves: [], until: undefined, unreached: [], isFull: false };
+  return { kind: "follow-page", request, outcome, ...nothing, log: "0".repeat(16), upTo: 0 };
+}

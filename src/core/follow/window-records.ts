@@ -1,0 +1,72 @@
+/**
+ * What a follower knows of the keys in its window, and which of them its caller has not been told yet.
+ *
+ * A window with a `limit` has no end until that many keys with values are known. From then on its end only moves
+ * towards its start, so a member that has sent everything up to the end never has to be asked for more. If deletes
+ * leave too few keys, the caller follows anew.
+ */
+
+import type { Key } from "../protocol/identifiers.ts";
+import { type DvvSet, equal, isDeleted, sync } from "../replica/dvvset.ts";
+import { type Followed, type KeyWindow, type WantedKeys, contains, isBeyond } from "./followed.ts";
+
+export class WindowRecords implements KeyWindow {
+  readonly prefix: string;
+  readonly isOneKey: boolean;
+  readonly after: Key | undefined;
+  readonly reverse: boolean;
+  readonly limit: number | undefined;
+  until: Key | undefined;
+  readonly known = new Map<Key, DvvSet>();
+  readonly news = new Set<Key>();
+  /** How many of the known keys are not deleted. */
+  present = 0;
+
+  constructor({ prefix, isOneKey, after, reverse = false, limit }: WantedKeys) {
+    this.prefix = prefix;
+    this.isOneKey = isOneKey;
+    this.after = after;
+    this.reverse = reverse;
+    this.limit = limit;
+  }
+
+  merge(key: Key, set: DvvSet): void {
+    if (!contains(this, key)) return;
+    const before = this.known.get(key);
+    const merged = before === undefined ? set : sync(before, set);
+    if (before !== undefined && equal(before, merged)) return;
+    this.present += presence(merged) - presence(before);
+    this.known.set(key, merged);
+    this.news.add(key);
+  }
+
+  /** Ends the window at its `limit`-th key, unless it has an end and no more than `factor` times as many keys. */
+  trim(factor: number): void {
+    const { limit = Infinity } = this;
+    if (this.until === undefined ? this.present < limit : this.present <= factor * limit) return;
+    const keys = [...this.known].flatMap(([key, set]) => (presence(set) === 1 ? [key] : [])).sort();
+    this.endAt(keys.at(this.reverse ? -limit : limit - 1));
+  }
+
+  endAt(until: Key | undefined): void {
+    if (until === undefined || until === this.until || isBeyond(this, until, this.until)) return;
+    this.until = until;
+    for (const [key, set] of this.known) {
+      if (!isBeyond(this, key, until)) continue;
+      this.present -= presence(set);
+      this.known.delete(key);
+      this.news.delete(key);
+    }
+  }
+
+  takeNews(countMax: number): Followed["records"] {
+    const some: Key[] = [];
+    for (const key of this.news) if (some.push(key) === countMax) break;
+    for (const key of some) this.news.delete(key);
+    return some.map((key) => ({ key, set: this.known.get(key)! }));
+  }
+}
+
+function presence(set: DvvSet | undefined): number {
+  return set === undefined || isDeleted(set) ? 0 : 1;
+}

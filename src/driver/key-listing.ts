@@ -1,0 +1,65 @@
+/**
+ * Lists the keys of a node's records in order. A storage with an index answers by itself. For one that has none, or
+ * whose index is still being built, the records are scanned once and their keys are kept in memory from then on.
+ */
+
+import { keyOfRecord } from "../core/ring/address.ts";
+import type { KeyRange } from "../core/ring/key-range.ts";
+import type { Storage, StorageWrite } from "./ports.ts";
+import { SortedKeys } from "./sorted-keys.ts";
+
+const SCAN_PAGE = { before: "g", countMax: 1_024, bytesMax: 4 * 1_048_576 };
+
+export class KeyListing {
+  readonly #storage: Pick<Storage, "scan" | "listKeys">;
+  readonly #committed: () => Promise<void>;
+  #fallback: { readonly keys: SortedKeys; readonly scanned: Promise<void> } | undefined;
+
+  /** `committed` resolves when the commits that were called so far have ended. */
+  constructor(storage: Pick<Storage, "scan" | "listKeys">, committed: () => Promise<void>) {
+    this.#storage = storage;
+    this.#committed = committed;
+  }
+
+  /** Must be called when a commit has ended. One that has failed may have been applied or not. */
+  onCommitted(writes: readonly StorageWrite[], hasSucceeded: boolean): void {
+    if (this.#fallback === undefined) return;
+    for (const { store, key, value } of writes) {
+      if (store !== "records") continue;
+      if (value !== null) this.#fallback.keys.add(keyOfRecord(key));
+      else if (hasSucceeded) this.#fallback.keys.delete(keyOfRecord(key));
+    }
+  }
+
+  /** Like `Storage.listKeys`, and sees all commits that were called before. */
+  async list(range: KeyRange): Promise<readonly string[]> {
+    await this.#committed();
+    const indexed = await this.#storage.listKeys?.(range);
+    if (indexed !== undefined) {
+      // Lists that wait for the scan still hold its keys.
+      this.#fallback = undefined;
+      return indexed;
+    }
+    if (this.#fallback === undefined) {
+      const keys = new SortedKeys();
+      this.#fallback = { keys, scanned: this.#scanInto(keys) };
+    }
+    const fallback = this.#fallback;
+    try {
+      await fallback.scanned;
+    } catch (error) {
+      if (this.#fallback === fallback) this.#fallback = undefined;
+      throw error;
+    }
+    return fallback.keys.list(range);
+  }
+
+  async #scanInto(keys: SortedKeys): Promise<void> {
+    for (let after = ""; ;) {
+      const { entries, done } = await this.#storage.scan("records", { after, ...SCAN_PAGE });
+      for (const [address] of entries) keys.add(keyOfRecord(address));
+      if (done) return;
+      after = entries.at(-1)![0];
+    }
+  }
+}
