@@ -3,6 +3,7 @@
 import { rounded } from "./figures.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
+import type { ListsRow } from "./parts/lists.ts";
 import type { LiveRow } from "./parts/live.ts";
 import type { OpenRow } from "./parts/open.ts";
 import type { PeerRow } from "./parts/peers.ts";
@@ -18,6 +19,7 @@ export type Row =
   | KeysRow
   | UncachedRow
   | ConvergedRow
+  | ListsRow
   | LiveRow
   | OpenRow
   | PeerRow

@@ -46,6 +46,7 @@ export class BenchPage {
   readonly #shown = new Map<number, number>();
   #storedAt = 0;
   #unfilled: number[] = [];
+  #lists = 0;
 
   async openFloor(): Promise<void> {
     this.floor = await Floor.open();
@@ -250,6 +251,22 @@ export class BenchPage {
       Items.of({}).demandWhole(key, (await store.get(keyOf(key), { r: 1 })).values[0], 0, bytes),
     );
     return { calledMs, onlineMs, firstGetMs };
+  }
+
+  async fillList(keys: number, bytes: number): Promise<void> {
+    for (const key of range(0, keys)) await this.store!.bucket("listed").put(`item/${key}`, "x".repeat(bytes));
+  }
+
+  /** Lists these keys so many times, and returns the mean duration. */
+  async list(keys: number, times: number): Promise<number> {
+    const startedAt = performance.now();
+    for (let i = 0; i < times; i++) {
+      // Each list starts at another place before the first key. Equal lists would be answered from memory.
+      const options = { prefix: "item/", after: `item/#${this.#lists++}`, limit: keys };
+      const { length, complete } = await this.store!.bucket("listed").list(options);
+      if (length !== keys || !complete) throw new Error(`A list has ${length} of ${keys} keys, or is incomplete.`);
+    }
+    return (performance.now() - startedAt) / times;
   }
 
   // Counts

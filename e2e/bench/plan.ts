@@ -14,6 +14,7 @@ export const PARTS = [
   "keys",
   "uncached",
   "reopen",
+  "lists",
   "rings",
   "tables",
   "simulated",
@@ -29,7 +30,7 @@ export const HELP = `npm run bench -- [flags]; lists have commas. docs/performan
   --workload LIST   YCSB's a (half reads) and b (95 % reads)
   --in-flight LIST  requests under way: 1,32,128. The parts keys, uncached and rings take the highest
   --drivers LIST    how many tabs send requests: 3,1
-  --keys N          10000. keys also takes ten times as many, as does uncached; peers, rings and tables a tenth
+  --keys N          10000. keys also takes ten times as many, as do uncached and lists; peers, rings and tables a tenth
   --rounds N        3. closed plays three times as many
   --round-ms N      1000. Other durations and the size of a burst are in proportion
   --rates LIST      open: requests a second, 250 to 8000

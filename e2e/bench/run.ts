@@ -16,6 +16,7 @@ import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, type Row, fromFile, rowsOf, toFile, toJson } from "./measurements.ts";
 import { closed, keys, uncached } from "./parts/closed.ts";
 import { converged } from "./parts/converged.ts";
+import { lists } from "./parts/lists.ts";
 import { live } from "./parts/live.ts";
 import { open } from "./parts/open.ts";
 import { peers } from "./parts/peers.ts";
@@ -43,6 +44,7 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   keys,
   uncached,
   reopen,
+  lists,
   rings,
   tables,
   // Loading the simulator takes seconds.

@@ -200,6 +200,12 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
         reopened: (row) => row[4],
       },
     ),
+    "A list of 20, ms / relative to alone": table(rowsOf(all, "lists"), {
+      "other keys": (row) => row.otherKeys,
+      "first after a start": (row) => several(row.firstMs, row.ratio.firstMs),
+      "later ones": (row) => several(row.laterMs, row.ratio.laterMs),
+      "their CPU": (row) => several(row.laterCpuMs, row.ratio.laterCpuMs),
+    }),
     "Rings of real tabs": table(rings, {
       tabs: (row) => row.drivers,
       "formed, s": (row) => row.formedMs / 1_000,
