@@ -11,8 +11,9 @@ import type { Store } from "../src/api.ts";
 import { inviteLink } from "../src/invite.ts";
 import { chromiumLaunch } from "./browser.ts";
 import { Tab } from "./cluster.ts";
+import { FULL } from "./full.ts";
 
-const VISITORS = 40;
+const VISITORS = FULL ? 40 : 8;
 const PATIENT = { timeout: 120_000, intervals: [100] };
 
 let folder: string;
@@ -92,11 +93,11 @@ async function exportedRecords(store: Store): Promise<number> {
   return (await store.verifyArchive(new Uint8Array(Buffer.concat(chunks)))).records;
 }
 
-test("after 40 visitors beside a keeping server, the next one is online, writes and exports", async () => {
+test("after many visitors beside a keeping server, the next one is online, writes and exports @full", async () => {
   test.setTimeout(600_000);
   await start("kept", 1);
   const keys = await visitAll();
-  expect(keys.length).toBeGreaterThan(VISITORS / 2);
+  expect(keys).toHaveLength(VISITORS);
 
   const arrivedAt = Date.now();
   const page = await arrive();
@@ -110,7 +111,7 @@ test("after 40 visitors beside a keeping server, the next one is online, writes 
   expect(await exportedRecords(server.store)).toBeGreaterThanOrEqual(keys.length);
 });
 
-test("without a keeping server, the tab that stays is online again once 40 visitors are dormant", async () => {
+test("without a keeping server, the tab that stays is online again once the visitors are dormant @full", async () => {
   test.setTimeout(600_000);
   await start("unkept", 0);
   const stayer = await arrive();
