@@ -136,13 +136,11 @@ export class Transfer {
     this.#dueAt = Infinity;
     this.#askAgainMs = Math.min(2 * this.#askAgainMs, config.transferTimeoutMs);
     this.#empty.askAgain();
+    const givenUp = this.#missing().filter((partition) => this.#isGivenUp(partition));
+    if (givenUp.length > 0) this.#finish(givenUp);
     for (const copy of this.#copies.values()) {
       if (copy.state === "reading" && now - copy.askedAt >= config.transferTimeoutMs) this.#failed(copy);
       if (copy.state !== "idle") continue;
-      if (this.#isGivenUp(copy.partition)) {
-        this.#copied(copy);
-        continue;
-      }
       // All sources were tried, so start again with the first one.
       if (this.#sources(copy.partition).every((node) => copy.tried.has(node))) copy.tried.clear();
       this.#ask(copy);
@@ -261,7 +259,8 @@ export class Transfer {
       this.#copies.set(partition, copy);
       this.#ask(copy);
     }
-    if (this.#copies.size > 0 || this.#empty.isWaiting) this.#arm(Infinity);
+    const isOrphaned = missing.some((partition) => this.#isGivenUp(partition));
+    if (this.#copies.size > 0 || this.#empty.isWaiting || isOrphaned) this.#arm(Infinity);
   }
 
   /** Owed partitions that are not copied yet. */

@@ -75,6 +75,7 @@ export class ScenarioChecks {
   #look([subject = "", ...rest]: readonly string[]): string | number | readonly string[] {
     if (subject === "owners" || subject === "counted" || subject === "joining" || subject === "fallbacks")
       return this.#list(rest[0] as Key)[subject];
+    if (subject === "verdicts") return this.#cluster.notes.get("dormant") ?? 0;
     if (subject === "load") return this.load[rest[0] ?? ""] ?? "nothing";
     if (subject === "copies") return this.#copies(rest[0] as Key, rest[1] ?? "");
     const node = this.#cluster.node(subject);
