@@ -98,9 +98,10 @@ test("after 1,000 visitors nothing is lost or resurrected, and the view and the 
   }
 
   expect(idleBytesBeside("last")).toBeLessThanOrEqual(1.25 * idleAtFirst);
+  pass(5_000);
   const { view, sizes } = simulator.inspect(keeper)!;
-  // The dormant members, the entry for the forgotten ones, the keeper and the last visitor.
-  expect(view!.members.length).toBeLessThanOrEqual(defaultConfig.dormantMax + 3);
+  // The dormant members, the entry for the forgotten ones and the keeper.
+  expect(view!.members.length).toBeLessThanOrEqual(defaultConfig.dormantMax + 2);
   for (const name of ["peers", "positions", "turns", "absent", "openings", "busy"])
     expect(sizes[name], name).toBeLessThanOrEqual(16);
   const remembered = RETURNING.filter((i) => memberOf(view!, returning.get(i)!) !== undefined);
