@@ -16,6 +16,9 @@ import type { Signaling } from "./signaling.ts";
 import { VirtualRtc } from "./virtual-rtc.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "./webrtc-transport.ts";
 
+/** Both ends have closed a dead link after this time, even if they send nothing. */
+const IDLE_SILENT_MS = 13_000;
+
 const ids = Array.from({ length: 6 }, (_, i) => `${i + 1}`.repeat(32)) as NodeId[];
 const [n1, n2, n3] = ids as [NodeId, NodeId, NodeId];
 const secret = sha256(utf8Encode("secret"));
@@ -286,7 +289,7 @@ describe("when no data channel can be made", () => {
     for (let i = 0; i < 3; i++) {
       await world.linked([a, b]);
       b.transport.setCut([a.id]);
-      await world.time.run(5_000);
+      await world.time.run(IDLE_SILENT_MS);
       b.transport.setCut("none");
     }
     a.transport.connect(b.id);
@@ -510,9 +513,10 @@ describe("cuts", () => {
     await world.linked([a, b], [b, c]);
     a.transport.setCut("all");
     expect(a.transport.seedState).toBe("connecting");
+    await world.time.run(1_000);
     world.say(a, b, "lost");
     world.say(b, a, "lost");
-    await world.time.run(3_000);
+    await world.time.run(2_000);
     expect([a.story, b.story]).toEqual([[], []]);
     await world.time.run(2_000);
     expect(a.story).toEqual(["lost 2: silent"]);
@@ -543,7 +547,7 @@ describe("cuts", () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [b, c], [a, c]);
     a.transport.setCut([c.id]);
-    await world.time.run(6_000);
+    await world.time.run(IDLE_SILENT_MS);
     expect(a.story).toEqual(["lost 3: silent"]);
     expect(c.story).toEqual(["lost 1: silent"]);
     c.transport.connect(a.id);
@@ -576,7 +580,7 @@ describe("cuts", () => {
     await world.linked([a, b]);
     a.transport.setCut([b.id]);
     await b.transport.close();
-    await world.time.run(3_000);
+    await world.time.run(12_000);
     expect(a.story).toEqual([]);
     await world.time.run(1_000);
     expect(a.story).toEqual(["lost 2: silent"]);
@@ -589,7 +593,7 @@ describe("cuts", () => {
     await world.time.run(1_000);
     a.transport.setCut([b.id]);
     world.say(b, a, "lost");
-    await world.time.run(5_000);
+    await world.time.run(IDLE_SILENT_MS);
     expect(a.story).toEqual(["connected 2 relayed", "lost 2: silent"]);
     expect(b.story).toEqual(["connected 1 relayed", "lost 1: silent"]);
   });

@@ -3,7 +3,7 @@ import { Prng } from "../base/prng.ts";
 import { OversizedError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { MESSAGE_BYTES_MAX, QUEUE_BYTES_MAX } from "../wire/frame.ts";
-import { HANDSHAKE_MS_MAX, SILENT_AFTER_MS } from "../wire/link.ts";
+import { ANSWER_MS_MAX, HANDSHAKE_MS_MAX, PING_AFTER_MS } from "../wire/link.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { Clock, TransportHandlers } from "./ports.ts";
 import { describeTransportContract } from "./transport-contract.ts";
@@ -162,7 +162,7 @@ describe("step by step", () => {
 
     world.hub.cut(ada, bob);
     a.transport.send(bob, new Uint8Array([2]), "foreground");
-    world.pass(SILENT_AFTER_MS);
+    world.pass(PING_AFTER_MS + ANSWER_MS_MAX);
     expect(a.log.at(-1)).toBe("lost b: silent");
     expect(b.log.at(-1)).toBe("lost a: silent");
     a.transport.connect(bob);

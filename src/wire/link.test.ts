@@ -5,7 +5,14 @@ import type { Lane } from "../core/protocol/effect.ts";
 import { PROTOCOL } from "../core/protocol/protocol-versions.ts";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, WrongSecretError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { FRAME_BYTES_MIN, FRAME_KIND, MESSAGE_BYTES_MAX, QUEUE_BYTES_MAX, WINDOW_BYTES } from "./frame.ts";
+import {
+  controlFrame,
+  FRAME_BYTES_MIN,
+  FRAME_KIND,
+  MESSAGE_BYTES_MAX,
+  QUEUE_BYTES_MAX,
+  WINDOW_BYTES,
+} from "./frame.ts";
 import {
   BACKGROUND_WATER_BYTES,
   HANDSHAKE_MS_MAX,
@@ -14,7 +21,9 @@ import {
   Link,
   type LinkEvent,
   type LinkOptions,
+  ANSWER_MS_MAX,
   PING_AFTER_MS,
+  QUIET_MS,
   SILENT_AFTER_MS,
   UNFINISHED_MS_MAX,
 } from "./link.ts";
@@ -442,7 +451,7 @@ describe("bad frames", () => {
 });
 
 describe("heartbeat", () => {
-  test("a quiet link pings after a second, and stays up when it is answered", () => {
+  test("an idle link pings after ten seconds, and stays up when it is answered", () => {
     const { a, b } = upPair();
     for (let now = PING_AFTER_MS; now <= 60_000; now += PING_AFTER_MS) {
       expect(a.link.wakeAt()).toBe(now);
@@ -452,7 +461,7 @@ describe("heartbeat", () => {
     expect([a.events.length, b.events.length]).toEqual([1, 1]);
   });
 
-  test("an idle second costs at most one small frame in each direction", () => {
+  test("such a ping costs one small frame in each direction", () => {
     const { a, b } = upPair();
     expect(a.poll(10)).toEqual([]);
     a.link.wake(PING_AFTER_MS);
@@ -472,7 +481,40 @@ describe("heartbeat", () => {
     expect(a.poll(PING_AFTER_MS, 0)).toHaveLength(1);
   });
 
-  test("a link without any frames is closed as silent after three pings", () => {
+  test("a message to a quiet peer carries a ping, so a dead link is closed 3.5 s after its last frame", () => {
+    const { a } = upPair();
+    a.link.send(Uint8Array.of(1), "foreground");
+    expect(a.poll(QUIET_MS)).toHaveLength(1);
+    expect(a.link.wakeAt()).toBe(SILENT_AFTER_MS);
+    expect(a.link.wake(SILENT_AFTER_MS)).toEqual([{ kind: "closed", error: undefined, reason: "silent" }]);
+  });
+
+  test("a question after a pause and its answer are one frame each, and nothing follows them", () => {
+    const { a, b } = upPair();
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      from.link.send(Uint8Array.of(1), "foreground");
+      expect(from.poll(5_000)).toHaveLength(1);
+      from.deliver(to, 5_000);
+    }
+    expect([a.poll(5_000), b.poll(5_000)]).toEqual([[], []]);
+    expect([a.link.wakeAt(), b.link.wakeAt()]).toEqual([5_000 + PING_AFTER_MS, 5_000 + PING_AFTER_MS]);
+  });
+
+  test("the ping that an older build sends each second is answered at once", () => {
+    const { a, b } = upPair();
+    for (let now = 1_000; now <= 30_000; now += 1_000) {
+      a.link.receive(controlFrame({ ping: true, pong: false, foreground: undefined, background: undefined }), now);
+      expect(a.link.wake(now)).toEqual([]);
+      expect(a.poll(now)).toHaveLength(1);
+      a.deliver(b, now);
+    }
+    expect(a.link.state).toBe("up");
+  });
+
+  test("an idle link without any frames is closed as silent after one ping", () => {
     const { a } = upPair();
     let questions = 0;
     let now = 0;
@@ -481,8 +523,8 @@ describe("heartbeat", () => {
       a.events.push(...a.link.wake(now));
       if (a.closed === undefined) questions += a.poll(now, 0).length;
     }
-    expect(now).toBe(SILENT_AFTER_MS);
-    expect(questions).toBe(3);
+    expect(now).toBe(PING_AFTER_MS + ANSWER_MS_MAX);
+    expect(questions).toBe(1);
     expect(a.closed).toEqual({ kind: "closed", error: undefined, reason: "silent" });
   });
 
@@ -492,7 +534,7 @@ describe("heartbeat", () => {
       const now = PING_AFTER_MS + lateMs;
       expect(a.link.wake(now), `${lateMs} ms late`).toEqual([]);
       expect(a.poll(now).map((frame) => frame[0])).toEqual([FRAME_KIND.control]);
-      expect(a.link.wakeAt()).toBe(now + PING_AFTER_MS);
+      expect(a.link.wakeAt()).toBe(now + ANSWER_MS_MAX);
       settle(a, b, now);
       expect(a.link.wake(now + PING_AFTER_MS)).toEqual([]);
     }
@@ -505,7 +547,7 @@ describe("heartbeat", () => {
       a.poll(PING_AFTER_MS);
       a.deliver(b, PING_AFTER_MS);
       b.poll(PING_AFTER_MS);
-      const now = SILENT_AFTER_MS + lateMs;
+      const now = PING_AFTER_MS + ANSWER_MS_MAX + lateMs;
       expect(a.link.wake(now), `${lateMs} ms late`).toEqual([]);
       b.deliver(a, now);
       expect(a.link.wake(now + PING_AFTER_MS)).toEqual([]);

@@ -46,15 +46,21 @@ export const LOW_WATER_BYTES = 32_768;
 
 /** How long the handshake may take. */
 export const HANDSHAKE_MS_MAX = 5_000;
-/** After this time without a frame, the link sends a ping. */
-export const PING_AFTER_MS = 1_000;
 /**
- * After this time without a frame, the link is closed, if the ping was sent in time. An open channel alone proves
- * nothing.
+ * When the other side has been quiet for this long, the next frame with a message also carries a ping. The heartbeat of
+ * a link is thus that of the node's failure detector, and a request on a dead link is noticed without delay.
  */
+export const QUIET_MS = 500;
+/**
+ * After this time without a frame, the link sends a ping by itself. That bounds how long a dead link stays open where
+ * the node has many peers and pings each one seldom. Builds up to protocol 3 ping after a second, and need only the
+ * answer.
+ */
+export const PING_AFTER_MS = 10_000;
+/** How long the other side has to answer a ping. An open channel alone proves nothing. */
+export const ANSWER_MS_MAX = 2_500;
+/** No link is closed as silent sooner than this after the last frame. */
 export const SILENT_AFTER_MS = 3_500;
-/** How long the other side has to answer a ping. */
-const ANSWER_MS_MAX = SILENT_AFTER_MS - PING_AFTER_MS;
 /** How long an unfinished message may wait for its next part. */
 export const UNFINISHED_MS_MAX = 10_000;
 
@@ -104,7 +110,6 @@ export class Link {
   /** The latest time that the host passed in. Time never runs backwards here. */
   #now: Millis;
   #heardAt: Millis;
-  #pingedAt: Millis;
   /** When the first ping was sent since the last frame arrived. */
   #askedAt: Millis | undefined;
   /** A deadline that had passed when a late `wake` found it, and how long the link waits in spite of it. */
@@ -117,7 +122,6 @@ export class Link {
     this.#ready = [this.#handshake.hello];
     this.#now = options.now;
     this.#heardAt = options.now;
-    this.#pingedAt = options.now;
     this.#handshakeUntil = options.now + HANDSHAKE_MS_MAX;
   }
 
@@ -190,6 +194,7 @@ export class Link {
           this.#heldBack = true;
           break;
         }
+        if (this.#askedAt === undefined && this.#now - this.#heardAt >= QUIET_MS) this.#ping();
         put(sender.frame(this.#takeNotes(), this.#plainBytesMax(lane)));
       }
     }
@@ -249,7 +254,6 @@ export class Link {
         this.#peer = step.peer;
         this.#frameBytesMax = step.frameBytesMax;
         this.#heardAt = this.#now;
-        this.#pingedAt = this.#now;
         if (step.keys !== undefined) {
           this.#sealer = new FrameSealer(step.keys.send);
           this.#opener = new FrameOpener(step.keys.receive);
@@ -331,12 +335,12 @@ export class Link {
   }
 
   #pingAt(): Millis {
-    return Math.max(this.#heardAt, this.#pingedAt) + PING_AFTER_MS;
+    // The channel is reliable, so a second ping would get no answer that the first does not.
+    return this.#askedAt === undefined ? this.#heardAt + PING_AFTER_MS : Number.POSITIVE_INFINITY;
   }
 
   #ping(): void {
     this.#pingDue = true;
-    this.#pingedAt = this.#now;
     this.#askedAt ??= this.#now;
   }
 
@@ -345,7 +349,8 @@ export class Link {
    * to answer.
    */
   #silentAt(): Millis {
-    return this.#askedAt === undefined ? Number.POSITIVE_INFINITY : this.#askedAt + ANSWER_MS_MAX;
+    if (this.#askedAt === undefined) return Number.POSITIVE_INFINITY;
+    return Math.max(this.#askedAt + ANSWER_MS_MAX, this.#heardAt + SILENT_AFTER_MS);
   }
 
   /** When the next answer or part of a message from the other side is due. */

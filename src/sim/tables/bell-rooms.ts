@@ -22,7 +22,7 @@ const LATENCY_MS: Span = { min: 5, max: 40 };
 const FLUSH_MS: Span = { min: 5, max: 30 };
 /** WebRTC reports a crashed tab after this long. */
 const LINK_LOST_MS: Span = { min: 5_400, max: 6_100 };
-/** As in `failure-detector.ts`: with more peers than this, each tick pings only one. */
+/** As in `failure-detector.ts`: with more peers than this, each is pinged after a tick for each of them. */
 const PINGED_ALL = 8;
 const JOINING_MS = 5_000;
 
