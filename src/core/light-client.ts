@@ -242,6 +242,7 @@ export class LightClient {
       reachable: (peer) => this.#detector.reachable(peer),
       watches: () => true,
       slow: () => false,
+      overdueMs: () => this.#config.slowReplyMs,
       reads: (peer, kind) => reads(this.#sender.versionWith(peer), kind),
       protocol: PROTOCOL_MIN,
       mayWork: () => true,

@@ -209,6 +209,7 @@ export class MemberNode {
       reachable: (peer) => this.#parts.detector.reachable(peer),
       watches: () => true,
       slow: (peer) => this.#parts.slowPeers.slow(peer),
+      overdueMs: () => this.#parts.slowPeers.overdueMs,
       reads: (peer, kind) => reads(this.#parts.sender.versionWith(peer), kind),
       get protocol() {
         return protocol();

@@ -38,6 +38,12 @@ test("the limit falls to its least while answers queue, and recovers", () => {
   expect([round(500), round(10)]).toEqual([BACKLOG_MIN, 1.5 * BACKLOG_MIN]);
 });
 
+test("after one round of answers that queued for a second, only the least number begins", () => {
+  const { round } = queueOf(5_000);
+  round(10);
+  expect(round(1_000)).toBe(BACKLOG_MIN);
+});
+
 test("requests that wait for a silent peer do not hold up the others", () => {
   const { env, queue } = queueOf(500);
   expect(queue.take()).toEqual([]);

@@ -73,7 +73,9 @@ export class RequestQueue {
     if (!isLong) this.#fastestMs = Infinity;
     else if (tookMs !== undefined) {
       const queuedMs = tookMs - (this.#fastestMs = Math.min(this.#fastestMs, tookMs));
-      if (queuedMs > config.slowReplyMs / 2) this.#limit = Math.max(BACKLOG_MIN, this.#limit - 0.25);
+      // Small steps would take hundreds of answers, and by then requests time out. So none begins in this one's place.
+      if (queuedMs > 2 * config.slowReplyMs) this.#limit = Math.max(BACKLOG_MIN, Math.min(this.#limit, this.#begun));
+      else if (queuedMs > config.slowReplyMs / 2) this.#limit = Math.max(BACKLOG_MIN, this.#limit - 0.25);
       else if (queuedMs < config.slowReplyMs / 4 && this.#waiting.size > 0) this.#limit += 0.5;
     }
     if (this.#waiting.size === 0) return;

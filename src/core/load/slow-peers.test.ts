@@ -15,9 +15,12 @@ const BOUND_MS = 400;
 class Fixture {
   readonly env = new StubEnvironment(nodeNamed(1), undefined, { slowReplyMs: BOUND_MS });
   patience = 1;
+  /** Peers whose other messages keep arriving. */
+  talking: readonly NodeId[] = [];
   readonly overdue: NodeId[] = [];
   readonly peers = new SlowPeers(this.env, {
     patienceWith: () => this.patience,
+    silentMs: (peer) => (this.talking.includes(peer) ? 0 : this.env.now),
     onOverdue: (peer) => this.overdue.push(peer),
   });
   #request = 0;
@@ -133,6 +136,44 @@ describe("local health", () => {
     for (let i = 0; i < OVERDUE_SLOW; i++) f.round();
     expect(f.overdue.length).toBeLessThan(OVERDUE_SLOW);
     expect(f.peers.slow(gray)).toBe(false);
+  });
+});
+
+describe("the time after which a reply is overdue", () => {
+  const all = [gray, well, other];
+  const answeredAfter = (ms: number, peers: readonly NodeId[]): void => {
+    const requests = peers.map((peer) => f.ask(peer));
+    f.pass(ms);
+    peers.forEach((peer, i) => f.answer(peer, requests[i]!));
+  };
+
+  test("follows the replies when most peers are late, up to a limit, and is the usual one soon after", () => {
+    answeredAfter(600, all);
+    expect(f.peers.overdueMs).toBe(1_800);
+    f.overdue.length = 0;
+    answeredAfter(1_500, all);
+    expect(f.overdue).toEqual([]);
+    expect(f.peers.overdueMs).toBe(2_500);
+    answeredAfter(50, all);
+    expect(f.peers.overdueMs).toBe(BOUND_MS);
+  });
+
+  test("stays when only two peers are late, or only a minority", () => {
+    answeredAfter(600, [gray, well]);
+    expect(f.peers.overdueMs).toBe(BOUND_MS);
+    answeredAfter(600, all);
+    answeredAfter(50, [5, 6, 7, 8].map(nodeNamed));
+    expect(f.peers.overdueMs).toBe(BOUND_MS);
+  });
+
+  test.each([
+    { talking: all, overdue: [] },
+    { talking: [], overdue: all },
+  ])("grows before the first reply only while the peers are still heard", ({ talking, overdue }) => {
+    f.talking = talking;
+    for (const peer of all) f.ask(peer);
+    f.pass(2 * BOUND_MS);
+    expect(f.overdue).toEqual(overdue);
   });
 });
 

@@ -8,6 +8,8 @@
  *            coordinators. It does not count as down, and no data moves
  *   prompt   at most OVERDUE_PROMPT of the last OUTCOMES were overdue, or the peer was asked nothing for FORGIVEN_MS
  *
+ * A request is overdue after `slowReplyMs`, or later if most peers are late: see `overdueMs`.
+ *
  * Limits: OUTSTANDING_MAX requests are watched per peer; one entry for each peer that was asked something.
  */
 
@@ -23,13 +25,31 @@ const FORGIVEN_MS = 10_000;
 const OUTSTANDING_MAX = 32;
 /** A coordinator waits for other nodes itself, so it gets this many times `slowReplyMs`. */
 const COORDINATOR_SHARE = 3;
+/** A reply is overdue after this many times the usual time. */
+const USUAL_TIMES = 3;
+/** Fewer late peers may be faulty by themselves, and a stand-in helps. */
+const LATE_PEERS_MIN = 3;
+/** For so long a reply says how late a peer is. */
+const MEASURED_MS = 3_000;
 
-type Detector = Pick<FailureDetector, "patienceWith" | "onOverdue">;
+type Detector = Pick<FailureDetector, "patienceWith" | "onOverdue" | "silentMs">;
+
+interface Asked {
+  readonly askedAt: Millis;
+  /** How many times the time of a replica the reply may take. */
+  readonly share: number;
+  /** When it is looked at next. */
+  until: Millis;
+  /** It was counted as overdue, and is kept only to measure its reply. */
+  isOverdue: boolean;
+}
 
 interface Peer {
   readonly node: NodeId;
-  /** By request: when it was sent and when its reply is due, in the order of sending. */
-  readonly outstanding: Map<RequestId, { readonly askedAt: Millis; readonly until: Millis }>;
+  /** In the order of sending. */
+  readonly outstanding: Map<RequestId, Asked>;
+  /** The last reply, prompt or not: when it came, and how long it took for each share. */
+  reply: { readonly at: Millis; readonly tookMs: Millis } | undefined;
   /** The latest comes last; true means overdue. Those before the first overdue one are dropped: they do not matter. */
   outcomes: boolean[];
   outcomeAt: Millis;
@@ -62,6 +82,32 @@ export class SlowPeers {
     return peer?.slow === true && !this.#isForgiven(peer);
   }
 
+  /**
+   * After this time a replica's reply is overdue, and worth a ping, a stand-in or another coordinator. If most peers
+   * are late, the cause is load or this node's own network, and each further message would make all replies later. So
+   * the time follows the median of the peers, up to half of `requestTimeoutMs`.
+   */
+  get overdueMs(): Millis {
+    const { slowReplyMs, requestTimeoutMs, hedges } = this.#env.config;
+    if (!hedges) return slowReplyMs;
+    const times = [...this.#peers.values()].flatMap((peer) => this.#replyMs(peer) ?? []).sort((a, b) => b - a);
+    const usualMs = times[Math.max(LATE_PEERS_MIN - 1, times.length >> 1)] ?? 0;
+    return Math.max(slowReplyMs, Math.min(Math.ceil(USUAL_TIMES * usualMs), requestTimeoutMs / 2));
+  }
+
+  /**
+   * How long the peer's replies take at present. At the start of a burst none has come yet, so an unanswered request
+   * counts too, but only for as long as the peer was still heard: a silent peer is not a busy one.
+   */
+  #replyMs({ node, outstanding, reply }: Peer): Millis | undefined {
+    const { now } = this.#env;
+    const tookMs = reply !== undefined && now - reply.at < MEASURED_MS ? reply.tookMs : undefined;
+    for (const { askedAt, share } of outstanding.values())
+      if (reply === undefined || askedAt >= reply.at)
+        return Math.max(tookMs ?? 0, (now - this.#detector.silentMs(node) - askedAt) / share);
+    return tookMs;
+  }
+
   /** A message was sent. If a client waits for the reply, this watches for it. */
   onSent(to: NodeId, message: Message): void {
     const share = shareOf(message);
@@ -71,10 +117,14 @@ export class SlowPeers {
       peer.outcomes = [];
       this.#judge(peer);
     }
-    if (peer.outstanding.size >= OUTSTANDING_MAX) return;
+    if (peer.outstanding.size >= OUTSTANDING_MAX) {
+      const [request, oldest] = peer.outstanding.entries().next().value!;
+      if (!oldest.isOverdue) return;
+      peer.outstanding.delete(request);
+    }
     const { now, config } = this.#env;
     const until = now + config.slowReplyMs * share * this.#detector.patienceWith(to);
-    peer.outstanding.set(message.request, { askedAt: now, until });
+    peer.outstanding.set(message.request, { askedAt: now, share, until, isOverdue: false });
     this.#arm(until);
   }
 
@@ -82,9 +132,13 @@ export class SlowPeers {
   onReceived(from: NodeId, message: Message): void {
     const peer = this.#peers.get(from);
     if (peer === undefined || !("request" in message) || !isReply(message)) return;
-    // Overdue requests have been counted and removed already.
-    if (!peer.outstanding.delete(message.request)) return;
-    peer.answeredAt = this.#env.now;
+    const { now, config } = this.#env;
+    const asked = peer.outstanding.get(message.request);
+    if (asked === undefined) return;
+    peer.outstanding.delete(message.request);
+    if (config.hedges) peer.reply = { at: now, tookMs: (now - asked.askedAt) / asked.share };
+    if (asked.isOverdue) return;
+    peer.answeredAt = now;
     this.#count(peer, false);
   }
 
@@ -94,18 +148,24 @@ export class SlowPeers {
   }
 
   onTimer(): void {
-    const { now } = this.#env;
+    const { now, config } = this.#env;
+    const { overdueMs } = this;
     this.#dueAt = Number.POSITIVE_INFINITY;
     let next = Number.POSITIVE_INFINITY;
     for (const peer of this.#peers.values())
-      for (const [request, { askedAt, until }] of [...peer.outstanding]) {
-        if (until > now) {
-          next = Math.min(next, until);
-          continue;
+      for (const [request, asked] of peer.outstanding) {
+        const { askedAt, share } = asked;
+        if (asked.until <= now && !asked.isOverdue) {
+          asked.until = askedAt + overdueMs * share;
+          if (asked.until <= now) {
+            asked.isOverdue = true;
+            asked.until = config.hedges ? askedAt + config.requestTimeoutMs : now;
+            this.#detector.onOverdue(peer.node);
+            if (this.#isItsFault(peer, askedAt)) this.#count(peer, true);
+          }
         }
-        peer.outstanding.delete(request);
-        this.#detector.onOverdue(peer.node);
-        if (this.#isItsFault(peer, askedAt)) this.#count(peer, true);
+        if (asked.until <= now) peer.outstanding.delete(request);
+        else next = Math.min(next, asked.until);
       }
     this.#arm(next);
   }
@@ -150,7 +210,15 @@ export class SlowPeers {
     let peer = this.#peers.get(node);
     if (peer === undefined) {
       const never = Number.NEGATIVE_INFINITY;
-      peer = { node, outstanding: new Map(), outcomes: [], outcomeAt: never, answeredAt: never, slow: false };
+      peer = {
+        node,
+        outstanding: new Map(),
+        reply: undefined,
+        outcomes: [],
+        outcomeAt: never,
+        answeredAt: never,
+        slow: false,
+      };
       this.#peers.set(node, peer);
     }
     return peer;

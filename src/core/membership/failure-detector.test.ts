@@ -186,6 +186,29 @@ describe("opinions about peers", () => {
   });
 });
 
+test("an overdue request causes a ping only if the peer's other messages have stopped too", () => {
+  f.up(peer);
+  f.env.effects.length = 0;
+  f.env.now += 100;
+  f.detector.onOverdue(peer);
+  expect(f.sent("ping")).toEqual([]);
+  f.env.now += 300;
+  f.detector.onOverdue(peer);
+  expect(f.sent("ping")).toHaveLength(1);
+});
+
+test("a node that is asked about a peer that it has not pinged for long calls it alive, and pings it", () => {
+  for (const node of [peer, friend]) f.up(node);
+  f.env.effects.length = 0;
+  const replies = [5_000, 600].map((ms) => {
+    f.env.now += ms;
+    f.detector.onProbe(friend, { kind: "probe", sequence: 9, target: peer });
+    return f.sent("probe-reply")[0]![1].alive;
+  });
+  expect(replies).toEqual([true, false]);
+  expect(f.sent("ping").map(([to]) => to)).toEqual([peer]);
+});
+
 describe("epochs", () => {
   test("a message is accepted in the current epoch and not in an earlier one", () => {
     f.up(peer);
@@ -353,12 +376,16 @@ test("many peers that answer are pinged in turn, and eight at a time once one is
     f.detector.onTimer();
     return f.sent("ping").map(([to]) => to);
   };
-  const pinged = many.flatMap(() => {
-    const now = tick();
-    for (const node of now) f.detector.heard(node);
-    return now;
-  });
-  expect(pinged.sort()).toEqual(many);
+  const round = (ticks: number): NodeId[] =>
+    Array.from({ length: ticks }).flatMap(() => {
+      const now = tick();
+      for (const node of now) f.detector.heard(node);
+      return now;
+    });
+  for (const node of many) f.detector.heard(node);
+  // Each may be silent for one tick for each peer.
+  expect(round(many.length - 1)).toEqual([]);
+  expect(round(many.length).sort()).toEqual(many);
   expect([tick().length, tick().length, tick().length]).toEqual([1, 9, 17]);
 });
 

@@ -20,8 +20,9 @@ import type { Environment } from "../protocol/environment.ts";
 import { PROTOCOL, type ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /**
- * Up to this many linked peers are all pinged. Of more, each tick pings only the one that has been silent longest, so
- * that an idle node stays cheap: a broken link closes by itself. While a peer is overdue, a tick pings this many more.
+ * Up to this many linked peers are each pinged after `pingMs` of silence. Of more, each may be silent for half of
+ * `pingMs` times their number, so that an idle node sends about one ping in `pingMs` however many they are: a request
+ * that waits causes a ping at once. While a peer is overdue, a tick pings this many more.
  */
 const PINGED_ALL = 8;
 const HEALTH_MAX = 4;
@@ -62,6 +63,7 @@ interface Peer {
   wasHeard: boolean;
   /** When the first ping was sent that no sign of life has followed. */
   overdueSince: Millis | undefined;
+  pingedAt: Millis;
   /** How many nodes were asked about the peer since it fell silent, when, and how many of them have replied. */
   asked: number;
   askedAt: Millis;
@@ -260,8 +262,12 @@ export class FailureDetector {
   onProbe(from: NodeId, { sequence, target }: Probe): void {
     const { self, now, config } = this.#env;
     const peer = this.#peers.get(target);
-    const alive = target === self || (peer?.state === "up" && now - peer.heardAt < config.suspectAfterMs);
+    const isHeard = peer !== undefined && now - peer.heardAt < config.suspectAfterMs;
+    // Among many peers, silence means nothing until a ping has had time for its answer.
+    const isTrusted = peer !== undefined && now - (peer.overdueSince ?? now) < config.pingMs / 2;
+    const alive = target === self || (peer?.state === "up" && (isHeard || isTrusted));
     this.#env.send(from, { kind: "probe-reply", sequence, target, alive }, "foreground");
+    if (!isHeard) this.onOverdue(target);
   }
 
   onProbeReply(message: ProbeReply): void {
@@ -273,10 +279,14 @@ export class FailureDetector {
     if (peer.state === "suspect") this.#env.note({ what: "peer-gray", peer: peer.node });
   }
 
-  /** A request to this peer is overdue: pings it without waiting for the next round. */
+  /**
+   * A request to this peer is overdue: pings it without waiting for the next round, unless its other messages show that
+   * it is there. A ping would then only add to the load that has made it late.
+   */
   onOverdue(node: NodeId): void {
     const peer = this.#peers.get(node);
-    if (peer?.linked === true && peer.overdueSince === undefined) this.#ping(peer);
+    if (peer?.linked !== true || peer.overdueSince !== undefined) return;
+    if (this.#env.now - peer.heardAt >= this.#env.overdueMs() / 2) this.#ping(peer);
   }
 
   /**
@@ -431,10 +441,14 @@ export class FailureDetector {
     const trusted = others.filter((peer) => peer.overdueSince === undefined);
     const isCalm = others.length > PINGED_ALL && trusted.length === others.length;
     const chosen = trusted.sort((a, b) => a.heardAt - b.heardAt).slice(0, isCalm ? 1 : PINGED_ALL);
+    const { now, config } = this.#env;
+    // While all replies are late, so are pongs, and more pings would make them later still.
+    const lateMs = this.#env.overdueMs() - config.slowReplyMs;
+    const quietMs = (isCalm ? others.length / 2 : 1) * config.pingMs + lateMs;
     for (const peer of linked) {
-      const due = this.#env.now - peer.heardAt >= (peer.light ? LIGHT_SILENCE_MS : this.#env.config.pingMs);
-      if ((due && (peer.light || chosen.includes(peer))) || peer.overdueSince !== undefined || peer.theirEpoch === 0)
-        this.#ping(peer);
+      const due = now - peer.heardAt >= (peer.light ? LIGHT_SILENCE_MS : quietMs);
+      const again = peer.overdueSince !== undefined && now - peer.pingedAt >= lateMs;
+      if ((due && (peer.light || chosen.includes(peer))) || again || peer.theirEpoch === 0) this.#ping(peer);
     }
   }
 
@@ -454,6 +468,7 @@ export class FailureDetector {
 
   #ping(peer: Peer): void {
     peer.overdueSince ??= this.#env.now;
+    peer.pingedAt = this.#env.now;
     this.#emit(peer, { kind: "ping", sequence: ++this.#sequence, epoch: peer.ourEpoch });
   }
 
@@ -486,6 +501,7 @@ export class FailureDetector {
         heardAt: this.#env.now,
         wasHeard: false,
         overdueSince: undefined,
+        pingedAt: 0,
         asked: 0,
         askedAt: 0,
         answers: 0,

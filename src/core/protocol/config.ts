@@ -106,7 +106,7 @@ export interface Config {
 
   /** A request without an answer fails after this time. */
   readonly requestTimeoutMs: Millis;
-  /** If an owner has not answered after this time, the next node on the preference list is asked as well. */
+  /** If an owner has not answered after this time, the next node is asked as well; later if most peers are late. */
   readonly slowReplyMs: Millis;
   /**
    * Whether the node measures reply times, and adapts to them how long it waits and when it hedges a request
@@ -121,7 +121,7 @@ export interface Config {
   readonly gossipFanOut: number;
   /** From this many requests a second on, a node gossips how busy it is (`load-gossip.ts`). Infinity: never. */
   readonly loadFromPerSecond: number;
-  /** How often every linked peer is pinged. */
+  /** A linked peer is pinged after this long without a message; among many peers later (`failure-detector.ts`). */
   readonly pingMs: Millis;
   /** After this long without a message from a peer, this node asks others whether they hear from it. */
   readonly suspectAfterMs: Millis;

@@ -101,6 +101,8 @@ export interface Environment {
   watches(node: NodeId): boolean;
   /** Whether a peer answers pings but not requests. It is still asked, but nothing waits for it (`slow-peers.ts`). */
   slow(node: NodeId): boolean;
+  /** After this time a replica's reply is overdue: `slowReplyMs`, or longer while most peers are late. */
+  overdueMs(): Millis;
   /** Whether the peer reads such messages, by its greeting or, without a link, by gossip. Check it before you ask. */
   reads(node: NodeId, kind: Message["kind"]): boolean;
   /** The newest protocol version that all members read and this node may write; see `protocol-versions.ts`. */

@@ -50,7 +50,7 @@ export interface ProbeReply {
   readonly kind: "probe-reply";
   readonly sequence: number;
   readonly target: NodeId;
-  /** Whether the asked node heard from the target within its own `suspectAfterMs`. */
+  /** Whether the asked node heard from the target lately, or has no ping to it overdue. */
   readonly alive: boolean;
 }
 

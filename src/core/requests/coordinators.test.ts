@@ -107,6 +107,7 @@ describe("whatever the peers answer, in any order", () => {
           const open = mayStill().find(({ to }) => to === node);
           if (kind === "slow") {
             for (const { to } of mayStill()) standFor(to);
+            fixture.env.now = fixture.env.config.slowReplyMs;
             fixture.puts.onSlow(REQUEST);
           } else if (kind === "own" && !ownStored) {
             ownStored = true;

@@ -161,9 +161,15 @@ export class Forwarding {
     if (hedges) {
       this.#env.timers.set(`forward-slow:${request}`, forwarded.slowAt);
       if (this.#hedging.open) this.#hedge(forwarded);
-    } else if (this.#isQueued(forwarded))
+    } else if (this.#isUsual(forwarded) || this.#isQueued(forwarded))
       this.#env.timers.set(`forward-slow:${request}`, this.#env.now + this.#env.config.slowReplyMs);
     else this.#next(forwarded);
+  }
+
+  /** Whether the coordinator takes no longer than most peers do at present. Another one would be just as late. */
+  #isUsual({ sent }: Forwarded): boolean {
+    const since = this.#env.now - 3 * this.#env.overdueMs();
+    return [...sent.values()].some(({ at }) => at > since);
   }
 
   /** Whether it waits among many at a busy coordinator. A second one would send everything to the same replicas. */

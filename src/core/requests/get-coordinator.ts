@@ -270,6 +270,9 @@ export class GetCoordinator {
       this.#wake(get, "get-slow", slowAt);
       return;
     }
+    const overdueAt = get.startedAt + this.#env.overdueMs();
+    // A member that has said "moved" is not late, so waiting longer for it would bring nothing.
+    if (this.#env.now < overdueAt && !get.moved) return this.#wake(get, "get-slow", overdueAt);
     this.#wake(get, "get-timeout", get.deadline);
     get.moved = false;
     if (get.askedAgain) this.#askAgain(get);

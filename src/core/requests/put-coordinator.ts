@@ -294,8 +294,9 @@ export class PutCoordinator {
     const isLateHere = put.ownUnderWay || this.#busy.has(this.#env.self, this.#env.now);
     const isBurst = isLateHere && isOverload(this.size, put.counted.size) && (!isUrgent || put.answeredBy.size === 0);
     let againAt = put.deadline;
+    const isUsual = now < put.startedAt + this.#env.overdueMs();
     for (const owner of put.tally.in("waiting"))
-      if (isBurst || this.#waitsFor(owner, isUrgent)) againAt = now + config.slowReplyMs;
+      if (isUsual || isBurst || this.#waitsFor(owner, isUrgent)) againAt = now + config.slowReplyMs;
       else this.#askStandIn(put, owner);
     // The copy that was to be flushed is late, so this node flushes its own.
     if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();

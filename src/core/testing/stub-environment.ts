@@ -148,6 +148,9 @@ export class StubEnvironment implements Environment {
   slow(node: NodeId): boolean {
     return this.slowPeers.has(node);
   }
+  overdueMs(): Millis {
+    return this.config.slowReplyMs;
+  }
   reads(node: NodeId, kind: Message["kind"]): boolean {
     return reads(this.olderPeers.get(node) ?? PROTOCOL_VERSION, kind);
   }

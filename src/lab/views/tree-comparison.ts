@@ -353,6 +353,7 @@ class Side implements Environment {
   readonly reachable = (): boolean => true;
   readonly watches = (): boolean => true;
   readonly slow = (): boolean => false;
+  readonly overdueMs = (): number => this.config.slowReplyMs;
   readonly reads = (): boolean => true;
   readonly mayStore = (): boolean => true;
   readonly mayAnswer = (): boolean => true;

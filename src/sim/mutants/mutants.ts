@@ -558,6 +558,13 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/requests/forwarding.ts": {
+    "second-coordinator-while-all-are-late": {
+      trap: "Slowness feeds itself: every late put is written twice.",
+      bug: "The next coordinator is asked after a fixed time, however long replies take at present.",
+      caughtBy: ["scenario"],
+      scenario: "all-coordinators-are-late",
+      find: "this.#isUsual(forwarded) || ",
+    },
     "forwarded-without-time-bound": {
       trap: "A client waits forever.",
       bug: "A forwarded request has no timeout.",
@@ -583,8 +590,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A request in the queue of a busy coordinator is sent to the next one too.",
       caughtBy: ["scenario"],
       scenario: "overload-of-five",
-      find: "if (this.#isQueued(forwarded))",
-      replace: "if (false)",
+      find: " || this.#isQueued(forwarded)",
     },
   },
   "core/protocol/timers.ts": {
