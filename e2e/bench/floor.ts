@@ -4,6 +4,9 @@
  *
  * A put waits for its own commit and one remote acknowledgement (W=2); a get for the first two of three replies (R=2).
  *
+ * The sharded floor is for larger rings. Each key has three owners, which any tab asks directly, with the same quorums.
+ * It reads from memory, and appends one row for each commit, as a journal does.
+ *
  * A message is: kind (1 byte), request (4), for put and get the length of the key (1) and the key in ASCII, for
  * put and found the length of the value (2) and the value.
  *
@@ -13,6 +16,8 @@
 export const FRAME_BYTES = 16_384;
 const TRANSACTIONS_MAX = 2;
 const HEAD_BYTES = 5;
+const OWNERS = 3;
+const QUORUM = 2;
 const KIND = { put: 1, stored: 2, get: 3, found: 4, missing: 5 } as const;
 
 export type FloorMessage =
@@ -20,6 +25,19 @@ export type FloorMessage =
   | { readonly kind: "get"; readonly request: number; readonly key: string }
   | { readonly kind: "found"; readonly request: number; readonly value: Uint8Array }
   | { readonly kind: "stored" | "missing"; readonly request: number };
+
+/** The place of a tab among all tabs of a sharded floor. */
+export interface Shard {
+  readonly tab: number;
+  readonly of: number;
+}
+
+/** Three tabs in a row, from one that the key's hash chooses. */
+function ownersOf(key: string, tabs: number): number[] {
+  let hash = 0;
+  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 16_777_619);
+  return Array.from({ length: OWNERS }, (_, i) => ((hash >>> 8) + i) % tabs);
+}
 
 /** Fills one frame again and again. */
 export class FrameWriter {
@@ -95,21 +113,26 @@ class FloorStorage {
   #reads: { readonly key: string; readonly done: (value: Uint8Array | undefined) => void }[] = [];
   #transactions = 0;
   #writeTurn = false;
+  /** Only a journal has the values in memory. */
+  readonly #values: Map<string, Uint8Array> | undefined;
+  #rows = 0;
 
-  constructor(database: IDBDatabase) {
+  constructor(database: IDBDatabase, isJournal: boolean) {
     this.#database = database;
+    this.#values = isJournal ? new Map() : undefined;
   }
 
-  static open(): Promise<FloorStorage> {
+  static open(isJournal: boolean): Promise<FloorStorage> {
     return new Promise((resolve, reject) => {
       const request = indexedDB.open("floor", 1);
       request.onupgradeneeded = () => request.result.createObjectStore("items");
-      request.onsuccess = () => resolve(new FloorStorage(request.result));
+      request.onsuccess = () => resolve(new FloorStorage(request.result, isJournal));
       request.onerror = () => reject(request.error ?? new Error("The floor's database cannot be opened."));
     });
   }
 
   write(key: string, value: Uint8Array, done: () => void): void {
+    this.#values?.set(key, value);
     this.#writes.push({ key, value, done });
     if (this.#writeTurn) return;
     this.#writeTurn = true;
@@ -120,6 +143,7 @@ class FloorStorage {
   }
 
   read(key: string, done: (value: Uint8Array | undefined) => void): void {
+    if (this.#values !== undefined) return done(this.#values.get(key));
     this.#reads.push({ key, done });
     if (this.#reads.length === 1) queueMicrotask(() => this.#readTogether());
   }
@@ -131,7 +155,12 @@ class FloorStorage {
     this.#transactions++;
     const transaction = this.#database.transaction("items", "readwrite", { durability: "relaxed" });
     const items = transaction.objectStore("items");
-    for (const { key, value } of writes) items.put(value, key);
+    if (this.#values === undefined) for (const { key, value } of writes) items.put(value, key);
+    else
+      items.put(
+        writes.map(({ key, value }) => [key, value]),
+        ++this.#rows,
+      );
     transaction.oncomplete = () => {
       this.#transactions--;
       for (const { done } of writes) done();
@@ -159,8 +188,9 @@ interface Peer {
 }
 
 interface PendingPut {
-  own: boolean;
-  remote: boolean;
+  waitsForOwn: boolean;
+  /** Acknowledgements of peers that are still needed. */
+  missing: number;
   readonly resolve: () => void;
 }
 interface PendingGet {
@@ -171,6 +201,8 @@ interface PendingGet {
 
 export class Floor {
   readonly #storage: FloorStorage;
+  readonly #shard: Shard | undefined;
+  /** In the order of the tabs. */
   readonly #peers: Peer[] = [];
   readonly #puts = new Map<number, PendingPut>();
   readonly #gets = new Map<number, PendingGet>();
@@ -182,16 +214,17 @@ export class Floor {
   /** Hears of each put of another tab twice: when it has arrived, and when it is stored. */
   onPut: ((value: Uint8Array, isStored: boolean) => void) | undefined;
 
-  private constructor(storage: FloorStorage) {
+  private constructor(storage: FloorStorage, shard: Shard | undefined) {
     this.#storage = storage;
+    this.#shard = shard;
     this.#turn.port1.onmessage = () => {
       this.#turnDue = false;
       for (const peer of this.#peers) this.#flush(peer);
     };
   }
 
-  static async open(): Promise<Floor> {
-    return new Floor(await FloorStorage.open());
+  static async open(shard?: Shard): Promise<Floor> {
+    return new Floor(await FloorStorage.open(shard !== undefined), shard);
   }
 
   // Signaling: systems.ts carries the descriptions, complete with all candidates, from tab to tab.
@@ -226,13 +259,16 @@ export class Floor {
   put(key: string, value: Uint8Array): Promise<void> {
     return new Promise((resolve) => {
       const request = ++this.#requests;
-      const put: PendingPut = { own: false, remote: false, resolve };
+      const peers = this.#peersOf(key);
+      const isOwner = peers.length < OWNERS;
+      const put: PendingPut = { waitsForOwn: isOwner, missing: QUORUM - Number(isOwner), resolve };
       this.#puts.set(request, put);
-      this.#storage.write(key, value, () => {
-        put.own = true;
-        this.#judge(request, put);
-      });
-      for (const peer of this.#peers) this.#send(peer, { kind: "put", request, key, value });
+      if (isOwner)
+        this.#storage.write(key, value, () => {
+          put.waitsForOwn = false;
+          this.#judge(request, put);
+        });
+      for (const peer of peers) this.#send(peer, { kind: "put", request, key, value });
     });
   }
 
@@ -240,9 +276,17 @@ export class Floor {
     return new Promise((resolve) => {
       const request = ++this.#requests;
       this.#gets.set(request, { replies: 0, value: undefined, resolve });
-      this.#storage.read(key, (value) => this.#replied(request, value));
-      for (const peer of this.#peers) this.#send(peer, { kind: "get", request, key });
+      const peers = this.#peersOf(key);
+      if (peers.length < OWNERS) this.#storage.read(key, (value) => this.#replied(request, value));
+      for (const peer of peers) this.#send(peer, { kind: "get", request, key });
     });
+  }
+
+  /** The other owners of the key. */
+  #peersOf(key: string): readonly Peer[] {
+    if (this.#shard === undefined) return this.#peers;
+    const { tab, of } = this.#shard;
+    return ownersOf(key, of).flatMap((owner) => (owner === tab ? [] : [this.#peers[owner < tab ? owner : owner - 1]!]));
   }
 
   #addPeer(): number {
@@ -275,7 +319,7 @@ export class Floor {
       case "stored": {
         const put = this.#puts.get(request);
         if (put === undefined) return;
-        put.remote = true;
+        put.missing--;
         this.#judge(request, put);
         break;
       }
@@ -289,7 +333,7 @@ export class Floor {
   }
 
   #judge(request: number, put: PendingPut): void {
-    if (!put.own || !put.remote) return;
+    if (put.waitsForOwn || put.missing > 0) return;
     this.#puts.delete(request);
     put.resolve();
   }
@@ -299,7 +343,7 @@ export class Floor {
     if (get === undefined) return;
     get.replies++;
     get.value ??= value;
-    if (get.replies < 2) return;
+    if (get.replies < QUORUM) return;
     this.#gets.delete(request);
     get.resolve(get.value);
   }

@@ -14,7 +14,17 @@ import type { TablesRow } from "./parts/tables.ts";
 import { PARTS, type PartName, UsageError } from "./plan.ts";
 import type { Subject } from "./systems.ts";
 
+/** A cost beside another one of the same run. */
+export interface RatioRow {
+  readonly kind: "ratio";
+  readonly what: string;
+  readonly value: number;
+  readonly base: string;
+  readonly baseValue: number;
+}
+
 export type Row =
+  | RatioRow
   | ClosedRow
   | KeysRow
   | UncachedRow

@@ -7,7 +7,7 @@ import { openStore, type OpenStoreOptions, type Store } from "../../src/index.ts
 import { closedLoop, forEach, load, type Round, type Sample } from "./closed-loop.ts";
 import { finishDeferredWork, journalRow } from "./deferred-work.ts";
 import { sum } from "./figures.ts";
-import { Floor } from "./floor.ts";
+import { Floor, type Shard } from "./floor.ts";
 import { Items, keyIn, keyOf, range, versionIn } from "./items.ts";
 import { type OpenRound, type OpenSample, openLoop } from "./open-loop.ts";
 import { Receipts } from "./receipts.ts";
@@ -48,8 +48,8 @@ export class BenchPage {
   #unfilled: number[] = [];
   #lists = 0;
 
-  async openFloor(): Promise<void> {
-    this.floor = await Floor.open();
+  async openFloor(shard?: Shard): Promise<void> {
+    this.floor = await Floor.open(shard);
     this.#replicas.set("floor", floorReplica(this.floor));
   }
 
@@ -74,6 +74,19 @@ export class BenchPage {
       sum(keepers.map((node) => node.partitionsHeld)) === parameters!.partitions * Math.min(parameters!.n, members) &&
       keepers.every((node) => node.partitionsHeld > 0 && (node.self || node.link === "webrtc"))
     );
+  }
+
+  /** Resolves when no member's tokens or partitions have changed for this long. */
+  async viewAtRest(ms: number): Promise<void> {
+    const look = () =>
+      this.store!.nodes()
+        .map(({ tokens, partitionsHeld }) => [tokens, partitionsHeld])
+        .join();
+    let [seen, since] = [look(), performance.now()];
+    while (performance.now() - since < ms) {
+      await sleep(250);
+      if (look() !== seen) [seen, since] = [look(), performance.now()];
+    }
   }
 
   // Requests

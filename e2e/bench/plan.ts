@@ -16,6 +16,8 @@ export const PARTS = [
   "reopen",
   "lists",
   "rings",
+  "scale",
+  "counts",
   "tables",
   "simulated",
 ] as const;
@@ -28,17 +30,17 @@ export const HELP = `npm run bench -- [flags]; lists have commas. docs/performan
   --tables          the same as --parts tables: one leader of tables beside a bucket
   --systems LIST    tabring,${PEER_NAMES.join(",")}; the floor runs with tabring
   --workload LIST   YCSB's a (half reads) and b (95 % reads)
-  --in-flight LIST  requests under way: 1,32,128. The parts keys, uncached and rings take the highest
+  --in-flight LIST  requests under way: 1,32,128. The parts keys, uncached, rings and scale take the highest
   --drivers LIST    how many tabs send requests: 3,1
-  --keys N          10000. keys also takes ten times as many, as do uncached and lists; peers, rings and tables a tenth
+  --keys N          10000. keys, uncached and lists also take ten times as many; peers, rings, scale and tables a tenth
   --rounds N        3. closed plays three times as many
   --round-ms N      1000. Other durations and the size of a burst are in proportion
   --rates LIST      open: requests a second, 250 to 8000
   --records LIST    reopen: 100000,1000000
-  --tabs LIST       rings: 3,6,12
+  --tabs LIST       rings: 3,6,12. scale takes the highest
   --nodes LIST      simulated: 3,10,30,100,300
   --quick           small sizes and short rounds
-  --profile         closed, live and rings: also where the first tab spends its time; tables: the leader;
+  --profile         closed, live, rings, scale: also where the first tab spends its time; tables: the leader;
                     keys: the browser process
   --sqlite          has Chromium keep IndexedDB in SQLite, not in LevelDB
   --json            one object as the last line, in place of the tables

@@ -22,6 +22,7 @@ import { open } from "./parts/open.ts";
 import { peers } from "./parts/peers.ts";
 import { reopen } from "./parts/reopen.ts";
 import { rings } from "./parts/rings.ts";
+import { scale } from "./parts/scale.ts";
 import { tables } from "./parts/tables.ts";
 import { HELP, type PartName, type Plan, UsageError, planOf } from "./plan.ts";
 import type { Job } from "./rounds.ts";
@@ -46,8 +47,12 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   reopen,
   lists,
   rings,
+  scale,
   tables,
   // Loading the simulator takes seconds.
+  async *counts(job) {
+    yield* (await import("./parts/counts.ts")).counts(job);
+  },
   async *simulated(job) {
     yield* (await import("./parts/simulated.ts")).simulated(job);
   },

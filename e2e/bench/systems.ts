@@ -34,6 +34,13 @@ export async function openSystems(tabs: Tabs, subject: Subject): Promise<readonl
   return ["tabring", "floor"];
 }
 
+/** Opens this many tabs with a floor in which each key has three of them as its owners. */
+export async function openShardedFloor(tabs: Tabs, of: number): Promise<void> {
+  await tabs.grow(of);
+  await Promise.all(tabs.pages.map((page, tab) => call(page, "openFloor", { tab, of })));
+  await link(tabs.pages, "floor");
+}
+
 /** Starts the server as `npm start` does, but without the demo: signaling, and a seed node that keeps no data. */
 export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenStoreOptions> {
   const data = await scope.folder("data");

@@ -217,6 +217,13 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       bytes: (row) => row.bytesPerRequest,
       transactions: (row) => row.transactionsPerRequest,
     }),
+    "Costs of scale": table(rowsOf(all, "ratio"), {
+      cost: (row) => row.what,
+      measured: (row) => row.value,
+      beside: (row) => row.base,
+      there: (row) => row.baseValue,
+      ratio: (row) => row.value / row.baseValue,
+    }),
     "Writes, table / bucket": table(rowsOf(all, "tables"), {
       ...LEADER,
       ...speedsOf("writes", "tablePut", "bucketPut"),

@@ -1,0 +1,19 @@
+/** Limits for the messages and flushes that a ring needs. Measured in counts on virtual time. */
+
+import { expect, test } from "vitest";
+import { formingCost, loadCost } from "./ring-costs.ts";
+
+test("an empty ring forms with few messages and flushes, however many partitions it has", () => {
+  const [three, twelve] = [formingCost(3), formingCost(12)];
+  // A request for each of the 256 partitions would be 512 messages for each tab.
+  expect(three.messages).toBeLessThan(150);
+  expect(twelve.messages).toBeLessThan(4_000);
+  expect(twelve.flushes).toBeLessThan(650);
+  expect(twelve.joinMs).toBeLessThan(1_000);
+});
+
+test("twelve tabs whose replies are all late send hardly more messages for a request than calm ones", () => {
+  const [calm, overloaded] = [loadCost(12), loadCost(256)];
+  expect(overloaded.messages).toBeLessThan(1.3 * calm.messages);
+  expect(overloaded.failed).toBe(0);
+});
