@@ -47,6 +47,8 @@ export class StoreChannels {
   readonly #links = new Listeners<Record<"linked" | "doubted", string>>();
   /** Linked peers that have sent a message. */
   readonly #senders = new Set<NodeId>();
+  /** In a large ring: the members that are running, linked or not. */
+  readonly #live = new Set<NodeId>();
 
   constructor(host: StoreHost, over: AbortSignal) {
     this.#host = host;
@@ -102,8 +104,12 @@ export class StoreChannels {
   }
 
   onNote(note: Note): void {
+    if (note.what === "member-live") this.#live.add(note.peer);
+    else if (note.what === "member-absent") this.#live.delete(note.peer);
+    // In a large ring, links to running members come and go. Each would make all nodes repeat their presence.
+    if (!("peer" in note) || this.#live.has(note.peer)) return;
     if (note.what === "peer-up") this.#links.tell("linked", note.peer);
-    if (note.what !== "peer-down" || !this.#senders.delete(note.peer)) return;
+    if ((note.what !== "peer-down" && note.what !== "member-absent") || !this.#senders.delete(note.peer)) return;
     this.#links.tell("doubted", note.peer);
     // A page that closes cannot say goodbye, and light clients have no links to each other.
     if (this.#host.parts().light !== true)

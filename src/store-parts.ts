@@ -3,7 +3,7 @@
 import type { Invite, Merge, StoreStatus } from "./api.ts";
 import type { Prng } from "./base/prng.ts";
 import type { View } from "./core/membership/membership.ts";
-import { type Config, defaultConfig } from "./core/protocol/config.ts";
+import { type Config, LIGHT_LINKS_MAX, defaultConfig } from "./core/protocol/config.ts";
 import type { Millis, NodeId } from "./core/protocol/identifiers.ts";
 import type { Ring } from "./core/ring/ring.ts";
 import type { VoteCount } from "./core/tables/table-request.ts";
@@ -90,9 +90,6 @@ export interface StoreParts extends Configured {
   /** Runs once, as the last step of closing the store. */
   readonly onClosed?: () => void | Promise<void>;
 }
-
-/** Links of a light client. Members forward its requests for keys that they do not own. */
-const LIGHT_LINKS_MAX = 16;
 
 export function configOf(parts: StoreParts): Config {
   const given = CONFIGURABLE.filter((name) => parts[name] !== undefined).map((name) => [name, parts[name]]);

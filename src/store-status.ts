@@ -27,6 +27,8 @@ const STATUS_NOTES: ReadonlySet<Note["what"]> = new Set([
   "peer-suspect",
   "peer-gray",
   "peer-down",
+  "member-live",
+  "member-absent",
   "peer-slow",
   "peer-prompt",
   "admission",
@@ -52,6 +54,7 @@ export function changesStatus(note: Note): boolean {
 export function warningOf(note: Note): StoreEvents["warning"] | undefined {
   if (note.what === "many-siblings") return { kind: note.what, key: note.key, count: note.siblings };
   if (note.what === "long-clock") return { kind: note.what, key: note.key, count: note.entries };
+  if (note.what === "too-many-neighbours") return { kind: note.what, key: "", count: note.count };
   if (note.what === "clocks-differ") return { kind: note.what, key: note.key, count: note.byMs };
   if (
     note.what === "table" &&

@@ -24,6 +24,7 @@ const REAP_WORDS: Readonly<Record<Extract<Note, { what: "reap-blocked" }>["why"]
   "not-quiet": "still has another record of such a key, or work in progress",
   dormant: "is dormant",
   "not-reaping": "was started without reapAfterMs",
+  "too-large": "has too many members for a link to each",
   older: "runs an older version of this page",
   unknown: "wrote a deleted value, but is not a known member",
 };
@@ -92,6 +93,13 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
     `Replaced a version of ${key} dated ${Math.round(byMs / 1_000)} seconds later: a clock is wrong.`,
   "long-clock": ({ key, entries }) => `${key} was written by ${entries} writers so far; its clock is getting long.`,
   "peer-up": ({ peer }) => `Hears ${tab(peer)}.`,
+  routing: ({ isOn }) => (isOn ? "Reaches some members through others from now on." : "Has a link to every member."),
+  "member-live": ({ peer }) => `Learns that ${tab(peer)} is running.`,
+  "member-absent": ({ peer }) => `Learns that ${tab(peer)} is absent.`,
+  "no-route": ({ to }) => `Finds no way to ${tab(to)} for a message.`,
+  unlinked: ({ peer, why }) =>
+    `Closes its link to ${tab(peer)}: ${why === "idle" ? "it is idle" : "it needs the place"}.`,
+  "too-many-neighbours": ({ count: members }) => `Needs links to ${members} members, more than it can keep.`,
   "peer-suspect": ({ peer }) => `Has not heard ${tab(peer)} for a while; asks others.`,
   load: ({ level, slow }) =>
     `Tells the others how busy it is: level ${level}` +

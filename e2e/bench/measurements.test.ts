@@ -6,6 +6,7 @@ import { chartOf } from "./chart.ts";
 import { docsFile, filled } from "./docs-page.ts";
 import { stolenShare } from "./host.ts";
 import { type Measurement, type Row, fromFile, merged, toFile } from "./measurements.ts";
+import { besideClosed } from "./parts/crowds.ts";
 import { latenciesOf } from "./parts/live.ts";
 import { simulate } from "./parts/simulated.ts";
 import { PARTS, UsageError, planOf } from "./plan.ts";
@@ -85,6 +86,12 @@ test("the page and its chart show the saved figures", () => {
   expect(readFileSync(docsFile("svg"), "utf8")).toBe(chartOf(all));
   expect(() => filled(page.replace("<!-- end -->", ""), all)).toThrow(/lacks <!-- Summary/);
 });
+
+test("four tabs beside 70 closed members reach each other, and send less than twice as much as alone", async () => {
+  const { reached, idleBytes, idleBytesWithoutClosed } = await besideClosed(4, 70, 40_000);
+  expect(reached).toBe(3);
+  expect(idleBytes).toBeLessThan(2 * idleBytesWithoutClosed);
+}, 120_000);
 
 test("in a ring of 20 nodes, an idle node and a request need few messages", async () => {
   const { idle, request } = await simulate(20, () => undefined);

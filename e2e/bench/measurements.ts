@@ -4,6 +4,7 @@ import { rounded } from "./figures.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
 import type { ListsRow } from "./parts/lists.ts";
+import type { ClosedMembersRow, CrowdRow, RoutedRow } from "./parts/crowds.ts";
 import type { LiveRow } from "./parts/live.ts";
 import type { OpenRow } from "./parts/open.ts";
 import type { PeerRow } from "./parts/peers.ts";
@@ -30,6 +31,9 @@ export type Row =
   | UncachedRow
   | ConvergedRow
   | ListsRow
+  | ClosedMembersRow
+  | CrowdRow
+  | RoutedRow
   | LiveRow
   | OpenRow
   | PeerRow

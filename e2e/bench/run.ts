@@ -53,6 +53,9 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   async *counts(job) {
     yield* (await import("./parts/counts.ts")).counts(job);
   },
+  async *crowds(job) {
+    yield* (await import("./parts/crowds.ts")).crowds(job);
+  },
   async *simulated(job) {
     yield* (await import("./parts/simulated.ts")).simulated(job);
   },

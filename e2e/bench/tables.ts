@@ -232,6 +232,28 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       ...LEADER,
       ...speedsOf("reads", "strongGet", "eventualGet", "bucketGet"),
     }),
+    "Idle beside closed members": table(rowsOf(all, "closed-members"), {
+      open: (row) => row.open,
+      closed: (row) => row.closed,
+      "others reached": (row) => row.reached,
+      "bytes, a tab and second": (row) => row.idleBytes,
+      "× none closed": (row) => row.idleBytes / row.idleBytesWithoutClosed,
+    }),
+    "Members beyond the link limit": table(rowsOf(all, "crowd"), {
+      members: (row) => row.members,
+      online: (row) => row.online,
+      "links, least / most": (row) => several(row.linksMin, row.linksMax),
+      "failed puts": (row) => `${row.failedPuts} of ${row.puts}`,
+      "failed gets": (row) => row.failedGets,
+      "complete lists": (row) => `${row.completeLists} of ${row.lists}`,
+    }),
+    "Simulated rings with the link limit, messages / bytes": table(rowsOf(all, "routed"), {
+      nodes: (row) => row.nodes,
+      "idle, a node and second": ({ idle }) => several(idle.messages, idle.bytes),
+      "a request": ({ request }) => several(request.messages, request.bytes),
+      "a join, for each node": ({ join }) => several(join.messages, join.bytes),
+      "join, s": (row) => row.joinMs / 1_000,
+    }),
     "Simulated rings, messages / bytes / CPU µs": table(rowsOf(all, "simulated"), {
       nodes: (row) => row.nodes,
       "idle, a node and second": (row) => costOf(row.idle),

@@ -30,6 +30,9 @@ export interface StoreEvents {
    *
    * With the kind rtc-refused, the browser has refused the STUN or TURN address in `key`, or WebRTC altogether if
    * `key` is empty. `status.rtcRefusal` says why.
+   *
+   * With the kind too-many-neighbours, this node needs links to `count` members, which is more than it can keep. It
+   * reaches the rest through other members, so requests take longer. Found the cluster with fewer `partitions`.
    */
   warning: {
     readonly kind:
@@ -39,7 +42,8 @@ export interface StoreEvents {
       | "left-behind"
       | "diverged"
       | "doubtful"
-      | "rtc-refused";
+      | "rtc-refused"
+      | "too-many-neighbours";
     readonly key: string;
     readonly count: number;
   };

@@ -34,7 +34,7 @@ export interface NodeInfo {
   readonly hidden: boolean;
   /** The newest protocol version that its build reads, as it reports. */
   readonly protocol: number;
-  /** Whether this node can reach it. */
+  /** Whether this node can reach it. In a large ring that may be through other members, without a `link`. */
   readonly reachability: "up" | "suspect" | "down";
   /** It is leaving the cluster for good. It counts as a member as long as it holds data. */
   readonly leaving: boolean;

@@ -57,9 +57,9 @@ export class LateTransport implements Transport {
     cancel();
   }
 
-  connect(peer: NodeId): void {
-    if (this.#real === undefined) this.#wanted.add(peer);
-    else this.#real.connect(peer);
+  connect(peer: NodeId, ifPresent = false): void {
+    if (this.#real !== undefined) this.#real.connect(peer, ifPresent);
+    else if (!ifPresent) this.#wanted.add(peer);
   }
 
   disconnect(peer: NodeId): void {

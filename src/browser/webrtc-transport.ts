@@ -165,13 +165,13 @@ export class WebRtcTransport implements Transport {
     return Promise.resolve();
   }
 
-  connect(peer: NodeId): void {
+  connect(peer: NodeId, ifPresent = false): void {
     if (this.#handlers === undefined || peer === this.#options.self || this.#isCut(peer)) return;
     if (this.#links.has(peer) || this.#attempts.has(peer)) return;
     if (!this.#isSeed(peer)) {
       if (this.#seedsMet.has(peer) || this.#isFull()) return;
       if (this.#links.size > 0 && this.#history.turnsAway(peer, this.#options.clock.now())) return;
-      if (!this.#present.has(peer)) return this.#search.want(peer);
+      if (!this.#present.has(peer)) return ifPresent ? undefined : this.#search.want(peer);
     }
     this.#attempt(peer).start();
   }

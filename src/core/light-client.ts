@@ -29,6 +29,7 @@ import { ChannelRouter } from "./channels/channel-router.ts";
 import { Follower } from "./follow/follower.ts";
 import { FailureDetector } from "./membership/failure-detector.ts";
 import { PeerSender } from "./membership/peer-sender.ts";
+import { AbsentMembers, withRouted } from "./overlay/absent-members.ts";
 import { Forwarding } from "./requests/forwarding.ts";
 import { Hedging } from "./requests/hedging.ts";
 import type { Epoch, Millis, NodeId, RequestId } from "./protocol/identifiers.ts";
@@ -75,6 +76,7 @@ export class LightClient {
   readonly #clients: ClientRequests;
   readonly #follower: Follower;
   readonly #channels: ChannelRouter;
+  readonly #absent = new AbsentMembers();
   readonly #env: Environment;
   /** Undefined until the host has added them. */
   tables: Tables | undefined;
@@ -176,9 +178,9 @@ export class LightClient {
       phase: this.#phase,
       view: ring?.view,
       ringDigest: ring?.digest,
-      peers: this.#detector
-        .peers()
-        .map((peer) => ({ ...peer, slow: false, protocol: this.#sender.versionWith(peer.node) })),
+      peers: withRouted(this.#detector.peers(), this.#absent.others(this.#wanted, this.#detector.up().length > 0)).map(
+        (peer) => ({ ...peer, slow: false, protocol: this.#sender.versionWith(peer.node) }),
+      ),
       hints: [],
       hintsOwed: 0,
       transfers: [],
@@ -360,6 +362,9 @@ export class LightClient {
       case "view-reply":
         this.#refresh.onReply(from, message);
         break;
+      case "liveness":
+        this.#absent.onNews(message);
+        break;
       case "coordinate-reply":
         this.#forwarding.onReply(from, message.request, message.result);
         this.#refresh.onAnswered(from, message.ring);
@@ -419,6 +424,7 @@ export class LightClient {
   }
 
   #peerDown(peer: NodeId): void {
+    this.#absent.onPeerDown(peer);
     this.#forwarding.onPeerDown(peer);
     this.#refresh.onPeerDown(peer);
     this.#collector.onPeerDown(peer);

@@ -26,8 +26,11 @@ import { Dormancy, dormantToSeek } from "./membership/dormancy.ts";
 import { FailureDetector } from "./membership/failure-detector.ts";
 import { Gossip } from "./membership/gossip.ts";
 import { LocalMembership } from "./membership/local-membership.ts";
-import { isGone } from "./membership/membership.ts";
 import { PeerSender } from "./membership/peer-sender.ts";
+import { Liveness } from "./overlay/liveness.ts";
+import { Overlay } from "./overlay/overlay.ts";
+import { Router } from "./overlay/router.ts";
+import { SpareLinks } from "./overlay/spare-links.ts";
 import type { Config } from "./protocol/config.ts";
 import type { NodeMeta, NodePhase } from "./protocol/effect.ts";
 import type { BackgroundWork, Environment } from "./protocol/environment.ts";
@@ -110,6 +113,7 @@ export class NodeParts {
   readonly handoff: HintedHandoff;
   readonly gossip: Gossip;
   readonly detector: FailureDetector;
+  readonly overlay: Overlay;
   readonly transfer: Transfer;
   readonly transferServer: TransferServer;
   readonly activation: ReadActivation;
@@ -229,25 +233,40 @@ export class NodeParts {
       exhausted: (request, what, timeoutMs) => this.#coordinate(request, what, timeoutMs),
     });
     this.handoff = new HintedHandoff(env, this.hints, this.replica);
-    this.detector = new FailureDetector(env, this.membership.incarnation, {
+    const { incarnation } = this.membership;
+    this.detector = new FailureDetector(env, incarnation, {
       up: (peer) => this.#peerUp(peer),
-      down: (peer) => this.#peerDown(peer),
+      down: (peer) => this.overlay.onLinkDown(peer, () => this.#peerDown(peer)),
       renewed: () => this.reapWatch.onRenewed(),
       wanted: () => [
-        ...(this.membership.ring?.view.members ?? [])
-          .filter((member) => member.node !== env.self && !isGone(member))
-          .map((member) => member.node),
+        ...this.overlay.wanted(),
         ...(env.ring === undefined ? [] : dormantToSeek(env.ring.view, (node) => env.reachable(node))),
       ],
     });
-    this.channels = new ChannelRouter(env, this.detector, "member");
-    this.sender = new PeerSender(env, this.detector, {
-      mayReceive: (peer, message) =>
-        message.kind === "gossip-news"
-          ? !this.membership.isFounding
-          : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer),
-      sent: (peer, message) => this.slowPeers.onSent(peer, message),
+    this.overlay = new Overlay(env, this.detector, new SpareLinks(env, this.detector), {
+      routed: (peer) => this.#peerReached(peer),
+      down: (peer) => this.#peerDown(peer),
+      makeRoutes: (actions) => {
+        const liveness = new Liveness(env, incarnation, actions);
+        return { liveness, router: new Router(env, liveness, actions) };
+      },
     });
+    this.channels = new ChannelRouter(env, this.detector, "member");
+    this.sender = new PeerSender(
+      env,
+      this.detector,
+      {
+        mayReceive: (peer, message) =>
+          message.kind === "gossip-news"
+            ? !this.membership.isFounding
+            : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer),
+        sent: (peer, message) => {
+          this.slowPeers.onSent(peer, message);
+          this.overlay.onSent(peer, message);
+        },
+      },
+      this.overlay,
+    );
     this.gossip = new Gossip(env, this.membership, this.detector, { seeds: () => this.#reachableSeeds() });
     this.slowPeers = new SlowPeers(env, this.detector);
     this.load = new LoadGossip(env, this.detector, this.membership);
@@ -381,6 +400,12 @@ export class NodeParts {
   #peerUp(peer: NodeId): void {
     if (this.detector.isLight(peer)) return;
     this.gossip.onPeerUp(peer);
+    this.overlay.onLinkUp(peer);
+    this.#peerReached(peer);
+  }
+
+  /** By a link, or through other members. */
+  #peerReached(peer: NodeId): void {
     this.merge.onPeerUp();
     this.autoRemoval.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);

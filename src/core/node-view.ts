@@ -8,6 +8,7 @@ import type { DepartureProgress } from "./membership/departure.ts";
 import type { Reachability } from "./membership/failure-detector.ts";
 import type { View } from "./membership/membership.ts";
 import type { NodeParts } from "./node-parts.ts";
+import { withRouted } from "./overlay/absent-members.ts";
 import type { NodePhase } from "./protocol/effect.ts";
 import type { Millis, NodeId, RingDigest } from "./protocol/identifiers.ts";
 import type { TablesView } from "./tables/table-request.ts";
@@ -22,6 +23,7 @@ export interface NodeView {
   readonly peers: readonly {
     readonly node: NodeId;
     readonly reachability: Reachability;
+    /** False for a peer that is up: it is reached through other members. */
     readonly linked: boolean;
     /** Answers pings, but not requests. */
     readonly slow: boolean;
@@ -83,11 +85,12 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
     phase,
     view: parts.membership.ring?.view,
     ringDigest: parts.membership.ring?.digest,
-    peers: parts.detector.peers().map((peer) => ({
+    peers: withRouted(parts.detector.peers(), parts.overlay.live()).map((peer) => ({
       ...peer,
       slow: parts.slowPeers.slow(peer.node),
       protocol: parts.sender.versionWith(peer.node),
-      heardMsAgo: parts.detector.heardMsAgo(peer.node),
+      // Its neighbours hear a member that is up without a link.
+      heardMsAgo: peer.reachability === "up" && !peer.linked ? 0 : parts.detector.heardMsAgo(peer.node),
     })),
     patience: parts.detector.patience,
     hints: parts.hints.targets().map((target) => ({ target, count: parts.hints.count(target) })),
@@ -110,6 +113,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
       stores,
       hints: parts.hints.size,
       peers: parts.detector.size,
+      liveness: parts.overlay.size,
       puts: parts.puts.size,
       gets: parts.gets.size,
       forwarded: parts.forwarding.size,
@@ -163,6 +167,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     forwarding: parts.forwarding.memory,
     handoff: parts.handoff.memory,
     detector: parts.detector.memory,
+    overlay: parts.overlay.memory,
     transfer: parts.transfer.memory,
     source: parts.transferServer.memory,
     opening: parts.activation.memory,

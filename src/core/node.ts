@@ -20,6 +20,7 @@ import { isGone, memberOf, type View } from "./membership/membership.ts";
 import { viewReplyTo } from "./membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
+import { tellAbsentMembers } from "./overlay/absent-members.ts";
 import { NO_TABLES } from "./protocol/answer.ts";
 import { type Config, durabilityOf } from "./protocol/config.ts";
 import type { Effect, NodePhase, Note, ScannedRecord } from "./protocol/effect.ts";
@@ -156,6 +157,11 @@ export class MemberNode {
     return this.#parts.membership.ring?.view;
   }
 
+  /** See `Environment.isRouting`. */
+  get isRouting(): boolean {
+    return this.#parts.overlay.isRouting;
+  }
+
   /** The statistics since this start; a new object at each call. */
   get statistics(): StatisticsSnapshot {
     return this.#parts.recorder.snapshot();
@@ -196,6 +202,7 @@ export class MemberNode {
   #environment(): Environment & { isQuiet: boolean } {
     const ring = () => this.#parts.membership.ring;
     const protocol = () => this.#parts.membership.protocol;
+    const isRouting = () => this.#parts.overlay.isRouting;
     return {
       self: this.#id,
       config: this.#config,
@@ -206,8 +213,11 @@ export class MemberNode {
       get ring() {
         return ring();
       },
-      reachable: (peer) => this.#parts.detector.reachable(peer),
-      watches: () => true,
+      reachable: (peer) => this.#parts.detector.reachable(peer) || this.#parts.overlay.epochOf(peer) > 0,
+      watches: (node) => this.#parts.overlay.watches(node),
+      get isRouting() {
+        return isRouting();
+      },
       slow: (peer) => this.#parts.slowPeers.slow(peer),
       overdueMs: () => this.#parts.slowPeers.overdueMs,
       reads: (peer, kind) => reads(this.#parts.sender.versionWith(peer), kind),
@@ -297,9 +307,14 @@ export class MemberNode {
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
     "peer-connected": ({ peer, protocol }) => {
-      if (peer !== this.#id) this.#parts.detector.onConnected(peer, protocol);
+      if (peer === this.#id) return;
+      this.#parts.detector.onConnected(peer, protocol);
+      this.#parts.overlay.onConnected(peer);
     },
-    "peer-lost": ({ peer }) => this.#parts.detector.onLost(peer),
+    "peer-lost": ({ peer }) => {
+      this.#parts.detector.onLost(peer);
+      this.#parts.overlay.onLost(peer);
+    },
     loaded: ({ ticket, records }) => {
       this.#parts.admission.onDiskAnswered(ticket, records.includes("failed"));
       if (this.#parts.historyPruner.onLoaded(ticket, records)) this.#maybeReady();
@@ -354,7 +369,11 @@ export class MemberNode {
     },
     "gossip-next": () => this.#parts.gossip.onNextTimer(),
     "gossip-soon": () => this.#parts.gossip.onSoonTimer(),
-    detector: () => this.#parts.detector.onTimer(),
+    detector: () => {
+      this.#parts.overlay.onTick();
+      this.#parts.detector.onTimer();
+    },
+    liveness: () => this.#parts.overlay.onFloodTimer(),
     transfer: () => this.#parts.transfer.onTimer(),
     opening: () => this.#parts.activation.onTimer(),
     merge: () => this.#parts.merge.onTimer(),
@@ -493,6 +512,7 @@ export class MemberNode {
     if (ring === undefined || this.#phase === "starting") return;
     this.#note({ what: "view", members: ring.view.members.length });
     this.#onProtocol(this.#parts.membership.protocol);
+    this.#parts.overlay.onRing();
     this.#parts.puts.onRing(ring, (key) => ring.partitionOf(key));
     // While two clusters merge, reads that began before end by the old ring.
     if (this.#parts.merge.size === 0) this.#parts.gets.onRing(ring, (key) => ring.partitionOf(key));
@@ -535,6 +555,10 @@ export class MemberNode {
 
   #onMessage(from: NodeId, epoch: Epoch, message: Message): void {
     if (this.#phase === "starting" || !this.#parts.detector.passes(from, epoch, message)) return;
+    this.#onAccepted(from, message);
+  }
+
+  #onAccepted(from: NodeId, message: Exclude<Message, Ping | Pong>): void {
     this.#parts.slowPeers.onReceived(from, message);
     // Where rings differ, the two nodes gossip. Until then each serves by its own ring, and writes go on to the owners.
     const ringsDiffer =
@@ -563,9 +587,16 @@ export class MemberNode {
     "gossip-news": (message, from) => this.#parts.gossip.onNews(from, message),
     "gossip-entry": (message, from) => this.#parts.gossip.onEntry(from, message),
     "load-news": (message) => this.#parts.load.onNews(message),
+    liveness: (message, from) => this.#parts.overlay.onLiveness(from, message),
+    routed: (routed, from) => {
+      if (this.#parts.overlay.onRouted(from, routed)) this.#onAccepted(routed.sender.node, routed.message);
+    },
+    unlink: (_, from) => this.#parts.overlay.onUnlink(from),
     "light-hello": (_, from) => this.#parts.detector.onLightHello(from),
-    "view-request": (message, from) =>
-      this.#parts.sender.send(from, viewReplyTo(this.#parts.membership.ring, message), "foreground"),
+    "view-request": (message, from) => {
+      this.#parts.sender.send(from, viewReplyTo(this.#parts.membership.ring, message), "foreground");
+      tellAbsentMembers(this.#env, from);
+    },
     // For light clients only.
     "view-reply": () => undefined,
     "replica-put": (message, from) => {

@@ -438,7 +438,10 @@ export class Driver {
     }
     if (!this.#isOpen()) return;
     const received = { kind: "message-received", from: peer, epoch: decoded.epoch, message: decoded.message } as const;
-    if (decoded.message.kind === "table-message" && this.tables === undefined) {
+    const { message } = decoded;
+    // A member that only passes a message of the tables on does not need their code.
+    const { kind } = message.kind === "routed" && message.to === this.#options.id ? message.message : message;
+    if (kind === "table-message" && this.tables === undefined) {
       if (this.#tableMessages.push(received) > TABLE_MESSAGES_MAX) this.#tableMessages.shift();
       if (!this.#wantsTables) this.#wantTables();
     } else if (!this.#input.give(received, bytes.length)) this.#options.transport.disconnect(peer);
@@ -513,7 +516,7 @@ export class Driver {
       case "send":
         return this.#send(effect);
       case "connect":
-        return this.#options.transport.connect(effect.peer);
+        return this.#options.transport.connect(effect.peer, effect.ifPresent);
       case "disconnect":
         return this.#options.transport.disconnect(effect.peer);
       case "load":

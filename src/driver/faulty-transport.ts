@@ -71,7 +71,7 @@ export class FaultyTransport implements Transport {
     });
   }
 
-  connect: Transport["connect"] = (peer) => this.#transport.connect(peer);
+  connect: Transport["connect"] = (peer, ifPresent) => this.#transport.connect(peer, ifPresent);
 
   disconnect(peer: NodeId): void {
     this.#drop(peer);

@@ -146,8 +146,9 @@ export interface Transport {
   open(handlers: TransportHandlers): Promise<void>;
   /**
    * Makes a link unless there is one or one is being made. The handlers report success; a failure may stay unreported.
+   * With `ifPresent`, a transport that knows the peer to be absent does nothing, now or later.
    */
-  connect(peer: NodeId): void;
+  connect(peer: NodeId, ifPresent?: boolean): void;
   /** Closes the link; `lost` follows if it was up. Messages in transit are not delivered afterwards. */
   disconnect(peer: NodeId): void;
   /**

@@ -16,9 +16,11 @@ import { ConvergenceChecker } from "./checkers/convergence-checker.ts";
 import { CopyChecker } from "./checkers/copy-checker.ts";
 import { DormancyChecker } from "./checkers/dormancy-checker.ts";
 import { DurabilityChecker } from "./checkers/durability-checker.ts";
+import { effectsEndToEnd, eventEndToEnd } from "./checkers/end-to-end.ts";
 import { FollowChecker } from "./checkers/follow-checker.ts";
 import { HedgingChecker } from "./checkers/hedging-checker.ts";
 import { IdleChecker } from "./checkers/idle-checker.ts";
+import { LinkChecker } from "./checkers/link-checker.ts";
 import { PlacementChecker } from "./checkers/placement-checker.ts";
 import { RecordChecker } from "./checkers/record-checker.ts";
 import { RemovalChecker } from "./checkers/removal-checker.ts";
@@ -42,6 +44,7 @@ export class SeedCheckers {
   readonly convergence: ConvergenceChecker;
   readonly placement: PlacementChecker;
   readonly routing: RoutingChecker;
+  readonly links: LinkChecker;
   readonly throttling: ThrottlingChecker;
   readonly statistics: StatisticsChecker;
   readonly backups: BackupChecker;
@@ -66,6 +69,7 @@ export class SeedCheckers {
     this.convergence = new ConvergenceChecker(simulator, history);
     this.placement = new PlacementChecker(simulator, this.budget);
     this.routing = new RoutingChecker(simulator);
+    this.links = new LinkChecker(simulator);
     this.throttling = new ThrottlingChecker(simulator);
     this.statistics = new StatisticsChecker(simulator);
     // Own random numbers, so that exports do not change the rest of a seed.
@@ -81,10 +85,13 @@ export class SeedCheckers {
     this.#catchUp = new CatchUpChecker(simulator);
   }
 
-  onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
+  onStep(node: NodeId, received: NodeEvent, made: readonly Effect[]): void {
+    this.links.onStep(node, received, made);
+    const event = eventEndToEnd(node, received);
+    const effects = effectsEndToEnd(made);
     for (const effect of effects) if (effect.kind === "note") this.#onNote(node, effect.note);
     this.idle.onStep(node, event, effects);
-    this.#answers.onStep(node, event, effects);
+    this.#answers.onStep(node, received, effects);
     this.records.onStep(node, effects);
     this.durability.onStep(node, event, effects);
     this.#shortcuts.onStep(node, event, effects);
@@ -136,5 +143,6 @@ export class SeedCheckers {
     this.placement.check();
     this.routing.check();
     this.dormancy.check();
+    this.links.check();
   }
 }

@@ -28,14 +28,15 @@ const BATCHES = 0xba_7c4e;
 const CLOCKS = 0xc1_0c75;
 const GRACE = 0x6a_ace1;
 const KEEPERS = 0x4e_e9e5;
+const LINKS = 0x11_a4c5;
 export const LOAD_SEED = 0x10_ad0e;
 const VERSIONS = 0x0b_51_0ae3;
 
 export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
-   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy"
-   * and "visitors"; with tables also "large-items" and "recoveries".
+   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy",
+   * "visitors" and "link-limit"; with tables also "large-items" and "recoveries".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */
@@ -72,13 +73,17 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
   const { workloadFrom, faultsUntil } = plan;
   const faults = drawFaultPlan(prng.fork(), workloadFrom, faultsUntil, [...without, ...(tables?.spared ?? [])], focus);
   const removeAfterMs = drawAutoRemoval(seed, plan, without, focus);
+  const linksMax = drawLinkLimit(seed, plan, without, focus);
+  const isLimited = linksMax < plan.config.linksMax;
   // A focused seed aims at one narrow race, which a changing ring would make rarer.
   const visitors = without.includes("dormancy") || focus !== undefined ? undefined : drawVisitors(seed, plan);
   const config = {
     ...plan.config,
     ...visitors?.config,
+    linksMax,
     removeAfterMs,
-    reapAfterMs: removeAfterMs < Infinity ? Infinity : drawReaping(seed, faults, without, focus),
+    // A ring beyond its link limit keeps its tombstones.
+    reapAfterMs: removeAfterMs < Infinity || isLimited ? Infinity : drawReaping(seed, faults, without, focus),
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
     loadFromPerSecond: drawLoad(seed, plan, without),
@@ -90,7 +95,8 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
   const lights = without.includes("lights") ? { ...drawnLights, opens: [], faults: [], share: 0 } : drawnLights;
   const nodes = 1 + plan.joins.length;
   const mixed = drawVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil, lights.opens.length > 0);
-  const versions = without.includes("older-versions") ? ONE_VERSION : mixed;
+  // Older builds need a link to every member.
+  const versions = without.includes("older-versions") || isLimited ? ONE_VERSION : mixed;
   const cluster = { ...plan, config, usesCodec: plan.usesCodec || versions.isMixed };
   const batches = Prng.fromNumber(seed ^ BATCHES);
   return {
@@ -113,6 +119,18 @@ function withKeepers(seed: number, plan: ClusterPlan): ClusterPlan {
   const prng = Prng.fromNumber(seed ^ KEEPERS);
   const keepers = prng.chance(1 / 5) ? prng.between(1, 2) : 0;
   return { ...plan, joins: plan.joins.map((join, i) => (i < keepers ? { ...join, zone: `keeper:${i}` } : join)) };
+}
+
+/** In one of four seeds with at least eight nodes, a node cannot have a link to every other. */
+function drawLinkLimit(
+  seed: number,
+  { joins, config }: ClusterPlan,
+  without: readonly string[],
+  focus?: Focus,
+): number {
+  const prng = Prng.fromNumber(seed ^ LINKS);
+  const isLimited = prng.chance(1 / 4) && joins.length >= 7 && focus === undefined && !without.includes("link-limit");
+  return isLimited ? prng.between(8, Math.min(12, joins.length + 1)) : config.linksMax;
 }
 
 function drawRequests(

@@ -75,6 +75,7 @@ export class SettledCluster {
     yield* this.#endArchives();
     yield* this.#checkFollowers();
     yield* this.#checkQuiet();
+    checkers.links.checkAtRest();
     const stayed = faultInjector.stayed();
     if (stayed !== undefined)
       throw new InvariantViolation(

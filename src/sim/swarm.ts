@@ -23,6 +23,7 @@ import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { DynamoClient, DynamoNode } from "../core/dynamo-node.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../wire/record.ts";
+import { effectsEndToEnd, eventEndToEnd } from "./checkers/end-to-end.ts";
 import { InvariantViolation } from "./checkers/invariant.ts";
 import { checkLimits } from "./checkers/limits-checker.ts";
 import { Sometimes } from "./checkers/sometimes.ts";
@@ -460,7 +461,7 @@ export class SeedRun {
     this.#checkers.onStep(node, event, effects);
     this.#loadOperator?.onStep(node, effects);
     this.#versions.onStep(node, effects);
-    this.#tables?.onStep(node, event, effects);
+    this.#tables?.onStep(node, eventEndToEnd(node, event), effectsEndToEnd(effects));
   }
 
   /** Starts the faults that wait for this note, and counts rare events that only the whole simulation shows. */
@@ -533,6 +534,7 @@ export class SeedRun {
       `${this.simulator.nodes.length} nodes n=${n} r=${r} w=${w} partitions=${partitions}`,
       ...(placement === 3 ? [] : [` placement=${placement} tokens=${tokensPerNode}`]),
       ...(cluster.founderCapacity === 0 ? [" capacity-0 founder"] : []),
+      ...(cluster.config.linksMax < defaultConfig.linksMax ? [` ${cluster.config.linksMax} links`] : []),
       ...(cluster.usesCodec ? [" bytes"] : []),
       ...(this.#faultInjector.wiped ? [" wiped"] : []),
       ...(lights.opens.length > 0 ? [` ${lights.opens.length} light clients`] : []),

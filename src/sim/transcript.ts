@@ -156,6 +156,11 @@ const messages: Formats<Message, "kind", string | undefined> = {
   "gossip-news": (news) =>
     `${formatNews(news)}${optional("buckets=", news.buckets?.length)} wanted=${news.wanted.length}`,
   "light-hello": nothing,
+  liveness: ({ entries }, names) =>
+    entries.map(({ node, version, epoch }) => `${names.node(node)}${epoch > 0 ? "+" : "-"}${version}`).join(" "),
+  routed: ({ sender, to, relays, message }, names) =>
+    `${[sender.node, ...relays].map(names.node).join(">")} for ${names.node(to)}: ${formatMessage(message, names)}`,
+  unlink: nothing,
   "view-request": ({ digest, known }) => `${digest ?? "none"}${optional("members=", known?.members.length)}`,
   "view-reply": ({ outcome, news }) => outcome + optional("", news && formatNews(news)),
   "replica-put": (message, names) => {
@@ -264,6 +269,12 @@ const notes: Formats<Note, "what"> = {
   "clocks-differ": (note) => `clocks-differ ${note.key} by ${Math.round(note.byMs / 1_000)} s`,
   admission: (note) => `admission ${Math.round(note.share * 1_000) / 10}% ${note.why}`,
   "peer-up": formatPeer,
+  routing: ({ isOn }) => `routing ${isOn ? "on" : "off"}`,
+  "member-live": formatPeer,
+  "member-absent": formatPeer,
+  "no-route": (note, names) => `no-route to ${names.node(note.to)} for a ${note.message}`,
+  unlinked: (note, names) => `${formatPeer(note, names)} ${note.why}`,
+  "too-many-neighbours": ({ count }) => `too-many-neighbours ${count}`,
   "peer-slow": formatPeer,
   "peer-prompt": formatPeer,
   "peer-suspect": formatPeer,

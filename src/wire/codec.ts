@@ -13,13 +13,14 @@
 import { assert, fail } from "../base/assert.ts";
 import { OversizedError, ProtocolVersionError, UnknownMessageError } from "../base/errors.ts";
 import type { Epoch } from "../core/protocol/identifiers.ts";
-import type { Message } from "../core/protocol/message.ts";
-import { formOf, FORMS, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
+import type { Message, RoutableMessage } from "../core/protocol/message.ts";
+import { formOf, FORMS, isRoutable, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
 import { channelMessage } from "./channel-messages.ts";
 import type { Field } from "./fields.ts";
 import * as follow from "./follow-messages.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import * as membership from "./membership-messages.ts";
+import * as overlay from "./overlay-messages.ts";
 import {
   finishDecoding,
   lendEncoding,
@@ -64,6 +65,10 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "light-hello": { id: 40, body: membership.lightHello },
   "view-request": { id: 41, body: membership.viewRequest },
   "view-reply": { id: 42, body: membership.viewReply },
+
+  liveness: { id: 90, body: overlay.liveness },
+  routed: { id: 91, body: overlay.routed(innerMessage()) },
+  unlink: { id: 92, body: overlay.unlink },
 
   "replica-put": { id: 8, body: requests.replicaPut },
   "replica-put-reply": { id: 9, body: requests.replicaPutReply },
@@ -171,6 +176,26 @@ export function decodeMessage(bytes: Uint8Array): { epoch: Epoch; message: Messa
   const message = entry.body.read(decoder, version, undefined);
   finishDecoding(decoder);
   return { epoch, message };
+}
+
+/** The message inside a routed one: `kind body`. It has the form of the routed message's version. */
+function innerMessage(): Field<RoutableMessage> {
+  return {
+    write(encoder, message, version) {
+      const { id, body }: Entry<Message> = MESSAGES[message.kind];
+      writeByte(encoder, id);
+      body.write(encoder, message, formOf(message.kind, version)!, undefined);
+    },
+    read(decoder, version) {
+      const id = readByte(decoder, "the kind of the routed message");
+      const entry = DECODED[id];
+      if (entry === undefined) throw new UnknownMessageError(id);
+      const { kind, body } = entry;
+      const form = formOf(kind, version);
+      if (form === undefined || !isRoutable({ kind })) throw malformed(`a ${kind} cannot be routed`);
+      return body.read(decoder, form, undefined) as RoutableMessage;
+    },
+  };
 }
 
 function protocolVersionError(theirs: number): ProtocolVersionError {

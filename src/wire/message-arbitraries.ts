@@ -1,6 +1,7 @@
 /** Random messages, records and views for the tests: everything that their types and comments allow, mostly small. */
 
 import fc from "fast-check";
+import { isRoutable } from "../core/protocol/protocol-versions.ts";
 import { utf8Length } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
 import { BUCKETS_MAX, type HistogramData } from "../base/histogram.ts";
@@ -321,6 +322,8 @@ const newsOf = (fixed: ClusterParameters) => ({
 });
 const refused = { outcome: fc.constant("refused" as const), records: fc.constant([]), next: fc.constant(undefined) };
 
+const livenessEntry = record({ node: nodeId, version: uint, epoch: uint });
+
 /** What messages of each kind contain besides it. The compiler reports a missing one. */
 const windowBounds = record({
   id: uint,
@@ -361,6 +364,19 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     }),
   ),
   "light-hello": record({}),
+  liveness: record({ entries: fc.array(livenessEntry, { maxLength: 4 }), digest: maybe(uint32) }),
+  routed: record({
+    to: nodeId,
+    epoch: uint,
+    sender: livenessEntry,
+    relays: fc.array(nodeId, { maxLength: 4 }),
+    lane: fc.constantFrom("foreground", "background"),
+    message: fc
+      .constant(undefined)
+      .chain((): fc.Arbitrary<Message> => message)
+      .filter((inner) => isRoutable(inner)),
+  }),
+  unlink: record({}),
   "view-request": record({ request: uint, digest: maybe(uint32), known: maybe(versions) }),
   "view-reply": fc.oneof(
     record({

@@ -15,7 +15,7 @@ import { encodeMessage } from "../../../src/wire/codec.ts";
 import { Items, keyOf, range } from "../items.ts";
 import type { Job } from "../rounds.ts";
 
-/** The same for all sizes, and enough for each node to have some. */
+/** The same for all sizes. In a larger ring, the other nodes have no token. */
 const PARTITIONS = 512;
 /** After its start, a node checks that it has no records of the partitions of others. */
 const START_MS = 24_000;
@@ -61,7 +61,8 @@ function meteredSimulator(cost: Cost): Simulator {
   });
 }
 
-export async function simulate(nodes: number, progress: Job["progress"]): Promise<SimulatedRow> {
+/** By default every node has a link to every other, as in the paper. */
+export async function simulate(nodes: number, progress: Job["progress"], linksMax = 2 * nodes + 2): Promise<SimulatedRow> {
   const cost = { micros: 0, messages: 0, bytes: 0 };
   const simulator = meteredSimulator(cost);
   const spent = (among: number): Cost => {
@@ -79,11 +80,10 @@ export async function simulate(nodes: number, progress: Job["progress"]): Promis
       .map(() => random.uint32().toString(16).padStart(8, "0"))
       .join("");
   const ids = range(0, nodes).map(() => hex() as NodeId);
-  // Every node has a link to every other, as in the paper. A tab has 64 at most.
   const hostOf = (id: NodeId) => ({
     id,
     name: id,
-    config: { ...defaultConfig, zone: id, linksMax: nodes },
+    config: { ...defaultConfig, zone: id, linksMax },
     seeds: ids.slice(0, 1),
   });
 

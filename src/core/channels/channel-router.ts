@@ -74,8 +74,8 @@ export class ChannelRouter {
     const before = new Set([author, env.self, ...message.covered]);
     const next = this.#peers
       .peers()
-      .map(({ node }) => node)
-      .filter((node) => !before.has(node) && env.reachable(node) && env.reads(node, message.kind));
+      .flatMap(({ node, reachability }) => (reachability === "up" ? [node] : []))
+      .filter((node) => !before.has(node) && env.reads(node, message.kind));
     const covered = [...before, ...next].slice(1, MEMBERS_MAX);
     const needsMembers = to?.some((node) => node !== author && !covered.includes(node)) === true;
     const isFor = (node: NodeId): boolean => to?.includes(node) !== false;

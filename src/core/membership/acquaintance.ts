@@ -19,7 +19,7 @@ import { type Member, type View, hasDeparted, isKeeper } from "./membership.ts";
 /** The zone of a server that keeps no data of buckets. */
 const SEED_ZONE = "seed";
 
-export const isServer = (member: Member): boolean =>
+export const isServer = (member: Pick<Member, "capacity" | "zone">): boolean =>
   isKeeper(member) || (member.capacity === 0 && member.zone === SEED_ZONE);
 
 const STATES = ["newcomer", "acquainted", "knows-tables"] as const;

@@ -110,6 +110,8 @@ export class Gossip {
       if (old === member) continue;
       if (!isUpdate(old, member)) due.rounds = true;
       else if (member.node === self) due.entry = true;
+      // In a ring that routes, the member has told only its neighbours.
+      else if (this.#env.isRouting === true) due.rounds = true;
       else due.rounds ||= !this.#env.reachable(member.node) || !this.#env.reads(member.node, "gossip-entry");
     }
     if ((due.entry || due.rounds) && !timers.has("gossip-soon")) timers.set("gossip-soon", now + EAGER_MS);

@@ -123,7 +123,7 @@ export function stays(member: Member): boolean {
 }
 
 /** True for a server that keeps data. Its zone says so, because older builds pass no new field of an entry on. */
-export function isKeeper({ capacity, zone }: Member): boolean {
+export function isKeeper({ capacity, zone }: Pick<Member, "capacity" | "zone">): boolean {
   return capacity > 0 && zone.startsWith("keeper:");
 }
 

@@ -3,6 +3,7 @@
  * light clients send alike.
  */
 
+import type { Overlay } from "../overlay/overlay.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, NodeId } from "../protocol/identifiers.ts";
@@ -18,13 +19,17 @@ export interface PeerSenderEvents {
 }
 
 type Detector = Pick<FailureDetector, "epochOf" | "readsOf" | "reachable">;
+type Routes = Pick<Overlay, "routes" | "epochOf" | "send">;
 
 export class PeerSender {
   readonly #env: Environment;
   readonly #detector: Detector;
   readonly #events: PeerSenderEvents;
+  readonly #routes: Routes | undefined;
 
-  constructor(env: Environment, detector: Detector, events: PeerSenderEvents) {
+  /** A light client has no `routes`. */
+  constructor(env: Environment, detector: Detector, events: PeerSenderEvents, routes?: Routes) {
+    this.#routes = routes;
     this.#env = env;
     this.#detector = detector;
     this.#events = events;
@@ -32,8 +37,10 @@ export class PeerSender {
 
   /** As `Environment.send` describes it. */
   send(to: NodeId, message: Message, lane: Lane, asked?: Epoch): boolean {
-    const epoch = this.#detector.epochOf(to);
-    if (epoch === undefined || !this.#detector.reachable(to) || (asked !== undefined && asked !== epoch)) return false;
+    const routes = this.#routes?.routes(to) === true ? this.#routes : undefined;
+    const epoch = routes?.epochOf(to) ?? this.#detector.epochOf(to);
+    if (epoch === undefined || (routes === undefined && !this.#detector.reachable(to))) return false;
+    if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;
     const version = this.versionWith(to);
     if (!reads(version, message.kind)) {
       this.#env.note({ what: "not-read", by: to, message: message.kind });
@@ -41,7 +48,8 @@ export class PeerSender {
     }
     if (!this.#events.mayReceive(to, message)) return false;
     const effect = { kind: "send", to, epoch, lane, message } as const;
-    this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
+    if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
+    else if (!routes.send(to, message, lane)) return false;
     this.#events.sent(to, message);
     return true;
   }
@@ -54,9 +62,14 @@ export class PeerSender {
     if (ofOneStart(this.epochOf(to), asked)) this.send(to, message, lane);
   }
 
-  /** 0 without a link. */
+  /** 0 without a link or a route. */
   epochOf(peer: NodeId): Epoch {
-    return this.#detector.epochOf(peer) ?? 0;
+    return this.#routes?.routes(peer) === true ? this.#routes.epochOf(peer) : (this.#detector.epochOf(peer) ?? 0);
+  }
+
+  /** Whether the peer asked through other members, and has got a link since without a restart. */
+  #wasRouted(peer: NodeId, asked: Epoch, epoch: Epoch): boolean {
+    return asked === this.#routes?.epochOf(peer) && ofOneStart(asked, epoch);
   }
 
   /** The protocol version in which this node talks to the peer. */

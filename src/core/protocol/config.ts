@@ -201,7 +201,7 @@ export interface Config {
   readonly historyBytesMax: number;
   /** How often a page of the history is checked for expired records. */
   readonly historyWalkMs: Millis;
-  /** The most links that the node keeps up. */
+  /** The most links that the node keeps up. All members must have the same; see `overlay/overlay.ts`. */
   readonly linksMax: number;
   /** The most requests that this node coordinates or forwards at a time. Beyond it, callers get OverloadedError. */
   readonly requestsMax: number;
@@ -282,6 +282,9 @@ export function profileOf({ label, dormantAfterMs }: Config): { profile?: Profil
   };
   return Object.keys(profile).length === 0 ? {} : { profile };
 }
+
+/** Links of a light client. Members forward its requests for keys that they do not own. */
+export const LIGHT_LINKS_MAX = 16;
 
 /** A reload, or a laptop that is carried to the next room, must not remove a member. */
 export const REMOVE_AFTER_MS_MIN: Millis = 5_000;

@@ -85,8 +85,11 @@ export type Effect =
       /** The newest protocol version that the peer reads, if older than this build's. */
       readonly protocol?: number;
     }
-  /** Asks for a link to this member. Answered by `peer-connected`, or not at all. Idempotent. */
-  | { readonly kind: "connect"; readonly peer: NodeId }
+  /**
+   * Asks for a link to this member. Answered by `peer-connected`, or not at all. Idempotent. With `ifPresent` the link
+   * is wanted only now: the host need not search for the peer, or dial it when it appears.
+   */
+  | { readonly kind: "connect"; readonly peer: NodeId; readonly ifPresent?: true }
   /** Closes the link to this peer, which is dead or useless. */
   | { readonly kind: "disconnect"; readonly peer: NodeId }
   | { readonly kind: "load"; readonly ticket: Ticket; readonly reads: readonly RecordRead[] }
@@ -184,6 +187,15 @@ export type Note =
   /** The share of its full speed that background work gets while clients are served, 0 to 1, and why it changed. */
   | { readonly what: "admission"; readonly share: number; readonly why: AdmissionReason }
   | { readonly what: "peer-up"; readonly peer: NodeId }
+  /** The ring has become too large for links between all members, or small enough again; see `overlay/overlay.ts`. */
+  | { readonly what: "routing"; readonly isOn: boolean }
+  /** Only while routing: the gossip says that a member is running, or no longer. Its link may say otherwise. */
+  | { readonly what: "member-live"; readonly peer: NodeId }
+  | { readonly what: "member-absent"; readonly peer: NodeId }
+  | { readonly what: "no-route"; readonly to: NodeId; readonly message: Message["kind"] }
+  | { readonly what: "unlinked"; readonly peer: NodeId; readonly why: "idle" | "full" }
+  /** This node cannot keep links to all members that share its partitions. Noted once after each start. */
+  | { readonly what: "too-many-neighbours"; readonly count: number }
   | { readonly what: "peer-suspect"; readonly peer: NodeId }
   /** This node gossips how busy it is, and which peers answer late; see `load.ts`. */
   | { readonly what: "load"; readonly level: number; readonly slow: readonly NodeId[] }
@@ -225,7 +237,15 @@ export type Note =
   | {
       readonly what: "reap-blocked";
       readonly by: NodeId;
-      readonly why: "unreachable" | "dormant" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
+      readonly why:
+        | "unreachable"
+        | "dormant"
+        | "silent"
+        | "not-quiet"
+        | "not-reaping"
+        | "older"
+        | "too-large"
+        | "unknown";
     }
   | { readonly what: "table"; readonly change: GroupChange; readonly era: string; readonly term: number }
   | { readonly what: "storage-failed"; readonly reason: string }

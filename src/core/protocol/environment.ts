@@ -92,13 +92,15 @@ export interface Environment {
   readonly now: Millis;
   /** Undefined until the node has met the cluster. */
   readonly ring: Ring | undefined;
-  /** Whether this node believes that it can reach the peer now. Always true for itself. */
+  /** Whether this node believes that it can reach the peer now, by a link or through others. True for itself. */
   reachable(node: NodeId): boolean;
   /**
    * Whether this node is one of those that judge the member, so that not reaching it means that it is absent. Always
    * true in a ring in which all members are linked to each other.
    */
   watches(node: NodeId): boolean;
+  /** The ring is too large for links between all members, so messages may pass through others (`overlay.ts`). */
+  readonly isRouting?: boolean;
   /** Whether a peer answers pings but not requests. It is still asked, but nothing waits for it (`slow-peers.ts`). */
   slow(node: NodeId): boolean;
   /** After this time a replica's reply is overdue: `slowReplyMs`, or longer while most peers are late. */
@@ -124,7 +126,7 @@ export interface Environment {
   /** The epoch that messages to the peer must carry now; 0 without a link. */
   epochOf(peer: NodeId): Epoch;
   /**
-   * Sends to a peer that is linked and has greeted; otherwise drops the message and returns false. For an
+   * Sends to a peer that is reachable; otherwise drops the message and returns false. For an
    * answer, `asked` is the peer's epoch when it asked: a peer with another epoch may have restarted and reuse
    * request ids, so it gets no answer.
    */

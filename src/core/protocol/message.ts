@@ -606,7 +606,47 @@ export type Message =
   | ChannelMessage
   | TableMessage
   | StatisticsRequest
-  | StatisticsReply;
+  | StatisticsReply
+  | LivenessNews
+  | Routed
+  | Unlink;
+
+export type RoutableMessage = Exclude<Message, Ping | Pong | LightHello | LivenessNews | Routed | Unlink>;
+
+/** Whether a member is running; see `overlay/liveness.ts`. */
+export interface LivenessEntry {
+  readonly node: NodeId;
+  /** The member raises it to refute a report of its absence. */
+  readonly version: number;
+  /** Names the member's present start; 0 if it is reported as absent. */
+  readonly epoch: Epoch;
+}
+
+/** Between members: changed entries, or all of them. To a light client: the members that the sender does not reach. */
+export interface LivenessNews {
+  readonly kind: "liveness";
+  readonly entries: readonly LivenessEntry[];
+  /** Of all the sender's entries. A receiver with another digest replies with all of its own. */
+  readonly digest: number | undefined;
+}
+
+/** A message on its way between two members that have no link; see `overlay/router.ts`. */
+export interface Routed {
+  readonly kind: "routed";
+  readonly to: NodeId;
+  /** Of the receiver's start, as the sender knows it. */
+  readonly epoch: Epoch;
+  readonly sender: LivenessEntry;
+  /** The members that have passed it on so far. */
+  readonly relays: readonly NodeId[];
+  readonly lane: "foreground" | "background";
+  readonly message: RoutableMessage;
+}
+
+/** Asks the peer to close the link. The sender stays reachable through other members. */
+export interface Unlink {
+  readonly kind: "unlink";
+}
 
 /** A client's write. */
 export interface ClientWrite {

@@ -16,12 +16,13 @@
  *       A member sends a change of its own entry to its peers in one message.
  *       Followers ask for windows of keys, renew their leases together, and get each value from one holder.
  *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`).
- *       Dormant members (`membership/dormant-entries.ts`), and the label and waiting time in a member's entry
+ *       Dormant members (`membership/dormant-entries.ts`), and the label and waiting time in a member's entry.
+ *       Large rings route messages, and gossip which members are running (`overlay/overlay.ts`)
  */
 
 import type { NodeId } from "./identifiers.ts";
 import { type View, isGone, memberOf } from "../membership/membership.ts";
-import type { Message } from "./message.ts";
+import type { Message, RoutableMessage } from "./message.ts";
 
 /** The newest version that this build reads and writes. */
 export const PROTOCOL_VERSION = 4;
@@ -93,6 +94,9 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "light-hello": [2],
   "view-request": [2],
   "view-reply": [2, 4],
+  liveness: [4],
+  routed: [4],
+  unlink: [4],
 };
 
 /**
@@ -118,6 +122,13 @@ export function reads(version: number, kind: Message["kind"]): boolean {
 export function versionBetween(own: number, greeted: number | undefined, view: View | undefined, peer: NodeId): number {
   const gossiped = greeted !== undefined || view === undefined ? undefined : memberOf(view, peer)?.protocolMax;
   return Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped ?? PROTOCOL_VERSION);
+}
+
+/** These concern one link, so they are never routed. */
+const LINK_KINDS: readonly Message["kind"][] = ["ping", "pong", "light-hello", "liveness", "unlink", "routed"];
+
+export function isRoutable(message: Pick<Message, "kind">): message is RoutableMessage {
+  return !LINK_KINDS.includes(message.kind);
 }
 
 /** The `protocol` field of a `send` effect: present only if it is older than this build's version. */

@@ -41,6 +41,7 @@ export type NodeTimer =
   | "hand-over"
   | "hint-scan"
   | "history"
+  | "liveness"
   | "merge"
   | "opening"
   | "persist"

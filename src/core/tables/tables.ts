@@ -91,6 +91,7 @@ export class Tables {
     if (this.group === undefined) return;
     if (note.what === "peer-up" || note.what === "peer-suspect" || note.what === "peer-down")
       this.#changes.add(note.peer);
+    else if (note.what === "member-live" || note.what === "member-absent") this.#changes.add(note.peer);
     else if (note.what === "view") this.#changes.add(undefined);
   }
 

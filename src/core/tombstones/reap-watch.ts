@@ -101,11 +101,11 @@ export class ReapWatch {
         this.#tell(watch);
         return;
       }
-    const { ring, config, now } = this.#env;
+    const { ring, config, now, isRouting } = this.#env;
     // The member that asks must know all members that this node knows. This node may have given a record of the
     // key to any of them.
     const isAllOfThem = ring !== undefined && membersDigest(ring.view) === members;
-    if (config.reapAfterMs === Number.POSITIVE_INFINITY || !isAllOfThem || !this.#hasRoom()) {
+    if (config.reapAfterMs === Number.POSITIVE_INFINITY || !isAllOfThem || isRouting || !this.#hasRoom()) {
       const watch = config.reapAfterMs === Number.POSITIVE_INFINITY ? NOT_REAPING : "";
       this.#node.answer(from, { kind: "reap-watch-reply", request, watch, quiet: [] }, this.#env.epochOf(from));
       return;
@@ -140,7 +140,7 @@ export class ReapWatch {
 
   onProofRequest(from: NodeId, { request, watch: name }: ReapProofRequest): void {
     const watch = this.#watches.get(name);
-    if (watch?.asker !== from) {
+    if (watch?.asker !== from || this.#env.isRouting === true) {
       this.#node.answer(from, { kind: "reap-proof-reply", request, quiet: [] }, this.#env.epochOf(from));
       return;
     }

@@ -8,7 +8,7 @@
  *   dropped   nothing has: every member that has the record drops it
  *
  * Limits: CANDIDATES_MAX records are remembered. There is one round at a time, of up to REAPED_RECORDS_MAX
- * records. All members must be linked, so clusters of more than `linksMax` reap nothing.
+ * records. The proof needs a link between every two members, so a ring that routes messages reaps nothing.
  */
 
 import { keyOfRecord } from "../ring/address.ts";
@@ -51,9 +51,18 @@ const AGAIN_MS_MAX = 30_000;
  *   not-reaping  it was started without `reapAfterMs`
  *   older        its build does not know reaping, or not all members may use that protocol version
  *                (`protocol-versions.ts`)
+ *   too-large    it routes messages, and the proof cannot rule out that one is still on its way (`overlay.ts`)
  *   unknown      it wrote a deleted value, and is not a known member
  */
-export type ReapObstacle = "unreachable" | "dormant" | "silent" | "not-quiet" | "not-reaping" | "older" | "unknown";
+export type ReapObstacle =
+  | "unreachable"
+  | "dormant"
+  | "silent"
+  | "not-quiet"
+  | "not-reaping"
+  | "older"
+  | "too-large"
+  | "unknown";
 
 export interface ReapingActions {
   /** Sends a message to a member, which may be this node itself. */
@@ -290,6 +299,7 @@ export class Reaping {
       tries: 0,
     };
     this.#round = round;
+    if (this.#env.isRouting === true) return this.#stop(this.#env.self, "too-large");
     const dormant = new Set(remaining.filter(isDormant).map((member) => member.node));
     for (const node of members)
       if (dormant.has(node)) this.#stop(node, "dormant");

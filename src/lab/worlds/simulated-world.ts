@@ -19,7 +19,7 @@ import { Prng } from "../../base/prng.ts";
 import { positionOf, recordAddress } from "../../core/ring/address.ts";
 import { type Config, defaultConfig } from "../../core/protocol/config.ts";
 import type { Clock } from "../../core/replica/dvvset.ts";
-import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import { type Key, MEMBERS_MAX, type Millis, type NodeId, type OperationId } from "../../core/protocol/identifiers.ts";
 import { LightClient } from "../../core/light-client.ts";
 import type { View } from "../../core/membership/membership.ts";
 import { MemberNode, type NodeOptions } from "../../core/node.ts";
@@ -89,6 +89,8 @@ export class SimulatedWorld extends WatchedWorld {
     this.#network = { ...calmNetwork, latencyMs, jitterMs };
     this.#config = {
       ...defaultConfig,
+      // The lab shows the paper, in which every node has a link to every other.
+      linksMax: 2 * MEMBERS_MAX,
       removeAfterMs: options.removeAfterMs ?? Infinity,
       reapAfterMs: options.reapAfterMs ?? Infinity,
     };

@@ -45,6 +45,9 @@ export type Invariant =
   | "strict-quorum"
   // Requests go to nodes that hold the key, and light clients never act as members (routing-checker.ts).
   | "routing"
+  // In a ring beyond the link limit, routes have no loops, newcomers find a place, and absent members are known
+  // (link-checker.ts).
+  | "links"
   // No node is sent a message that its build cannot read (mixed-versions.ts).
   | "protocol"
   // Every partition has a holder, and no failure moves data (placement-checker.ts). A node that claims to hold a

@@ -19,6 +19,8 @@ interface Row {
   awakeSince: Millis;
   /** When it last reached each peer; Infinity while it does. */
   readonly reachedAt: Map<NodeId, Millis>;
+  /** The same for routes through other members. */
+  readonly routedAt: Map<NodeId, Millis>;
 }
 
 export class RemovalChecker {
@@ -31,7 +33,7 @@ export class RemovalChecker {
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     const { at } = event;
-    if (event.kind === "started") this.#rows.set(node, { awakeSince: at, reachedAt: new Map() });
+    if (event.kind === "started") this.#rows.set(node, { awakeSince: at, reachedAt: new Map(), routedAt: new Map() });
     const row = this.#rows.get(node);
     if (row === undefined) return;
     for (const effect of effects) {
@@ -41,11 +43,14 @@ export class RemovalChecker {
       else if (note.what === "peer-up") row.reachedAt.set(note.peer, Infinity);
       else if (note.what === "peer-suspect") row.reachedAt.set(note.peer, at);
       else if (note.what === "peer-down" && row.reachedAt.get(note.peer) === Infinity) row.reachedAt.set(note.peer, at);
+      else if (note.what === "member-live") row.routedAt.set(note.peer, Infinity);
+      else if (note.what === "member-absent") row.routedAt.set(note.peer, at);
       else if (note.what === "grace-over") this.#judge(node, note.node, row, at);
     }
   }
 
-  #judge(by: NodeId, node: NodeId, { awakeSince, reachedAt }: Row, at: Millis): void {
+  #judge(by: NodeId, node: NodeId, { awakeSince, reachedAt, routedAt }: Row, at: Millis): void {
+    const lastOf = (peer: NodeId) => Math.max(reachedAt.get(peer) ?? -Infinity, routedAt.get(peer) ?? -Infinity);
     const simulator = this.#simulator;
     const { removeAfterMs } = simulator.configOf(by);
     const name = `${simulator.nameOf(by)} removes ${simulator.nameOf(node)}`;
@@ -53,10 +58,10 @@ export class RemovalChecker {
       if (!holds) throw new InvariantViolation("departure", `${name} ${why}`);
     };
     demand(at - awakeSince >= removeAfterMs, `though it was awake for ${at - awakeSince} ms`);
-    const silentMs = at - (reachedAt.get(node) ?? -Infinity);
+    const silentMs = at - lastOf(node);
     demand(silentMs >= removeAfterMs, `after ${silentMs} ms of silence`);
     const staying = (simulator.viewOf(by)?.members ?? []).filter(stays);
-    const up = staying.filter((member) => member.node === by || reachedAt.get(member.node) === Infinity).length;
+    const up = staying.filter((member) => member.node === by || lastOf(member.node) === Infinity).length;
     // The removed member counts as staying, unless it was already leaving.
     const known = simulator.diskOf(by).meta?.view;
     const before = known === undefined ? undefined : memberOf(known, node);

@@ -53,6 +53,7 @@ const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "pong",
   "probe-reply",
   "view-reply",
+  "liveness",
   "coordinate-reply",
   "statistics-reply",
   "follow-page",
@@ -68,6 +69,7 @@ const STRANGER_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "gossip-digest",
   "gossip-versions",
   "gossip-news",
+  "unlink",
 ]);
 
 const DISK: ReadonlySet<Effect["kind"]> = new Set(["load", "store", "scan", "list-keys", "load-leaves"]);
@@ -222,6 +224,8 @@ export class RoutingChecker {
     const counts = listOf(view, key)?.counted.includes(prefer) === true;
     const refused = effects.some((effect) => effect.kind === "answer" && effect.what.kind === "reply");
     if (!counts || refused || (prefer !== node && !reaches(view, prefer))) return;
+    // A light client reports members as up that it reaches only through others.
+    if (this.#simulator.isLight(node) && view?.peers.some((peer) => peer.node === prefer && !peer.linked)) return;
     // A node that is about to drop the key is a quorum member but does not coordinate.
     if (prefer === node) return;
     const asked = effects.some(

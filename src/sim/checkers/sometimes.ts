@@ -27,6 +27,8 @@ const POINTS = {
   hedged: "get hedged",
   "owners-unreachable": "owners out of reach",
   "stand-in": "stand-in coordinated",
+  "member-absent": "member absent beyond the link limit",
+  unlinked: "spare link closed",
   "peer-slow": "peer slow",
   "peer-prompt": "peer prompt again",
   "peer-suspect": "peer suspected",

@@ -544,8 +544,7 @@ export const mutants = mutantsIn<Mutant>({
       also: [
         {
           file: "core/membership/peer-sender.ts",
-          find: " || (asked !== undefined && asked !== epoch)) return false;",
-          replace: ") return false;",
+          find: "if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;",
         },
       ],
     },
@@ -796,8 +795,7 @@ export const mutants = mutantsIn<Mutant>({
         },
         {
           file: "core/membership/peer-sender.ts",
-          find: " || (asked !== undefined && asked !== epoch)) return false;",
-          replace: ") return false;",
+          find: "if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;",
         },
       ],
     },

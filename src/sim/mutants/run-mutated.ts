@@ -13,6 +13,7 @@ import { fileURLToPath } from "node:url";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
+import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
 import { tableMutants } from "./table-mutants.ts";
@@ -24,7 +25,14 @@ const FOLDERS = ["base", "core", "wire", "sim"];
 /** Inside the project, so that packages are found; ignored by git and the tools. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
-export const mutants = [...bucketMutants, ...dormancyMutants, ...tableMutants, ...itemMutants, ...historyMutants];
+export const mutants = [
+  ...bucketMutants,
+  ...dormancyMutants,
+  ...tableMutants,
+  ...itemMutants,
+  ...historyMutants,
+  ...linkMutants,
+];
 
 /** @throws Error if there is no mutant with this name. */
 export function mutantNamed(name: string): Mutant {

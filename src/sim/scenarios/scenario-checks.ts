@@ -119,6 +119,16 @@ export class ScenarioChecks {
               .join(" ") || "nobody";
       case "phase":
         return this.#world.inspect(node)?.phase ?? "down";
+      case "links":
+        return this.#world.network.linksOf(node);
+      case "link":
+        return this.#world.network.isLinked(node, this.#cluster.node(word)) ? "yes" : "no";
+      case "down": {
+        const up = this.#world.inspect(node)?.peers.filter(({ reachability }) => reachability === "up") ?? [];
+        const isDown = (id: NodeId): boolean => id !== node && !up.some((peer) => peer.node === id);
+        const down = view?.members.filter((member) => !isGone(member) && isDown(member.node)) ?? [];
+        return down.map((member) => this.#world.nameOf(member.node)).join(" ") || "nobody";
+      }
       case "waits": {
         const waitsFor = this.#world.inspect(node)?.waitsFor ?? [];
         return waitsFor.map((one) => this.#world.nameOf(one.node)).join(" ") || "nobody";

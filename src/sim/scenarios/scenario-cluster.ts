@@ -21,8 +21,10 @@ import { AnswerChecker } from "../checkers/answer-checker.ts";
 import { ConvergenceChecker } from "../checkers/convergence-checker.ts";
 import { DormancyChecker } from "../checkers/dormancy-checker.ts";
 import { DurabilityChecker } from "../checkers/durability-checker.ts";
+import { effectsEndToEnd, eventEndToEnd } from "../checkers/end-to-end.ts";
 import { HedgingChecker } from "../checkers/hedging-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
+import { LinkChecker } from "../checkers/link-checker.ts";
 import { RecordChecker } from "../checkers/record-checker.ts";
 import { ShortcutChecker } from "../checkers/shortcut-checker.ts";
 import { History } from "../clients/client-history.ts";
@@ -54,6 +56,7 @@ export class ScenarioCluster {
   readonly notes = new Map<Note["what"], number>();
   readonly #shortcuts: ShortcutChecker;
   readonly #dormancy: DormancyChecker;
+  readonly #links: LinkChecker;
   #answers: AnswerChecker;
   readonly #tables: GroupChecker;
   readonly #hedging = new HedgingChecker();
@@ -79,6 +82,7 @@ export class ScenarioCluster {
     this.#parameters = parameters;
     this.#config = {
       ...defaultConfig,
+      linksMax: numbers.get("links") ?? defaultConfig.linksMax,
       hintsMax: numbers.get("hints") ?? defaultConfig.hintsMax,
       removeAfterMs: numbers.get("grace") ?? defaultConfig.removeAfterMs,
       dormantAfterMs: numbers.get("dormancy") === 0 ? "auto" : numbers.get("dormancy"),
@@ -113,6 +117,7 @@ export class ScenarioCluster {
     this.records = new RecordChecker(simulator, this.history);
     this.durability = new DurabilityChecker(simulator, this.history);
     this.convergence = new ConvergenceChecker(simulator, this.history);
+    this.#links = new LinkChecker(simulator);
     this.#shortcuts = new ShortcutChecker(simulator);
     this.#dormancy = new DormancyChecker(simulator, () => undefined);
     this.#answers = new AnswerChecker(simulator, { startsAreKept: true });
@@ -222,6 +227,7 @@ export class ScenarioCluster {
     let missing: string | undefined;
     while (world.now < until) {
       world.runUntil(world.now + 500);
+      this.#links.check();
       const rest = this.convergence.rest();
       missing = rest.missing;
       if (rest.sinceMs < REST_MS) continue;
@@ -247,8 +253,11 @@ export class ScenarioCluster {
     });
   }
 
-  #onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
-    this.#answers.onStep(node, event, effects);
+  #onStep(node: NodeId, received: NodeEvent, made: readonly Effect[]): void {
+    this.#links.onStep(node, received, made);
+    const event = eventEndToEnd(node, received);
+    const effects = effectsEndToEnd(made);
+    this.#answers.onStep(node, received, effects);
     this.records.onStep(node, effects);
     this.durability.onStep(node, event, effects);
     this.#shortcuts.onStep(node, event, effects);

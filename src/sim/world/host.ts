@@ -202,7 +202,10 @@ export class Host {
   #dialSeeds(node: SimulatedNode): void {
     const { seeds } = this.#options;
     if (this.#node !== node || seeds.length === 0) return;
-    for (const seed of seeds) this.#world.network.connect(this.id, seed);
+    const { network } = this.#world;
+    // A seed that is a tab has a link limit. A real transport greets such a tab only while it has no link at all.
+    if (node.isRouting !== true || network.linksOf(this.id) === 0)
+      for (const seed of seeds) network.connect(this.id, seed);
     this.#world.queue.after(SEED_REDIAL_MS, () => this.#dialSeeds(node));
   }
 

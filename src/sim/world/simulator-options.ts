@@ -23,6 +23,7 @@ export interface SimulatedNode {
   inspect(): NodeView;
   /** The node's view of the cluster. Cheap, unlike `inspect`. */
   readonly view?: View | undefined;
+  readonly isRouting?: boolean;
   /** The node's own counters. */
   readonly statistics?: StatisticsSnapshot;
   /** Writes that it has acknowledged from memory and that are not on its disk yet. */

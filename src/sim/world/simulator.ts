@@ -9,7 +9,8 @@ import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import type { BucketProperties } from "../../core/membership/buckets.ts";
 import type { AnswerOf, BucketRefusal } from "../../core/protocol/answer.ts";
-import type { Config } from "../../core/protocol/config.ts";
+import { isServer } from "../../core/membership/acquaintance.ts";
+import { type Config, defaultConfig } from "../../core/protocol/config.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { Followed, WantedKeys } from "../../core/follow/followed.ts";
 import type { Gathered, Gathering } from "../../core/backup/partition-read.ts";
@@ -58,6 +59,7 @@ export class Simulator extends EventQueue {
       {
         schedule: (delayMs, run) => this.after(delayMs, run),
         isAwake: (node) => this.#hosts.get(node)?.state === "running",
+        accepts: (node, peer, links) => this.#accepts(node, peer, links),
         connected: (node, peer) =>
           this.#host(node).receive({ kind: "peer-connected", peer, ...this.#host(peer).greeting }),
         lost: (node, peer) => this.#host(node).receive({ kind: "peer-lost", peer }),
@@ -162,6 +164,11 @@ export class Simulator extends EventQueue {
 
   viewOf(node: NodeId): View | undefined {
     return this.#hosts.get(node)?.node?.view;
+  }
+
+  /** Whether the node runs, in a ring that is too large for links between all members. */
+  isRouting(node: NodeId): boolean {
+    return this.#hosts.get(node)?.node?.isRouting === true;
   }
 
   /** Undefined unless the node runs. */
@@ -409,6 +416,14 @@ export class Simulator extends EventQueue {
 
   post(node: NodeId, post: ChannelPost): void {
     this.#host(node).receive({ kind: "channel-post", post });
+  }
+
+  /** As in `WebRtcTransport`: a server has no limit, and a link to one is always made. */
+  #accepts(node: NodeId, peer: NodeId, links: number): boolean {
+    const config = this.configOf(node);
+    // A light client's `linksMax` is what it wants, not what its transport allows.
+    const limit = this.isLight(node) ? defaultConfig.linksMax : config.linksMax;
+    return links < limit || isServer(config) || isServer(this.configOf(peer));
   }
 
   #tell(what: string): void {

@@ -2,7 +2,8 @@
  * Links between nodes in virtual time, and everything that can go wrong with them.
  *
  * The two ends of a link may disagree about whether it is up. `connect` brings up both ends at once, as a new
- * generation of the link, if both nodes are awake by then and no cut separates them. An end goes down by
+ * generation of the link, if both nodes are awake by then and no cut separates them, and neither is
+ * at its link limit. An end goes down by
  * `disconnect`, or when it notices a crash or a cut: after a drawn delay, or never (then only the node's own
  * pings can notice). A message arrives only if the far end is up and of the generation that it was sent on.
  * Each `connected` is followed by exactly one `lost`, unless the node itself is gone.
@@ -80,6 +81,8 @@ export interface NetworkHost {
   schedule(delayMs: Millis, run: () => void): void;
   /** Whether the node runs and is not frozen; otherwise no link to it can be made. */
   isAwake(node: NodeId): boolean;
+  /** Whether the node's transport makes a link to the peer while it has so many. It refuses without a word. */
+  accepts?(node: NodeId, peer: NodeId, links: number): boolean;
   connected(node: NodeId, peer: NodeId): void;
   lost(node: NodeId, peer: NodeId): void;
   received(node: NodeId, from: NodeId, epoch: Epoch, message: Message): void;
@@ -218,6 +221,10 @@ export class VirtualNetwork {
     return this.#ends.get(node)?.has(peer) ?? false;
   }
 
+  linksOf(node: NodeId): number {
+    return this.#ends.get(node)?.size ?? 0;
+  }
+
   /** Whether a cut keeps what `from` sends from reaching `to`. */
   isCut(from: NodeId, to: NodeId): boolean {
     return this.#cuts.get(from)?.has(to) ?? false;
@@ -237,6 +244,7 @@ export class VirtualNetwork {
         this.#generationOf(node, peer) === this.#generationOf(peer, node)
       )
         return;
+      if (this.#refuses(node, peer) || this.#refuses(peer, node)) return;
       const generation = ++this.#generation;
       for (const [near, far] of [
         [node, peer],
@@ -556,6 +564,10 @@ export class VirtualNetwork {
     const { bytes, epoch, message } = parcel;
     const parsed = bytes === undefined ? undefined : this.#codec?.decode(bytes, to);
     this.#host.received(to, from, parsed?.epoch ?? epoch, parsed?.message ?? message);
+  }
+
+  #refuses(node: NodeId, peer: NodeId): boolean {
+    return !this.isLinked(node, peer) && this.#host.accepts?.(node, peer, this.linksOf(node)) === false;
   }
 
   #noticeLater(near: NodeId, far: NodeId): void {

@@ -1,0 +1,157 @@
+/**
+ * Links beyond those to a node's neighbours: to members that it often routes messages to, and those that newcomers and
+ * other members have made. States of such a link:
+ *
+ *   open     it is closed when it has been idle for IDLE_MS, or earlier if the node needs its place
+ *   closing  the peer is asked to close it (`unlink`), so that neither end takes the other for absent
+ *
+ * The transport refuses links beyond its limit without a word, so a node closes links before it gets there.
+ *
+ * Limits: a node dials while it has fewer than ON_DEMAND_MAX spare links.
+ */
+
+import type { FailureDetector } from "../membership/failure-detector.ts";
+import type { Environment } from "../protocol/environment.ts";
+import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { Message } from "../protocol/message.ts";
+import { linkBudget } from "./neighbours.ts";
+
+const ON_DEMAND_MAX = 16;
+/** A link costs far more than a routed message, so it is made only after this many within DEMAND_MS. */
+const DEMAND = 16;
+const DEMAND_MS = 5_000;
+const IDLE_MS = 60_000;
+const CLOSING_MS = 1_000;
+/** The time that a newcomer has to learn the view and to link to its own neighbours. */
+const NEWCOMER_MS = 5_000;
+/** The time that a surplus light client has to learn of other members. */
+const LIGHT_MS = 1_000;
+
+/** These go to whoever is linked, so they are no reason to have a link. */
+const HOUSEKEEPING = /^(gossip|load|probe|channel|liveness|routed|unlink)/;
+
+interface Link {
+  readonly upAt: Millis;
+  usedAt: Millis;
+  closingSince: Millis | undefined;
+}
+
+type Detector = Pick<FailureDetector, "isLight" | "turnAway">;
+
+export class SpareLinks {
+  readonly #env: Environment;
+  readonly #detector: Detector;
+  /** All links that are connected, also those to neighbours and light clients. */
+  readonly #links = new Map<NodeId, Link>();
+  /** Routed messages to each member since `#countedSince`. */
+  readonly #demand = new Map<NodeId, number>();
+  #countedSince: Millis = 0;
+  /** Until when each peer that has asked to unlink is not dialled. */
+  readonly #declined = new Map<NodeId, Millis>();
+
+  constructor(env: Environment, detector: Detector) {
+    this.#env = env;
+    this.#detector = detector;
+  }
+
+  get size(): number {
+    return this.#links.size;
+  }
+
+  get memory(): unknown {
+    return [this.#demand, this.#declined, [...this.#links].filter(([, link]) => link.closingSince !== undefined)];
+  }
+
+  isClosing(peer: NodeId): boolean {
+    return this.#links.get(peer)?.closingSince !== undefined;
+  }
+
+  hasDeclined(peer: NodeId): boolean {
+    return this.#declined.has(peer);
+  }
+
+  onConnected(peer: NodeId): void {
+    const { now } = this.#env;
+    this.#links.set(peer, { upAt: now, usedAt: now, closingSince: undefined });
+    this.#declined.delete(peer);
+  }
+
+  onLost(peer: NodeId): void {
+    this.#links.delete(peer);
+  }
+
+  onSent(peer: NodeId, { kind }: Message): void {
+    if (HOUSEKEEPING.test(kind)) return;
+    const link = this.#links.get(peer);
+    if (link !== undefined) link.usedAt = this.#env.now;
+    else this.#demand.set(peer, (this.#demand.get(peer) ?? 0) + 1);
+  }
+
+  onUnlink(peer: NodeId): void {
+    const link = this.#links.get(peer);
+    if (link === undefined) return;
+    link.closingSince = this.#env.now;
+    this.#declined.set(peer, this.#env.now + IDLE_MS);
+    this.#close(peer);
+  }
+
+  /** Closes and dials spare links. `isSpare` is false for neighbours, `isLive` for newcomers. */
+  tend(isSpare: (peer: NodeId) => boolean, isLive: (peer: NodeId) => boolean): void {
+    const { now, config } = this.#env;
+    const open = this.#open();
+    const spare = open.filter(([peer]) => !this.#detector.isLight(peer) && isSpare(peer));
+    let surplus = open.length - linkBudget(config.linksMax);
+    for (const [peer, link] of spare.sort(([, a], [, b]) => a.usedAt - b.usedAt)) {
+      // An older build would dial again at once.
+      const isIdle = now - link.usedAt >= IDLE_MS && this.#env.reads(peer, "unlink");
+      const mustYield = surplus > 0 && (isLive(peer) || now - link.upAt >= NEWCOMER_MS);
+      if (!isIdle && !mustYield) continue;
+      surplus--;
+      this.#env.note({ what: "unlinked", peer, why: isIdle ? "idle" : "full" });
+      const isAsked = this.#env.reads(peer, "unlink") && this.#env.send(peer, { kind: "unlink" }, "foreground");
+      link.closingSince = now;
+      if (!isAsked) this.#close(peer);
+    }
+    this.#dial(Math.min(-surplus, ON_DEMAND_MAX - spare.length));
+  }
+
+  /** Turns the latest light clients away if they leave too few places for members. Also for small rings. */
+  shedLights(): void {
+    const { now, config } = this.#env;
+    const allowed = (config.linksMax + linkBudget(config.linksMax)) >> 1;
+    if (this.#links.size <= allowed) return;
+    const open = this.#open();
+    const lights = open.filter(([peer, { upAt }]) => this.#detector.isLight(peer) && now - upAt >= LIGHT_MS);
+    for (const [peer] of lights.reverse().slice(0, Math.max(0, open.length - allowed))) {
+      this.#env.note({ what: "unlinked", peer, why: "full" });
+      this.#close(peer);
+    }
+  }
+
+  /** Ends what has had its time. */
+  expire(): void {
+    const { now } = this.#env;
+    for (const [peer, { closingSince }] of this.#links)
+      if (closingSince !== undefined && now - closingSince >= CLOSING_MS) this.#close(peer);
+    for (const [peer, until] of this.#declined) if (now >= until) this.#declined.delete(peer);
+  }
+
+  #dial(places: number): void {
+    const { now } = this.#env;
+    if (now - this.#countedSince < DEMAND_MS) return;
+    this.#countedSince = now;
+    const wanted = [...this.#demand].filter(([peer, count]) => count >= DEMAND && !this.hasDeclined(peer));
+    this.#demand.clear();
+    for (const [peer] of wanted.sort(([, a], [, b]) => b - a).slice(0, Math.max(0, places)))
+      this.#env.emit({ kind: "connect", peer, ifPresent: true });
+  }
+
+  #open(): [NodeId, Link][] {
+    return [...this.#links].filter(([, { closingSince }]) => closingSince === undefined);
+  }
+
+  #close(peer: NodeId): void {
+    this.#detector.turnAway(peer);
+    this.#links.delete(peer);
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Checks rings that are too large for links between all members (`core/overlay`):
+ * - A routed message passes no member twice, and only the start that it is addressed to accepts it.
+ * - A member keeps a place free, so that a newcomer gets a link.
+ * - At rest, no member takes a node for up that does not run. The convergence checker demands the converse.
+ * - Nobody begins a round of reaping while routing.
+ */
+
+import { isServer } from "../../core/membership/acquaintance.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
+import type { NodeEvent } from "../../core/protocol/event.ts";
+import type { Epoch, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Simulator } from "../world/simulator.ts";
+import { InvariantViolation } from "./invariant.ts";
+import { noted } from "./noted.ts";
+
+/** Checks in a row. Long enough for newcomers to use up their time, and for dead links to be given up. */
+const FULL_CHECKS_MAX = 30;
+
+export class LinkChecker {
+  readonly #simulator: Simulator;
+  /** The epochs that the earlier starts of each node announced, and that of the present one. */
+  readonly #starts = new Map<NodeId, { readonly earlier: Set<Epoch>; present: Epoch | undefined }>();
+  readonly #fullChecks = new Map<NodeId, number>();
+
+  constructor(simulator: Simulator) {
+    this.#simulator = simulator;
+  }
+
+  /** Takes steps as they are, with their routed messages. */
+  onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
+    const starts = this.#starts.get(node);
+    if (event.kind === "started") {
+      const earlier = starts?.earlier ?? new Set<Epoch>();
+      if (starts?.present !== undefined) earlier.add(starts.present);
+      this.#starts.set(node, { earlier, present: undefined });
+    } else if (event.kind === "message-received" && event.message.kind === "routed") {
+      const { to, epoch, message } = event.message;
+      const isStale = to === node && starts?.earlier.has(epoch) === true && epoch !== starts.present;
+      if (isStale && !noted(effects, "late-dropped") && this.#simulator.inspect(node)?.phase !== "starting")
+        this.#complain(node, `accepted a routed ${message.kind} for its earlier start`);
+    }
+    for (const effect of effects) {
+      if (effect.kind !== "send") continue;
+      const { message } = effect;
+      if (message.kind === "liveness" && starts !== undefined)
+        starts.present ??= message.entries.find((entry) => entry.node === node)?.epoch;
+      else if (message.kind === "routed" && [message.sender.node, ...message.relays].includes(effect.to))
+        this.#complain(node, `sent a routed ${message.message.kind} to a member that it had passed before`);
+      else if (message.kind === "reap-watch-request" && this.#simulator.isRouting(node))
+        this.#complain(node, "began to reap while routed messages may be on their way");
+    }
+  }
+
+  /** Call it about once a second. */
+  check(): void {
+    const simulator = this.#simulator;
+    for (const node of simulator.nodes) {
+      const config = simulator.configOf(node);
+      const isAwake = simulator.stateOf(node) === "running" && !simulator.isThrottled(node);
+      const isFull = isAwake && !isServer(config) && simulator.network.linksOf(node) >= config.linksMax;
+      const checks = isFull && simulator.isRouting(node) ? (this.#fullChecks.get(node) ?? 0) + 1 : 0;
+      this.#fullChecks.set(node, checks);
+      if (checks > FULL_CHECKS_MAX) this.#complain(node, "keeps no place free for a newcomer");
+    }
+  }
+
+  checkAtRest(): void {
+    const simulator = this.#simulator;
+    for (const node of simulator.running.filter((each) => simulator.isRouting(each)))
+      for (const { node: peer, reachability, linked } of simulator.inspect(node)?.peers ?? [])
+        if (reachability === "up" && !linked && !simulator.running.includes(peer))
+          this.#complain(node, `takes ${simulator.nameOf(peer)} for up, which does not run`);
+  }
+
+  #complain(node: NodeId, what: string): never {
+    throw new InvariantViolation("links", `${this.#simulator.nameOf(node)} ${what}`);
+  }
+}
