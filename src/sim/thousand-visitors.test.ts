@@ -36,8 +36,10 @@ test("after 1,000 visitors nothing is lost or resurrected, and the view and the 
   const pass = (ms: number) => simulator.runUntil(simulator.now + ms);
   const until = (what: string, holds: () => boolean) => {
     const deadline = simulator.now + 10_000;
-    while (!holds() && simulator.now < deadline) pass(250);
-    expect(holds(), what).toBe(true);
+    while (!holds()) {
+      expect(simulator.now, what).toBeLessThan(deadline);
+      pass(250);
+    }
   };
   const answer = (ask: (done: (result: ClientResult | undefined) => void) => void): ClientResult => {
     let result: ClientResult | undefined;
