@@ -301,6 +301,11 @@ describe("a change of a member's own entry", () => {
     expect(atRest(2).burst(changed(1))).toEqual([]);
   });
 
+  test("is not sent to a peer that is no member, which may be a light client that has not said so yet", () => {
+    const two = view([member(1, 1), member(2, 1)], 1);
+    expect(kinds(atRest(1, two).burst(changed(1, {}, two)))).toEqual(["gossip-entry", "gossip-digest"]);
+  });
+
   test("is passed on by a node without a link to the member, and so is a restart", () => {
     const apart = atRest(2);
     apart.env.down.add(id(1));

@@ -74,8 +74,9 @@ export class Gossip {
     this.#node = actions;
   }
 
+  /** Peers that had a round because their rings differed, or wait for one. */
   get size(): number {
-    return this.#greetedAt.size + this.#differing.size;
+    return new Set([...this.#greetedAt.keys(), ...this.#differing.keys()]).size;
   }
 
   get memory(): unknown {
@@ -125,16 +126,17 @@ export class Gossip {
     if (entry || rounds) for (const peer of this.#env.random.shuffled(untold).slice(0, EAGER_PEERS)) this.greet(peer);
   }
 
-  /** Returns the peers whose builds do not read the message. */
+  /** Returns the peers that need a round instead: older builds, and strangers, which may be light clients. */
   #sendEntry(peers: readonly NodeId[]): NodeId[] {
     const { view } = this.#env.ring!;
     const members = view.members.filter(({ node }) => node === this.#env.self);
     const entry = { kind: "gossip-entry", parameters: view.parameters, members, known: versionsOf(view) } as const;
-    const older: NodeId[] = [];
+    const untold: NodeId[] = [];
     for (const peer of peers)
-      if (this.#env.reads(peer, "gossip-entry")) this.#env.send(peer, entry, "foreground");
-      else older.push(peer);
-    return older;
+      if (memberOf(view, peer) !== undefined && this.#env.reads(peer, "gossip-entry"))
+        this.#env.send(peer, entry, "foreground");
+      else untold.push(peer);
+    return untold;
   }
 
   /**
