@@ -28,6 +28,7 @@ import {
   type StoreName,
 } from "../driver/ports.ts";
 import { asError } from "../driver/request-errors.ts";
+import { IndexedRecords } from "./indexed-records.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { type IndexedDatabase, KeyIndex, isMarker, writeEntry } from "./key-index.ts";
 import { deadline, pageClock } from "./page-clock.ts";
@@ -326,6 +327,7 @@ export class IndexedDbStorage implements RowStorage {
   );
   /** Undefined in a database without a journal, which has no place for the index's marker. */
   #index: KeyIndex | undefined;
+  readonly #indexed = new IndexedRecords();
 
   constructor(options: IndexedDbStorageOptions) {
     this.#options = options;
@@ -389,6 +391,7 @@ export class IndexedDbStorage implements RowStorage {
     if (this.#state !== "open") throw this.#refusal;
     const asked = reads.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
     if (asked.length === 0) return reads.map(() => undefined);
+    const learn = this.#indexed.learner();
     const values = await this.#perform("reading", { stores: storesOf(asked), mode: "readonly" }, (transaction) =>
       resultsOf<(Uint8Array | undefined)[]>(
         transaction,
@@ -396,6 +399,7 @@ export class IndexedDbStorage implements RowStorage {
       ),
     );
     for (const value of values) if (value === undefined) this.#records.onMiss();
+    learn(asked.filter((_, i) => values[i] !== undefined));
     let next = 0;
     return reads.map((read) => (read === asked[next] ? values[next++] : undefined));
   }
@@ -481,6 +485,8 @@ export class IndexedDbStorage implements RowStorage {
     row?: NumberedRow,
   ): Promise<void> {
     for (const { store, key } of writes) if (store === "records") this.#records.add(key);
+    const learn = this.#indexed.learner();
+    const entries = this.hasRows ? this.#indexed.changedBy(writes) : [];
     this.#isFlushed = durability === "strict";
     // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
     const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);
@@ -491,8 +497,8 @@ export class IndexedDbStorage implements RowStorage {
         for (const { store, key, value } of writes) {
           if (value === null) transaction.objectStore(store).delete(key);
           else transaction.objectStore(store).put(alone(value), key);
-          if (store === "records" && this.hasRows) writeEntry(transaction.objectStore("meta"), key, value !== null);
         }
+        for (const { key, value } of entries) writeEntry(transaction.objectStore("meta"), key, value !== null);
         const [number = 0, ...parts] = row ?? [];
         for (const [i, bytes] of parts.entries())
           for (let at = 0, key = number * PIECES_MAX; at < (bytes?.length ?? 0); at += PIECE_BYTES)
@@ -504,6 +510,7 @@ export class IndexedDbStorage implements RowStorage {
         throw error;
       }
       await completed(transaction);
+      learn(entries);
     });
   }
 
@@ -708,6 +715,7 @@ export class IndexedDbStorage implements RowStorage {
     if (database === undefined || this.#database !== database) return;
     database.close();
     this.#database = undefined;
+    this.#indexed.forget();
     void this.#reopen();
   }
 

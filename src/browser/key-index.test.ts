@@ -126,3 +126,21 @@ test("the index is built again after an older build has folded, and is then trus
   puts.mockRestore();
   await third.storage.close();
 });
+
+test("a record that is replaced needs no second entry, unless it was removed in between", async () => {
+  const storage = new IndexedDbStorage({ databaseName: await olderDatabase(["read"]) });
+  await storage.open();
+  await storage.listKeys(ALL);
+  const write = (key: string, value: Uint8Array | null) =>
+    storage.commit([{ store: "records", key: addressOf(key), value }], "relaxed");
+  await storage.read([{ store: "records", key: addressOf("read") }]);
+  const puts = vi.spyOn(IDBObjectStore.prototype, "put");
+  for (const key of ["written", "written", "read"]) await write(key, VALUE);
+  expect(puts.mock.calls.map(([, key]) => key).filter(Array.isArray)).toEqual([["written"]]);
+  puts.mockRestore();
+  // The first write ends after the removal has begun.
+  await Promise.all([write("again", VALUE), write("again", null), write("read", null)]);
+  for (const key of ["again", "read"]) await write(key, VALUE);
+  expect(await storage.listKeys(ALL)).toEqual(["again", "read", "written"]);
+  await storage.close();
+});
