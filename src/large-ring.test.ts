@@ -53,7 +53,7 @@ describe(`${MEMBERS} members that open together`, { timeout: 120_000 }, () => {
     await tabs.during(other.table("seats").put({ id: "a1", by: "Bob" }));
     expect(await tabs.during(at(0).table("seats").get({ id: "a1" }))).toMatchObject({ item: { by: "Bob" } });
     expect(here.map(({ others }) => others.current.map(({ state }) => state.name))).toEqual([["Bob"], ["Ada"]]);
-    for (const { leave } of here) leave();
+    for (const one of here) one.leave();
   });
 
   test("admit a newcomer and a light client, which list every key", async () => {

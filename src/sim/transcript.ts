@@ -158,8 +158,10 @@ const messages: Formats<Message, "kind", string | undefined> = {
   "light-hello": nothing,
   liveness: ({ entries }, names) =>
     entries.map(({ node, version, epoch }) => `${names.node(node)}${epoch > 0 ? "+" : "-"}${version}`).join(" "),
-  routed: ({ sender, to, relays, message }, names) =>
-    `${[sender.node, ...relays].map(names.node).join(">")} for ${names.node(to)}: ${formatMessage(message, names)}`,
+  routed: ({ sender, to, relays, message }, names) => {
+    const path = [sender.node, ...relays].map((node) => names.node(node)).join(">");
+    return `${path} for ${names.node(to)}: ${formatMessage(message, names)}`;
+  },
   unlink: nothing,
   "view-request": ({ digest, known }) => `${digest ?? "none"}${optional("members=", known?.members.length)}`,
   "view-reply": ({ outcome, news }) => outcome + optional("", news && formatNews(news)),

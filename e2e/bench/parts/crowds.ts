@@ -112,5 +112,6 @@ export async function* crowds({ plan, progress }: Job): AsyncGenerator<ClosedMem
     yield await besideClosed(OPEN, closed);
   }
   for (const members of plan.members) yield await crowd(members, progress);
-  for (const nodes of plan.routed) yield { ...(await simulate(nodes, progress, defaultConfig.linksMax)), kind: "routed" };
+  for (const nodes of plan.routed)
+    yield { ...(await simulate(nodes, progress, defaultConfig.linksMax)), kind: "routed" };
 }

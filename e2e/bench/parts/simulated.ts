@@ -62,7 +62,11 @@ function meteredSimulator(cost: Cost): Simulator {
 }
 
 /** By default every node has a link to every other, as in the paper. */
-export async function simulate(nodes: number, progress: Job["progress"], linksMax = 2 * nodes + 2): Promise<SimulatedRow> {
+export async function simulate(
+  nodes: number,
+  progress: Job["progress"],
+  linksMax = 2 * nodes + 2,
+): Promise<SimulatedRow> {
   const cost = { micros: 0, messages: 0, bytes: 0 };
   const simulator = meteredSimulator(cost);
   const spent = (among: number): Cost => {
