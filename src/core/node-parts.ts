@@ -244,7 +244,7 @@ export class NodeParts {
       ],
     });
     this.overlay = new Overlay(env, this.detector, new SpareLinks(env, this.detector), {
-      routed: (peer) => this.#peerReached(peer),
+      routed: (peer) => this.#peerReached(peer, this.overlay.isCoOwner(peer)),
       down: (peer) => this.#peerDown(peer),
       makeRoutes: (actions) => {
         const liveness = new Liveness(env, incarnation, actions);
@@ -405,13 +405,16 @@ export class NodeParts {
   }
 
   /** By a link, or through other members. */
-  #peerReached(peer: NodeId): void {
+  #peerReached(peer: NodeId, mayShareData = true): void {
     this.merge.onPeerUp();
     this.autoRemoval.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
     this.handoff.onPeerUp(peer);
-    this.transfer.onPeerUp(peer);
-    this.antiEntropy.onPeerUp(peer);
+    // A start in a large ring reaches all members at once, and these two take time for each.
+    if (mayShareData) {
+      this.transfer.onPeerUp(peer);
+      this.antiEntropy.onPeerUp(peer);
+    }
     this.follower.onPeerUp(peer);
   }
 

@@ -58,7 +58,8 @@ export class Overlay {
   #ring: Ring | undefined;
   /** The other members that have not departed. */
   #members: readonly NodeId[] = [];
-  /** Both are undefined when they must be computed again. */
+  /** These are undefined when they must be computed again. */
+  #coOwners: readonly NodeId[] | undefined;
   #graph: GraphNeighbours | undefined;
   #kept: ReadonlySet<NodeId> | undefined;
   /** For how long each live graph neighbour has been without a link and silent. */
@@ -104,6 +105,11 @@ export class Overlay {
     return this.epochOf(peer) > 0 && !this.#isLinked(peer);
   }
 
+  /** Only while routing. */
+  isCoOwner(node: NodeId): boolean {
+    return this.#coOwnersNow().includes(node);
+  }
+
   /** See `Environment.watches`. */
   watches(node: NodeId): boolean {
     if (!this.#hasLimit() || this.#keptNow().has(node)) return true;
@@ -130,7 +136,7 @@ export class Overlay {
     if (ring === undefined || ring === this.#ring) return;
     this.#ring = ring;
     this.#members = presentMembers(ring.view).flatMap(({ node }) => (node === self ? [] : [node]));
-    this.#kept = undefined;
+    this.#coOwners = this.#kept = undefined;
     if (this.#isRouting || !this.#isLarge()) return;
     this.#isRouting = true;
     this.#tickedAt = this.#env.now;
@@ -263,6 +269,10 @@ export class Overlay {
     });
   }
 
+  #coOwnersNow(): readonly NodeId[] {
+    return (this.#coOwners ??= coOwners(this.#ring!, this.#env.self));
+  }
+
   #graphNow(): GraphNeighbours {
     return (this.#graph ??= graphNeighbours(placeOf(this.#env.self), this.#routes!.liveness.live()));
   }
@@ -276,7 +286,7 @@ export class Overlay {
     const graph = this.#graphNow();
     const others = presentMembers(ring.view).filter(({ node }) => node !== self);
     const servers = others.filter(isServer).map(({ node }) => node);
-    const needed = new Set([...servers, ...graph.nodes, ...coOwners(ring, self)]);
+    const needed = new Set([...servers, ...graph.nodes, ...this.#coOwnersNow()]);
     if (needed.size > budget && !this.#isCrowded) this.#env.note({ what: "too-many-neighbours", count: needed.size });
     this.#isCrowded ||= needed.size > budget;
     // An older build takes no part in the graph, so only a link shows whether it is running.
