@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { CartState } from "../app/state/cart.svelte.ts";
 import { DeviceDisk } from "../app/state/device-disk.ts";
+import { MemoryDevice } from "../src/driver/device-disk.ts";
 import { MemoryCluster } from "../src/memory-cluster.ts";
 
 const DEVICES = ["laptop", "laptop", "phone"];
@@ -15,6 +16,7 @@ async function play(steps: readonly Step[]): Promise<void> {
   vi.stubGlobal("indexedDB", new fake.IDBFactory());
   const cluster = await MemoryCluster.of(4);
   const { clock } = cluster;
+  cluster.partsOf = () => ({ device: new MemoryDevice().disk() });
   const stores = [...cluster.stores.slice(0, 2), await cluster.open(5, true)];
   const open = async (at: number, device = DEVICES[at]!) => {
     const stop = new AbortController();
@@ -24,15 +26,16 @@ async function play(steps: readonly Step[]): Promise<void> {
   };
   const pages = [await open(0), await open(1), await open(2)];
   const wanted = new Map<string, number>();
+  const changing: Promise<void>[] = [];
   for (const [i, [at, act]] of steps.entries()) {
     const { cart, stop } = pages[at]!;
     const [shown] = cart.items.keys();
     const sending = act.includes("send") ? clock.during(cart.exchange()) : undefined;
     if (act.startsWith("add")) {
-      await cart.step(`book-${i}`, 1);
+      changing.push(cart.step(`book-${i}`, 1));
       wanted.set(`book-${i}`, 1);
     } else if (act === "remove" && shown !== undefined) {
-      await cart.remove(shown);
+      changing.push(cart.remove(shown));
       wanted.delete(shown);
     } else if (act === "reload") {
       stop.abort();
@@ -43,6 +46,7 @@ async function play(steps: readonly Step[]): Promise<void> {
     await clock.pass(700);
   }
   for (const { faults } of stores) faults.heal();
+  await clock.during(Promise.all(changing));
   await clock.pass(20_000);
   for (const { cart } of pages) await clock.during(cart.exchange());
   await clock.pass(20_000);

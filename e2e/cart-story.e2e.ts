@@ -179,9 +179,10 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   const total = await page.getByTestId("cart-total").textContent();
   for (const other of cluster.tabs.filter((each) => each !== tab)) await cluster.closeTab(other);
   // As on a device that has never seen these carts or the books.
-  await page.evaluate(
-    () => new Promise((done) => (indexedDB.deleteDatabase("tabring-device").onsuccess = () => done(true))),
-  );
+  await page.evaluate(async () => {
+    for (const name of ["tabring-device", `tabring/${window.tabring!.store.status.cluster}/device`])
+      await new Promise((done) => (indexedDB.deleteDatabase(name).onsuccess = () => done(true)));
+  });
   await tab.reload();
 
   await expect(page.getByTestId("cart-id")).toHaveText(theirs);

@@ -119,6 +119,8 @@ export interface StoreHost {
   readonly ringOf: (view: View | undefined) => Ring | undefined;
   /** Whether a member has refused this node because of its parameters. */
   readonly parametersDiffer: () => boolean;
+  /** Whether `faults` has cut links of this node. */
+  readonly isCut: () => boolean;
   /** Whether the members refuse this node, because of its secret, its version or its parameters. */
   readonly isRefused: () => boolean;
   /** Whether a node has another secret: it belongs to another cluster with the same id. */

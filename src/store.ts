@@ -108,6 +108,7 @@ export class TabringStore implements Store {
     n: () => this.#n(),
     ringOf: (view) => this.#ringOf(view),
     parametersDiffer: () => this.#refusals.otherParameters !== undefined,
+    isCut: () => this.faults.on.includes("cut"),
     isRefused: () => this.#refusals.verdict !== undefined,
     isStranger: (node) => this.#refusals.isStranger(node),
     demandOpen: () => this.#demandOpen(),

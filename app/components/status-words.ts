@@ -2,7 +2,7 @@
 
 import type { FaultName, StoreStatus } from "../../src/api.ts";
 import { QuorumError, TabringError } from "../../src/base/errors.ts";
-import type { Progress } from "../state/cart-outbox.ts";
+import type { Progress } from "../state/cart-progress.ts";
 import { errorCode, errorWords } from "../words.ts";
 
 /** Names a fault that somebody has set in this tab on purpose. */

@@ -1,13 +1,16 @@
 /**
  * One cart on this page: read, shown, changed, merged and checked out (bucket `carts`; paper, sections 4.4 and 6).
  *
- * A change never waits for the network. It applies to the cart that the shopper sees, and `cart-outbox.ts` saves and
- * spreads it. Several versions are a conflict. The shopper picks a strategy, or shops on and gets the default.
+ * A change never waits for the network. It applies to the cart that the shopper sees, and the store's outbox keeps it
+ * until W nodes have it. It is a whole version of the cart, so sending it again changes nothing.
+ *
+ * Several versions are a conflict. The shopper picks a strategy, or shops on and gets the default.
  *
  * Loaded after the shop is open, because it needs Yjs.
  */
 
-import type { Context, GetResult, Live, Store } from "../../src/api.ts";
+import type { Bucket, BucketGetResult, Context, GetResult, Live, Store } from "../../src/api.ts";
+import { NotReadyError } from "../../src/base/errors.ts";
 import { SINGLE_USE } from "../../src/core/protocol/identifiers.ts";
 import { compareStrategies, type Comparison } from "../../src/reconcile/cart-comparison.ts";
 import { defaultCartStrategy, QUANTITY_MAX, type CartStrategy } from "../../src/reconcile/cart-names.ts";
@@ -21,15 +24,28 @@ import {
   type Cart,
 } from "../../src/reconcile/cart.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
-import { readJournal, type Change } from "./cart-journal.ts";
-import { CartOutbox, type Progress } from "./cart-outbox.ts";
-import { afterRead, decoded, latest, stored, type StoredVersion, type Version } from "./cart-versions.ts";
+import { ON_DEVICE, type Progress, SAVING, afterPut, afterReread } from "./cart-progress.ts";
+import { afterRead, contains, decoded, latest, stored, versionsOf } from "./cart-versions.ts";
+import type { StoredVersion, Version } from "./cart-versions.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 import { randomHex } from "./hash.ts";
-import { isFromOwner, keptGet } from "./kept-put.ts";
+import { isFromOwner } from "./kept-put.ts";
+import { type ReleasedChange, dropReleasedChanges, releasedChanges } from "./released-changes.ts";
 import { Rereader } from "./rereader.ts";
+import { SalesRecords } from "./sales-records.ts";
 
 const READ_TIMEOUT_MS = 1_500;
+const WRITE_TIMEOUT_MS = 2_500;
+
+/** The page compares and merges the versions itself, so the bucket's value is the list of their bytes. */
+type Versions = readonly Uint8Array[];
+type Read = BucketGetResult<Versions>;
+const CARTS = {
+  codec: { encode: ([bytes]: Versions) => bytes!, decode: (bytes: Uint8Array): Versions => [bytes] },
+  reconcile: (values: readonly Versions[]) => values.flat(),
+  offline: "keep",
+} as const;
+const NO_ANSWER = new NotReadyError("No node has answered. The cart is as this device knows it.");
 
 /** What this page did last, for as long as the cart is the result of it. */
 export type Notice =
@@ -49,14 +65,22 @@ export class CartState {
   readonly #disk: DeviceDisk;
   readonly #shopper: () => string;
   readonly #signal: AbortSignal;
-  readonly #outbox: CartOutbox;
+  readonly #carts: Bucket<Versions>;
+  readonly #sales: SalesRecords;
+  /** The operations that this page has given to the store, unless the store has refused them. */
+  readonly #given = new Set<string>();
+  /** Writes of sales and of released changes that the store has not taken yet. */
+  readonly #owed = new Set<() => Promise<void>>();
+  #released: Promise<readonly ReleasedChange[]> | undefined;
+  /** The last change from this device, which `progress` is about. */
+  #last: Version | undefined;
   readonly #rereader = new Rereader();
   #writer = new CartWriter(() => randomHex(8));
   /** Covers only what `versions` contain. */
   #context: Context | undefined;
   #discards: readonly string[] = [];
   /** The cart's values as the members tell of them, without a context. */
-  #told: Live<readonly Uint8Array[] | undefined> | undefined;
+  #told: Live<Versions | undefined> | undefined;
   #unsubscribe: (() => void) | undefined;
 
   id: string = $state("");
@@ -95,11 +119,8 @@ export class CartState {
     this.#disk = disk;
     this.#shopper = () => signatureOf(shopper());
     this.#signal = signal;
-    const progressed = (): void => void (this.progress = this.#outbox.progressOf(this.id));
-    const wrote = ({ operation }: Version, context: Context): void => {
-      if (this.versions.length === 1 && this.versions[0]?.operation === operation) this.#context = context;
-    };
-    this.#outbox = new CartOutbox({ store, disk, signal, read: (id) => this.#read(id), wrote, progressed });
+    this.#carts = store.bucket("carts", CARTS);
+    this.#sales = new SalesRecords(store, signal);
     signal.addEventListener("abort", () => this.#unsubscribe?.());
   }
 
@@ -110,49 +131,53 @@ export class CartState {
     this.#writer = new CartWriter(() => randomHex(8));
     this.versions = this.#discards = [];
     this.opened = this.known = false;
-    this.#context = this.readFault = this.notice = this.refusal = undefined;
-    this.progress = this.#outbox.progressOf(id);
-    const [remembered = [], changes] = await Promise.all([
+    this.#context = this.#last = this.progress = this.readFault = this.notice = this.refusal = undefined;
+    const [remembered = [], waiting, released] = await Promise.all([
       this.#disk.read<StoredVersion[]>(`cart/${id}`),
-      readJournal(this.#disk),
+      this.#disk.read<string>(`unconfirmed/${id}`),
+      (this.#released ??= this.#takeReleased()),
     ]);
     if (id !== this.id || this.#signal.aborted) return;
-    this.versions = latest([...this.versions, ...remembered.map(decoded)]);
-    this.#adopt(changes);
+    const own = released.filter(({ cartId }) => cartId === id);
+    this.#discards = own.flatMap(({ discards }) => discards);
+    this.#show(latest([...this.versions, ...[...remembered, ...own].map(decoded)]));
+    this.#last ??= this.versions.find(({ operation }) => operation === (own.at(-1)?.operation ?? waiting));
+    this.progress ??= this.#last && ON_DEVICE;
     await this.#read(id);
     if (id !== this.id || this.#signal.aborted) return;
     this.opened = true;
-    const codec = { encode: () => new Uint8Array(), decode: (bytes: Uint8Array): readonly Uint8Array[] => [bytes] };
     this.#unsubscribe?.();
-    this.#told = this.#store.bucket("carts", { codec, reconcile: (values) => values.flat() }).live(id);
+    this.#told = this.#carts.live(id);
     this.#unsubscribe = this.#told.subscribe(this.#rereader.wake);
+    this.#rereader.wake();
   }
 
-  /** Sends changes and shows those of others, until the signal is aborted. Never rejects. */
+  /** Shows the changes of others, and how far the own ones have come, until the signal is aborted. Never rejects. */
   async follow(): Promise<void> {
-    // A tab that closes leaves its changes to the open ones. Otherwise they would wait for the next tab to open.
-    const heirs = new BroadcastChannel(`tabring-changes-${this.#disk.cluster}`);
-    heirs.onmessage = ({ data }: MessageEvent<readonly Change[]>) => this.#adopt(data);
-    const leave = (): void => {
-      if (this.#outbox.changes.length > 0) heirs.postMessage(this.#outbox.changes);
+    const signal = this.#signal;
+    const stop = this.#store.unspread.subscribe(this.#rereader.wake);
+    const refused = ({ key, error }: { readonly key: string; readonly error: Error }): void => {
+      if (key === `carts/${this.id}`) this.progress = { ...(this.progress ?? ON_DEVICE), error };
     };
-    addEventListener("pagehide", leave, { signal: this.#signal });
-    document.addEventListener("visibilitychange", this.#rereader.wake, { signal: this.#signal });
-    await this.#rereader.run(this.#store, this.#signal, () => this.exchange());
-    heirs.close();
+    this.#store.on("undeliverable", refused, { signal });
+    document.addEventListener("visibilitychange", this.#rereader.wake, { signal });
+    await this.#rereader.run(this.#store, signal, () => this.exchange());
+    stop();
   }
 
-  /** Sends what waits, and reads the cart. Returns false if that should be repeated soon. */
+  /** Reads the cart, and writes what the store lacks. Returns false if that should be repeated soon. */
   async exchange(): Promise<boolean> {
-    await this.#outbox.send();
-    const read = await this.#read(this.id);
-    if (read === undefined || !isFromOwner(read) || this.#outbox.hasWork) return false;
+    await Promise.all([...this.#owed].map((write) => this.#pay(write)));
+    const { id } = this;
+    const read = await this.#read(id);
+    if (id !== this.id || !this.opened || (await this.#mend(read)) || read === undefined) return false;
+    if (!isFromOwner(read) || this.#owed.size > 0) return false;
     const isRead = (told: Uint8Array): boolean =>
-      read.values.some((value) => value.length === told.length && value.every((byte, i) => byte === told[i]));
+      read.values.some(([value]) => value!.length === told.length && value!.every((byte, i) => byte === told[i]));
     return this.#told?.state === "live" && (this.#told.current ?? []).every(isRead);
   }
 
-  /** Changes the number of copies. Like the next three, it resolves when the device has saved the change. */
+  /** Changes the number of copies. Like the next three, it resolves when the store has taken or refused the change. */
   step(book: string, by: number): Promise<void> {
     const copies = this.items.get(book) ?? 0;
     if (by > 0 && copies >= QUANTITY_MAX) return Promise.resolve();
@@ -199,36 +224,103 @@ export class CartState {
     return { kind: "reconciled", strategy, versions: this.versions.length, chosen, broughtBack };
   }
 
-  async #change(cart: Cart, notice: Notice | undefined, bought: Change["bought"] = []): Promise<void> {
+  async #change(cart: Cart, notice: Notice | undefined, bought: ReleasedChange["bought"] = []): Promise<void> {
     try {
-      const version = { operation: randomHex(12) + SINGLE_USE, dots: [], atMs: Date.now(), bytes: encodeCart(cart) };
-      const saving = this.#save(version, this.#context, bought);
-      this.#show([{ ...version, cart, fault: undefined }]);
+      const bytes = encodeCart(cart);
+      const version = {
+        operation: randomHex(12) + SINGLE_USE,
+        dots: [],
+        atMs: Date.now(),
+        bytes,
+        cart,
+        fault: undefined,
+      };
+      this.#last = version;
+      this.progress = SAVING;
+      this.#show([version]);
       this.notice = notice;
-      await saving;
+      const selling = bought.length > 0 && this.#pay(() => this.#sell(bought, version.operation));
+      await Promise.all([this.#put(version, this.#context), selling]);
     } catch (error) {
       this.refusal = error;
     }
   }
 
-  #save(version: StoredVersion, context?: Context, bought: Change["bought"] = []): Promise<void> {
-    this.#rereader.wake();
-    return this.#outbox.add({ ...stored(version), cartId: this.id, context, discards: this.#discards, bought });
-  }
-
-  #adopt(changes: readonly Change[]): void {
-    if (this.#signal.aborted) return;
-    for (const change of [...changes].sort((a, b) => a.atMs - b.atMs)) void this.#outbox.add(change);
-    const own = this.#outbox.changes.filter(({ cartId }) => cartId === this.id);
-    const discards = [...this.#discards, ...own.flatMap((change) => change.discards)];
-    this.#discards = discards.filter((operation, i) => discards.indexOf(operation) === i);
-    this.#show(latest([...this.versions, ...own.map(decoded)]));
-    this.#rereader.wake();
-  }
-
-  async #read(id: string): Promise<GetResult | undefined> {
+  async #put(version: Version, context: Context | undefined): Promise<void> {
+    const { id } = this;
+    const { operation, bytes } = version;
+    this.#given.add(operation);
+    let progress: Progress;
     try {
-      const read = await keptGet(this.#store, `carts/${id}`, { timeoutMs: READ_TIMEOUT_MS, signal: this.#signal });
+      const result = await this.#carts.put(id, [bytes], { context, operation, timeoutMs: WRITE_TIMEOUT_MS });
+      if (id === this.id && this.versions.length === 1 && this.versions[0]!.operation === operation)
+        this.#context = result.context;
+      progress = afterPut(this.#store, result);
+      this.#rereader.wake();
+    } catch (error) {
+      // The disks of the nodes are full, or this device's. The page remembers the cart, and `#mend` tries again.
+      this.#given.delete(operation);
+      const isRemembered = id === this.id && (await this.#remember());
+      progress = { kept: isRemembered ? "device" : "page", nodes: [], error };
+    }
+    if (this.#last?.operation === operation) this.#advance(progress);
+  }
+
+  /** Writes what the page shows and the store lacks. Returns whether there was something. */
+  async #mend(read: Read | undefined): Promise<boolean> {
+    const found = read === undefined ? [] : versionsOf(read);
+    // The cluster has continued without the nodes that had this cart. This device puts it back.
+    const isLost =
+      read?.reached === true && this.#store.status.state === "online" && (read.local ?? found.length === 0);
+    const refused = this.progress?.error === undefined ? undefined : this.#last?.operation;
+    const isUnsent = (version: Version): boolean =>
+      version.operation === refused || (version.dots.length === 0 && !found.some((other) => contains(other, version)));
+    const missing = this.versions.filter((one) => !this.#given.has(one.operation) && (isLost || isUnsent(one)));
+    const contextOf = (version: Version): Context | undefined => {
+      if (read === undefined) return this.conflicted ? undefined : this.#context;
+      const replacesAll = found.every((other) => this.#discards.includes(other.operation) || contains(version, other));
+      return replacesAll ? read.context : undefined;
+    };
+    await Promise.all(missing.map((version) => this.#put(version, contextOf(version))));
+    if (missing.length > 0) return true;
+    // Changes that were on their way together stand side by side, although the last one contains the others.
+    const [shown] = this.versions;
+    const isOwn = !this.conflicted && shown?.cart !== undefined && shown.operation === this.#last?.operation;
+    if (!isOwn || found.length < 2 || !found.some(({ operation }) => operation === shown.operation)) return false;
+    await this.#change(shown.cart, this.notice);
+    return true;
+  }
+
+  /** Makes a write that may be repeated. If the store refuses it, `exchange` tries again. */
+  async #pay(write: () => Promise<void>): Promise<void> {
+    this.#owed.delete(write);
+    await write().catch(() => this.#owed.add(write));
+  }
+
+  async #sell(bought: ReleasedChange["bought"], operation: string): Promise<void> {
+    await Promise.all(bought.map(([book, copies]) => this.#sales.add(book, copies, operation.slice(0, 16))));
+  }
+
+  async #takeReleased(): Promise<readonly ReleasedChange[]> {
+    const changes = await releasedChanges(this.#disk);
+    for (const { operation } of changes) this.#given.add(operation);
+    if (changes.length > 0)
+      this.#owed.add(async () => {
+        for (const change of changes) {
+          const { cartId, bytes, context, operation, bought } = change;
+          const found = versionsOf(await this.#carts.get(cartId, { timeoutMs: READ_TIMEOUT_MS }));
+          if (!found.some((other) => contains(other, decoded(change))))
+            await this.#carts.put(cartId, [bytes], { context, operation });
+          await this.#sell(bought, operation);
+        }
+        await dropReleasedChanges(this.#disk, changes);
+      });
+    return changes;
+  }
+
+  async #read(id: string): Promise<Read | undefined> {
+    try {
+      const read = await this.#carts.get(id, { timeoutMs: READ_TIMEOUT_MS, signal: this.#signal });
       if (id === this.id) this.#take(read);
       return read;
     } catch (error) {
@@ -237,18 +329,32 @@ export class CartState {
     }
   }
 
-  #take(read: GetResult): void {
-    this.readFault = undefined;
+  #take(read: Read): void {
+    const [last, progress] = [this.#last, this.progress];
+    this.readFault = read.report.answered.length === 0 ? NO_ANSWER : undefined;
     this.known ||= isFromOwner(read);
     this.#show(afterRead(this.versions, read));
-    if (read.clock.length > 0) {
-      this.clock = read.clock;
-      const isShown = read.siblings.some(({ operation }) => this.versions.some((one) => one.operation === operation));
-      if (isShown || this.#context === undefined) this.#context = read.context;
-    } else if (isFromOwner(read) && this.#store.status.state === "online")
-      // The cluster has continued without the nodes that had this cart. This device puts it back.
-      for (const version of this.versions)
-        if (!this.#outbox.changes.some(({ operation }) => operation === version.operation)) void this.#save(version);
+    if (read.clock.length === 0) return;
+    this.clock = read.clock;
+    const isShown = read.siblings.some(({ operation }) => this.versions.some((one) => one.operation === operation));
+    // A read that lags would take the context back. But during a burst of changes nothing else brings it forward.
+    if (isShown || this.#context === undefined || progress === SAVING) this.#context = read.context;
+    if (last === undefined || progress === undefined || progress === SAVING || progress.kept === "confirmed") return;
+    // A replica may show a change that the store has refused, but nothing then spreads it.
+    if (progress.error !== undefined && !this.#given.has(last.operation)) return;
+    if (versionsOf(read).some((version) => contains(version, last)))
+      this.#advance(afterReread(this.#store, read, progress));
+  }
+
+  #advance(progress: Progress): void {
+    this.progress = progress;
+    if (progress.kept === "confirmed") void this.#remember();
+  }
+
+  #remember(): Promise<boolean> {
+    const unconfirmed = this.progress?.kept === "confirmed" ? undefined : this.#last?.operation;
+    const mark = this.#last && { [`unconfirmed/${this.id}`]: unconfirmed };
+    return this.#disk.write({ [`cart/${this.id}`]: this.versions.map(stored), ...mark });
   }
 
   #show(all: readonly Version[]): void {
@@ -258,7 +364,7 @@ export class CartState {
     if (next.length !== before.length || next.some(({ operation }, i) => operation !== before[i]?.operation))
       this.notice = this.refusal = undefined;
     this.versions = next;
-    void this.#disk.write({ [`cart/${this.id}`]: next.map(stored) });
+    void this.#remember();
   }
 }
 

@@ -97,7 +97,7 @@ export class ClusterState {
     const found = !light && tabFact(cluster, "founding") !== undefined;
     try {
       const seeds = [sameBrowser ? "same-browser" : seedAddress()];
-      const store = await this.#openStore({ cluster, secret, seeds, found, light });
+      const store = await this.#openStore({ cluster, secret, seeds, found, light, cache: true });
       if (stop.signal.aborted) return void (await store.close());
       this.store = store;
       window.tabring = { store };

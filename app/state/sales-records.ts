@@ -7,7 +7,7 @@
  * Limits: {@link READS_AT_ONCE} reads at a time; about 2,800 purchases of one book.
  */
 
-import type { Context, Entry, Store } from "../../src/api.ts";
+import type { Bucket, Entry, Store } from "../../src/api.ts";
 import { NotReadyError } from "../../src/base/errors.ts";
 import {
   decodeCounter,
@@ -17,9 +17,7 @@ import {
   ZERO,
   type GrowCounter,
 } from "../../src/reconcile/grow-counter.ts";
-import { sortedMap } from "../../src/reconcile/quantities.ts";
-import { randomHex } from "./hash.ts";
-import { isFromOwner, keptGet, keptPut } from "./kept-put.ts";
+import { isFromOwner, keptGet } from "./kept-put.ts";
 import { overAll } from "./waiting.ts";
 
 const READS_AT_ONCE = 4;
@@ -34,11 +32,14 @@ export function soldIn(entries: readonly Entry<GrowCounter>[]): ReadonlyMap<stri
 }
 
 export class SalesRecords {
-  readonly #store: Pick<Store, "get" | "put" | "status">;
+  readonly #store: Store;
+  readonly #bucket: Bucket<GrowCounter>;
   readonly #signal: AbortSignal;
 
-  constructor(store: Pick<Store, "get" | "put" | "status">, signal: AbortSignal) {
+  constructor(store: Store, signal: AbortSignal) {
+    const codec = { encode: encodeCounter, decode: decodeCounter };
     this.#store = store;
+    this.#bucket = store.bucket("sales", { codec, reconcile: mergeGrowCounters, offline: "keep" });
     this.#signal = signal;
   }
 
@@ -52,32 +53,22 @@ export class SalesRecords {
     return sold;
   }
 
+  /** Resolves when a node or the store's outbox has the sale. It needs no read, so a closing page does not lose it. */
   async add(book: string, copies: number, purchase: string): Promise<void> {
-    await this.#change(book, (counter) => sortedMap(new Map(counter).set(purchase, copies)));
-    await this.#change(INDEX, (index) => (index.has(book) ? index : sortedMap(new Map(index).set(book, 1))));
+    await Promise.all([this.#count(book, new Map([[purchase, copies]])), this.#count(INDEX, new Map([[book, 1]]))]);
+  }
+
+  async #count(name: string, counter: GrowCounter): Promise<void> {
+    await this.#bucket.put(name, counter, { timeoutMs: TIMEOUT_MS });
+    // The put stands beside the counter. If merging them fails, readers still add them up, and the next sale merges.
+    void this.#bucket.update(name, (all = counter) => all, { signal: this.#signal }).catch(() => undefined);
   }
 
   async #readWhole(name: string): Promise<GrowCounter> {
-    const { counter, isWhole } = await this.#read(name);
-    if (isWhole) return counter;
+    const result = await keptGet(this.#store, `sales/${name}`, { timeoutMs: TIMEOUT_MS, signal: this.#signal });
+    if (isFromOwner(result)) return mergeGrowCounters([ZERO, ...result.values.map(decodeCounter)]);
     throw new NotReadyError(
       `No node that keeps sales/${name} answers. Nothing was changed. Try again when one is back.`,
     );
-  }
-
-  async #read(name: string): Promise<{ counter: GrowCounter; context: Context; isWhole: boolean }> {
-    const key = `sales/${name}`;
-    const options = { timeoutMs: TIMEOUT_MS, signal: this.#signal };
-    const result = await keptGet(this.#store, key, options);
-    const counter = mergeGrowCounters([ZERO, ...result.values.map(decodeCounter)]);
-    return { counter, context: result.context, isWhole: isFromOwner(result) };
-  }
-
-  async #change(name: string, change: (counter: GrowCounter) => GrowCounter): Promise<void> {
-    const { counter, context } = await this.#read(name);
-    const next = change(counter);
-    if (next === counter) return;
-    const options = { context, operation: randomHex(16), timeoutMs: TIMEOUT_MS };
-    await keptPut(this.#store, `sales/${name}`, encodeCounter(next), options);
   }
 }

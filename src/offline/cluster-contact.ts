@@ -32,6 +32,11 @@ export class ClusterContact {
     return this.#host.parts().reapAfterMs ?? Infinity;
   }
 
+  /** `store.faults` has cut links. The tab then plays a device of its own, or its neighbours would bridge the cut. */
+  get playsDevice(): boolean {
+    return this.#host.isCut();
+  }
+
   get isRefused(): boolean {
     return this.#host.isRefused();
   }

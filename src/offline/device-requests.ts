@@ -80,7 +80,7 @@ export class DeviceRequests {
     const { write, prefer } = host.prepare(key, value, given, terms);
     const options = { ...given, prefer, endsAt: endOf(host, given) };
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
-    if (!device.serves(key, options) || !this.#choosesDot(key, write))
+    if (!device.serves(key, options) || !this.#choosesDot(key, write, prefer))
       return this.#acknowledged(key, write, await keptPut(host, key, write, options));
 
     options.signal?.throwIfAborted();
@@ -124,13 +124,14 @@ export class DeviceRequests {
    * Whether this store chooses the dot of a write, so that the outbox can repeat it. Two kinds of members leave that to
    * their node, which can always store the write on this device's disk:
    *
-   * - A holder that expects its quorum. Its replica's own actor keeps the key's version vector shorter.
+   * - A holder that coordinates the write and expects its quorum. Its replica's actor keeps version vectors shorter.
    * - A member that reaps tombstones. A repeat after the reaping would bring a deleted value back.
    */
-  #choosesDot(key: Key, { w, operation }: ClientWrite): boolean {
+  #choosesDot(key: Key, { w, operation }: ClientWrite, prefer: NodeId | undefined): boolean {
     const { contact, outbox } = this.#device;
     if (contact.isLight || contact.view === undefined || outbox.find(key, operation)?.write !== undefined) return true;
-    return contact.reapAfterMs === Infinity && !contact.expectsQuorum(key, w);
+    const coordinates = (prefer ?? this.#host.self()) === this.#host.self() && contact.expectsQuorum(key, w);
+    return contact.reapAfterMs === Infinity && !coordinates;
   }
 
   #withDot(key: Key, write: ClientWrite): ClientWrite {

@@ -9,6 +9,8 @@ import type { Clock } from "../driver/ports.ts";
 
 const WRITE_BEHIND_MS: Millis = 200;
 
+type Disk = Pick<DeviceDisk, "write" | "announce">;
+
 export interface Change {
   /** Makes the value when it is written, so that a record which changes often is encoded once. Omit it to delete. */
   readonly value?: () => unknown;
@@ -22,7 +24,7 @@ export class DeviceWriter {
   readonly #clock: Pick<Clock, "after">;
   readonly #makeRoom: () => void;
   readonly #changes = new Map<string, Change>();
-  #disk: DeviceDisk | undefined;
+  #disk: Disk | undefined;
   #cancelTimer: (() => void) | undefined;
   #next: Promise<void> | undefined;
   #isStrict = false;
@@ -33,7 +35,7 @@ export class DeviceWriter {
     this.#makeRoom = makeRoom;
   }
 
-  open(disk: DeviceDisk): void {
+  open(disk: Disk): void {
     this.#disk = disk;
   }
 
@@ -88,7 +90,7 @@ export class DeviceWriter {
   }
 
   /** Deletes come first and alone, because a full disk refuses a whole transaction that adds anything. */
-  async #commitNeeded(disk: DeviceDisk, changes: readonly [string, Change][], isStrict: boolean): Promise<void> {
+  async #commitNeeded(disk: Disk, changes: readonly [string, Change][], isStrict: boolean): Promise<void> {
     const isNeeded = ([, { value, isOptional }]: [string, Change]) => value !== undefined && isOptional !== true;
     const needed = changes.filter(isNeeded);
     if (needed.length > 0) this.#makeRoom();

@@ -43,6 +43,9 @@ export class Device {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
+  /** The announcements that wait while `ClusterContact.playsDevice`, the latest for each name. */
+  readonly #unsaid = new Map<string, unknown>();
+  readonly #unheard = new Map<string, unknown>();
   #disk: DeviceDisk | undefined;
   /** Undefined until a node of this browser has met the cluster. */
   #strictBuckets: readonly string[] | undefined;
@@ -75,9 +78,16 @@ export class Device {
   async open(disk: DeviceDisk | undefined): Promise<void> {
     this.#openedAt = this.contact.changedAt = this.#clock.now();
     if (disk === undefined) return;
-    this.#writer.open((this.#disk = disk));
+    this.#disk = disk;
+    this.#writer.open({
+      write: (...changes) => disk.write(...changes),
+      announce: (entries) => this.#sayTo(disk, entries),
+    });
     disk.open({
-      changed: (entries) => this.#load(entries, true),
+      changed: (entries) => {
+        if (this.contact.playsDevice) for (const [name, value] of entries) this.#unheard.set(name, value);
+        else this.#load(entries, true);
+      },
       forgotten: () => {
         this.#writer.abandon();
         this.#disk = undefined;
@@ -85,8 +95,8 @@ export class Device {
       },
     });
     // Other tabs may have delivered rows while this page was away.
-    this.outbox.load([], true);
-    const loading = disk.read("").then((entries) => this.#load(entries, false));
+    const gone = this.outbox.deletions();
+    const loading = disk.read("").then((entries) => this.#load([...new Map([...gone, ...entries])], false));
     await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => undefined);
   }
 
@@ -95,6 +105,7 @@ export class Device {
     if (hasDeparted) this.cache.clear();
     for (const row of this.inFlight) this.outbox.saveAhead(row);
     this.#writer.close();
+    this.#catchUp();
     this.#disk?.close();
     this.#disk = undefined;
   }
@@ -106,6 +117,7 @@ export class Device {
 
   /** Remembers that the cluster was met, with the settings that a light client needs before its next contact. */
   onStatus(): void {
+    if (!this.contact.playsDevice) this.#catchUp();
     const strict = this.contact.view?.buckets.filter(({ properties }) => asksForOwners(properties));
     const names = strict?.map(({ name }) => name);
     if (names === undefined || names.join("/") === this.#strictBuckets?.join("/")) return;
@@ -151,6 +163,7 @@ export class Device {
    * write may come later than the next turn at an update. Never rejects.
    */
   async refresh(key: Key): Promise<void> {
+    if (this.contact.playsDevice) return;
     const reads = [cachedName(key), rowsPrefix(key)].map(async (name) => (await this.#disk?.read(name)) ?? []);
     this.#load((await Promise.all(reads).catch(() => [])).flat(), false);
   }
@@ -158,6 +171,18 @@ export class Device {
   /** Calls `changed` with the keys whose rows have changed, or whose records came from the disk or another tab. */
   watch(changed: (keys: readonly Key[]) => void): void {
     this.#watchers.add(changed);
+  }
+
+  #sayTo(disk: DeviceDisk, entries: readonly DeviceEntry[]): void {
+    if (this.contact.playsDevice) for (const [name, value] of entries) this.#unsaid.set(name, value);
+    else disk.announce(entries);
+  }
+
+  #catchUp(): void {
+    if (this.#unsaid.size > 0) this.#disk?.announce([...this.#unsaid]);
+    if (this.#unheard.size > 0) this.#load([...this.#unheard], true);
+    this.#unsaid.clear();
+    this.#unheard.clear();
   }
 
   #load(entries: readonly DeviceEntry[], isAnnounced: boolean): void {

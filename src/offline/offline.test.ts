@@ -199,6 +199,18 @@ describe("the outbox", () => {
     expect([second.store.unspread.current, namesOn(second, "outbox/")]).toEqual([0, []]);
   });
 
+  test("is not shared with a tab that faults have cut off, until it is healed", async () => {
+    const { cluster, during, phone } = await offlinePhone();
+    const second = await cluster.light(phone.device, true);
+    second.store.faults.cutOff();
+    await during(Promise.all([notes(phone).put("a", "milk"), notes(second).put("b", "bread")]));
+    const counts = () => [phone, second].map(({ store }) => store.unspread.current);
+    expect([counts(), (await during(notes(second).get("a"))).value]).toEqual([[1, 1], "tea"]);
+    second.store.faults.heal();
+    await cluster.pass(100);
+    expect(counts()).toEqual([2, 2]);
+  });
+
   test("does not bring a write back that is repeated after it was replaced", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     await during(notes(phone).put("a", "milk"));

@@ -73,7 +73,7 @@ export class OutboxDelivery {
 
   async #run(): Promise<void> {
     const { outbox, contact } = this.#device;
-    const reachable = contact.count();
+    const reachable = (this.#reachable = contact.count());
     const waitOf = (key: Key) => Math.min(...outbox.rowsOf(key).map((row) => this.#waitOf(row, reachable)));
     const due = [...this.#keys].filter((key) => waitOf(key) <= 0);
     this.#timer = undefined;

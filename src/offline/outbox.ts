@@ -133,12 +133,16 @@ export class Outbox {
     this.#replace(row.key, [row]);
   }
 
-  /** Takes rows from the disk or from another tab. With `isAll`, they stand in place of the rows so far. */
-  load(entries: readonly DeviceEntry[], isAll = false): void {
+  /** The entries that would delete all rows. */
+  deletions(): DeviceEntry[] {
+    return [...this.#rows.keys()].map((name) => [name, undefined]);
+  }
+
+  /** Takes rows from the disk or from another tab. */
+  load(entries: readonly DeviceEntry[]): void {
     const keys = new Set<Key>();
     const rows = entries.filter(([name]) => name.startsWith(ROW)) as [string, Row | undefined][];
-    const gone = isAll ? [...this.#rows.keys()].map((name) => [name, undefined] as const) : [];
-    for (const [name, row] of [...gone, ...rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))]) {
+    for (const [name, row] of rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))) {
       const before = this.#rows.get(name);
       // What this tab is about to write is newer. And a row that is unchanged stays the object that is being delivered.
       const isSame = before?.isStored === row?.isStored && before?.heldUntil === row?.heldUntil;

@@ -1,0 +1,34 @@
+/** How far a change of a cart has come, by what the store says of its write and of later reads. */
+
+import type { BucketGetResult, BucketPutResult, Store } from "../../src/api.ts";
+
+/**
+ * saving: the store is writing it. page: nothing could save it. device: only this device has it. one: fewer than W
+ * nodes have it. confirmed: W nodes have it, or all that there are.
+ */
+export type KeptAs = "saving" | "page" | "device" | "one" | "confirmed";
+
+export interface Progress {
+  readonly kept: KeptAs;
+  /** The nodes that have it. */
+  readonly nodes: readonly string[];
+  /** Why the store refuses it. */
+  readonly error?: unknown;
+}
+
+export const SAVING: Progress = { kept: "saving", nodes: [] };
+export const ON_DEVICE: Progress = { kept: "device", nodes: [] };
+
+export function afterPut(store: Store, { local, reached, report }: BucketPutResult): Progress {
+  if (local) return ON_DEVICE;
+  const isConfirmed = reached || report.answered.length >= store.status.members;
+  return { kept: isConfirmed ? "confirmed" : "one", nodes: report.answered };
+}
+
+/** `read` has the change. The store counts a write in `unspread` until W nodes have it. */
+export function afterReread(store: Store, read: BucketGetResult<unknown>, before: Progress): Progress {
+  if (read.local) return before;
+  const { answered } = read.report;
+  const isConfirmed = read.reached && (store.unspread.current === 0 || answered.length >= store.status.members);
+  return { kept: isConfirmed ? "confirmed" : "one", nodes: answered };
+}
