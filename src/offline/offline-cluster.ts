@@ -59,6 +59,8 @@ export class OfflineCluster {
   async setOffline(tab: Tab, isOffline: boolean, passMs = 20_000): Promise<void> {
     tab.isOffline = isOffline;
     this.#cut();
+    // The server introduces a tab to the members again.
+    if (!isOffline) this.memory.hub.transports.get(nodeId(tab.node))?.connect(nodeId(1));
     await this.pass(passMs);
   }
 

@@ -62,7 +62,7 @@ async function play(steps: readonly Step[]): Promise<void> {
 test("a tab reads its own writes, no acknowledged write is lost, and no deleted value returns", async () => {
   const step = fc.tuple(fc.nat(3), fc.constantFrom(...ACTS), fc.constantFrom(...KEYS));
   await fc.assert(fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), play), {
-    numRuns: Number(process.env["OFFLINE_RUNS"] ?? 3),
+    numRuns: 3,
     endOnFailure: true,
   });
 });

@@ -150,6 +150,23 @@ describe("the cache", () => {
   });
 });
 
+test("a member that is offline until it has declared all others dormant still shows and edits its page", async () => {
+  const cluster = await OfflineCluster.of(6);
+  const [other, tab] = [cluster.tabs[0]!, cluster.tabs[5]!];
+  const keys = Array.from({ length: 12 }, (_, i) => `${10 + i}`);
+  await cluster.during(Promise.all(keys.map((key) => notes(other).put(key, key))));
+  await cluster.during(notes(tab).list());
+  await cluster.setOffline(tab, true, 90_000);
+  await cluster.reload(tab);
+  await cluster.pass(1_000);
+  expect(tab.store.status.members).toBe(1);
+  await cluster.during(Promise.all(keys.map((key) => notes(tab).update(key, (old) => `${old}!`))));
+  await cluster.setOffline(tab, false, 70_000);
+  const entries = await cluster.during(notes(other).list());
+  expect(entries).toMatchObject(keys.map((key) => ({ value: `${key}!`, conflict: false })));
+  expect(tab.store.unspread.current).toBe(0);
+});
+
 test("a second tab whose first one closes before it has copied anything reads, updates and deletes", async () => {
   const cluster = await OfflineCluster.of(1);
   const { during, memory } = cluster;
