@@ -87,11 +87,15 @@ for (const role of ["light", "member"] as const)
     expect(stored).toEqual(withSuffix("+1+2").map((value) => [[value], 1]));
     expect([await shown(tab, role), tab.uncaught]).toEqual([withSuffix("+1+2"), []]);
 
+    // A logout delivers what is still waiting, and leaves nothing behind.
+    await tab.cutOff();
+    expect(await appendToAll(tab, role, "+3")).toBe(0);
     const left = await tab.page.evaluate(async (name) => {
       await window.tabring!.store.close();
       await window.forgetCluster!(name);
       return (await indexedDB.databases()).filter((database) => database.name?.includes(name));
     }, inviteParts(cluster.server.invite).cluster);
     expect(left).toEqual([]);
+    await expect.poll(() => shown(other, role)).toEqual(withSuffix("+1+2+3"));
     await context.close();
   });

@@ -4,7 +4,8 @@ import type { Store } from "./api.ts";
 import { type IdentityHost, checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "./browser/identity.ts";
 import { pageClock } from "./browser/page-clock.ts";
 import { claimSlotOf } from "./browser/spare-slots.ts";
-import { type Reopener, takeReopener } from "./open-store.ts";
+import { deliverOutbox } from "./offline/last-delivery.ts";
+import { type Reopener, takeCourier, takeReopener } from "./open-store.ts";
 
 /** The time in which another member must answer, and in which the nodes must have handed their data over. */
 const REACH_MS = 3_000;
@@ -17,9 +18,9 @@ const LEAVERS_MAX = 8;
  * If there are none, the cache and the outbox go too. The data of other browsers is not touched. Rejects with an
  * `InsecureContextError` if the browser lacks what a node needs.
  *
- * If this page has had the cluster open, its nodes first hand their data to the other members and leave, which takes
- * 15 seconds at most. Otherwise, and if no member answers, writes that only this browser has are deleted with it, and
- * the other members declare its nodes dormant.
+ * If this page has had the cluster open, it first delivers the outbox, and its nodes hand their data to the other
+ * members and leave. That takes 25 seconds at most. Otherwise, and if no member answers, writes that only this browser
+ * has are deleted with it, and the other members declare its nodes dormant.
  *
  * ```ts
  * const { held } = await forgetCluster("my-app");
@@ -31,7 +32,8 @@ export async function forgetCluster(
   options: IdentityHost = {},
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
   checkForgetting(cluster, options);
-  const reopen = takeReopener(cluster);
+  const [courier, reopen] = [takeCourier(cluster), takeReopener(cluster)];
+  if (courier !== undefined) await deliverOutbox(cluster, courier);
   if (reopen === undefined) return deleteSlots(cluster, options);
   const before = (await clusterSlots()).get(cluster) ?? [];
   await leaveAll(cluster, reopen);

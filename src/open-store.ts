@@ -100,6 +100,16 @@ export function takeReopener(cluster: string): Reopener | undefined {
   return reopener;
 }
 
+/** By cluster: opens a light client on the outbox, with the invite of this page's last store that had one. */
+const couriers = new Map<string, () => Promise<TabringStore>>();
+
+/** How to deliver the outbox of a cluster that this page has had open. It can be taken only once. */
+export function takeCourier(cluster: string): (() => Promise<TabringStore>) | undefined {
+  const courier = couriers.get(cluster);
+  couriers.delete(cluster);
+  return courier;
+}
+
 /**
  * Opens this tab's node of a cluster.
  *
@@ -170,6 +180,10 @@ function demandSound(options: OpenStoreOptions): ClusterParameters {
 
 function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Promise<TabringStore> {
   const secret = parseSecret(options.secret)!;
+  if (options.cache ?? options.light !== true)
+    couriers.set(options.cluster, () =>
+      PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
+    );
   const make: MakeOpening = (closeBecause, before) =>
     options.light === true
       ? lightOpening(options, secret)

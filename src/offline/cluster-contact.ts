@@ -2,9 +2,8 @@
 
 import type { Store } from "../api.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
-import { isGone } from "../core/membership/membership.ts";
+import { isGone, presentMembers } from "../core/membership/membership.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import { presentMembers } from "../core/membership/membership.ts";
 import { writersOf } from "../core/requests/request-quorum.ts";
 import type { StoreHost } from "../store-parts.ts";
 

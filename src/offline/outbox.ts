@@ -22,7 +22,7 @@ import type { DeviceWriter } from "./device-writer.ts";
 
 export const OUTBOX_ROWS_MAX = 10_000;
 export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
-const ROW = "outbox/";
+export const ROW = "outbox/";
 
 /** Stored as it is. */
 export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw"> {
