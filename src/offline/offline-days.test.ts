@@ -50,7 +50,7 @@ async function play(steps: readonly Step[]): Promise<void> {
   for (const key of KEYS) {
     const items = (await cluster.during(sets(judge).get(key, { r: 3 }))).value ?? [];
     expect(items).toEqual(expect.arrayContaining(acknowledged.flatMap(([, at, item]) => (at === key ? [item] : []))));
-    await cluster.during(sets(judge).delete(key, { r: 3, w: 3 }));
+    await cluster.during(sets(judge).delete(key, { w: 3 }));
   }
   // All rows that the phone ever had are sent once more, after their values were deleted.
   const restored = await cluster.light(backup);
