@@ -1,4 +1,4 @@
-/** Before `forgetCluster` deletes the outbox, a light client delivers the rows that no node has, if members answer. */
+/** Before `forgetCluster` deletes the outbox, a light client delivers its rows, if members answer. */
 
 import type { Store } from "../api.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
@@ -7,17 +7,21 @@ import { pause } from "../buckets/kept-requests.ts";
 import { ROW, type Row } from "./outbox.ts";
 
 /** The time in which a member must answer, and in which the rows must have arrived. */
-const REACH_MS = 3_000;
+const REACH_MS = 5_000;
 const DELIVERY_MS = 10_000;
 const LOOK_MS = 100;
 
 /** Never rejects: the user has asked for the data to be deleted, and a failure here must not prevent that. */
 export async function deliverOutbox(cluster: string, openLight: () => Promise<Store>): Promise<void> {
   const disk = new DeviceDatabase(cluster);
-  const hasUnsent = async () => (await disk.read(ROW)).some(([, row]) => !(row as Row).isStored);
+  const writes = async () => ((await disk.read(ROW)) as [string, Row][]).filter(([, row]) => row.write !== undefined);
+  const hasUnsent = async () => (await writes()).some(([, row]) => !row.isStored);
   let store: Store | undefined;
   try {
-    if (!(await hasUnsent())) return;
+    // The node that has stored a row may be one of this browser, which is about to be deleted too.
+    const unsent = (await writes()).map(([name, row]) => [name, { ...row, isStored: false }] as const);
+    if (unsent.length === 0) return;
+    await disk.write(unsent, false);
     store = await openLight();
     const startedAt = pageClock.now();
     const hasTime = ({ status }: Store) =>
