@@ -188,7 +188,7 @@ test("changes replace each other in the store while reads fail or lag", async ()
   }
 });
 
-test("a change that full disks refuse is not called saved without IndexedDB, and is written when there is room", async () => {
+test("a change that all disks refuse is not called saved, and is written when there is room", async () => {
   vi.stubGlobal("indexedDB", undefined);
   const cart = await page("laptop");
   for (const { faults } of cluster.stores) faults.fillDisk(true);

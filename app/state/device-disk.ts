@@ -1,6 +1,6 @@
 /**
- * What the shop keeps on this device beside its node, also as a light client: carts and shelves as they were last shown,
- * and which cart to open. All tabs of a browser share it.
+ * What the shop keeps on this device beside its node, also as a light client: carts and shelves as they were last
+ * shown, and which cart to open. All tabs of a browser share it.
  *
  * Nothing here rejects. If storage is blocked or full, reads find nothing and `write` returns false.
  */
