@@ -78,7 +78,8 @@ test("after four tabs have closed and the server has restarted, a new browser an
       .poll(async () => (await server.store.inspector.recordsOf(`notes/${key}`)).record, PATIENT)
       .toBeDefined();
   await device.close();
-  expect(server.store.status).toMatchObject({ members: 5, partitionsHeld: server.store.status.parameters?.partitions });
+  expect(server.store.nodes()).toHaveLength(5);
+  expect(server.store.status.partitionsHeld).toBe(server.store.status.parameters?.partitions);
   await server.close();
 
   server = await start("overnight");

@@ -4,7 +4,8 @@
  * read with a strict quorum and judged.
  *
  * Each round except the first wipes one disk, but only when all owners' disks have everything: the store promises
- * safety only for fewer than W lost disks before repair.
+ * safety only for fewer than W lost disks before repair. A visitor who never returns is a lost disk too, so with
+ * `visitors` one takes the place of the wiped disk in every other round.
  *
  * The seed decides the order of the faults and the requests of each caller. How they meet depends on the machine.
  */
@@ -28,6 +29,8 @@ const OLDER_KEYS = 10;
 export interface ChaosOptions {
   readonly minutes: number;
   readonly seed: number;
+  /** Adds one-time visitors, and lets the tabs of the last browser become dormant during most faults. */
+  readonly visitors?: boolean | undefined;
   /** The log file. It is kept only if something was wrong. */
   readonly logPath: string;
   readonly say: (progress: string) => void;
@@ -73,7 +76,7 @@ class Run implements CallerHost {
   readonly #options: ChaosOptions;
   readonly #prng: Prng;
   readonly log: HistoryLog;
-  readonly #stage = new Stage({ browsers: BROWSERS, tabsEach: TABS_EACH });
+  readonly #stage: Stage;
   readonly #faults = new Map<Fault, number>();
   /** By kind and operation, because a later round finds them again. */
   readonly #violations = new Map<string, Violation>();
@@ -82,6 +85,7 @@ class Run implements CallerHost {
 
   constructor(options: ChaosOptions) {
     this.#options = options;
+    this.#stage = new Stage({ browsers: BROWSERS, tabsEach: TABS_EACH, hasBriefTabs: options.visitors === true });
     this.#prng = Prng.fromNumber(options.seed);
     this.log = new HistoryLog(options.logPath);
   }
@@ -122,7 +126,8 @@ class Run implements CallerHost {
   async #round(round: number, callers: readonly Caller[]): Promise<void> {
     const older = this.#prng.shuffled(this.log.keys()).slice(0, OLDER_KEYS);
     const keys = [...older, ...Array.from({ length: KEYS_A_ROUND }, (_, n) => `chaos/${round}-${n}`)];
-    const disks: Fault[] = round > 1 ? ["wiped disk"] : [];
+    const isVisited = this.#options.visitors === true && round % 2 === 1;
+    const disks: Fault[] = isVisited ? ["visitor"] : round > 1 ? ["wiped disk"] : [];
     const faults = Promise.all([
       this.#inject([...disks, ...this.#prng.shuffled(PROCESS_FAULTS)], this.#prng.fork()),
       this.#inject(this.#prng.shuffled(OTHER_FAULTS), this.#prng.fork()),

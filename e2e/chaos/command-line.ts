@@ -3,27 +3,30 @@
 import { parseArgs } from "node:util";
 import type { ChaosResult } from "./chaos.ts";
 
-export const USAGE = `Use: npm run e2e:chaos -- [--minutes M] [--seed N] [--json]
+export const USAGE = `Use: npm run e2e:chaos -- [--minutes M] [--seed N] [--visitors] [--json]
   --minutes M  how long faults are played: more than 0, 1 by default
   --seed N     decides the order of the faults: a whole number from 0, by default taken from the clock
+  --visitors   adds visitors who never return, and lets the tabs of one browser become dormant within seconds
   --json       prints only the result, as one object`;
 
 export interface Settings {
   readonly minutes: number;
   readonly seed: number;
   readonly json: boolean;
+  readonly visitors?: true;
 }
 
 /** The settings from the flags, or a text that says what is wrong with them. */
 export function settingsOf(args: readonly string[]): Settings | string {
   try {
-    const options = { minutes: { type: "string" }, seed: { type: "string" }, json: { type: "boolean" } } as const;
+    const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
+    const options = { minutes: text, seed: text, visitors: flag, json: flag };
     const { values } = parseArgs({ args: [...args], options });
     const minutes = Number(values.minutes ?? 1);
     const seed = Number(values.seed ?? Date.now() % 1_000_000);
     if (!/^\d+(\.\d+)?$/.test(values.minutes ?? "1") || minutes <= 0) return `--minutes cannot be ${values.minutes}.`;
     if (!/^\d+$/.test(values.seed ?? "0") || !Number.isSafeInteger(seed)) return `--seed cannot be ${values.seed}.`;
-    return { minutes, seed, json: values.json ?? false };
+    return { minutes, seed, json: values.json ?? false, ...(values.visitors === true && { visitors: true }) };
   } catch (error) {
     return (error as Error).message;
   }

@@ -11,7 +11,7 @@ import type { Stage } from "./stage.ts";
 export const PROCESS_FAULTS = ["closed tab", "crashed tab", "killed browser", "sleeping browser"] as const;
 /** Faults of links, disks and time, at the same time as the others. */
 export const OTHER_FAULTS = ["frozen tab", "partition", "full disk", "server restart"] as const;
-export type Fault = (typeof PROCESS_FAULTS)[number] | (typeof OTHER_FAULTS)[number] | "wiped disk";
+export type Fault = (typeof PROCESS_FAULTS)[number] | (typeof OTHER_FAULTS)[number] | "wiped disk" | "visitor";
 
 /** Long enough that a browser's own slowness does not hide it, and that a store asks another node. */
 const FREEZE_MS = 1_500;
@@ -43,6 +43,8 @@ export async function inject(fault: Fault, stage: Stage, prng: Prng): Promise<vo
       return browser.wake();
     case "wiped disk":
       return stage.wipe(tab);
+    case "visitor":
+      return stage.visit(forMs);
     case "frozen tab":
       for (let i = 0; i < FREEZES; i++) {
         await whileOpen(stage, [tab], () => freeze(tab));

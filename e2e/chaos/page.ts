@@ -14,6 +14,8 @@ import type { Read } from "./judge.ts";
 const PARTITIONS = 16;
 const READS_AT_ONCE = 16;
 const READ_MS = 60_000;
+/** Shorter than most faults. */
+const BRIEF_MS = 1_500;
 
 // Folds come often enough for faults to meet them.
 JOURNAL_LIMITS.foldAfterMs = 1_000;
@@ -24,6 +26,7 @@ const store = await openStore({
   cluster: fields.get("cluster") ?? "",
   secret: fields.get("secret") ?? "",
   seeds: [`ws://${location.host}/signal`],
+  ...(fields.has("brief") ? { dormantAfterMs: BRIEF_MS } : {}),
   ...(founds ? { found: true, quorum: { partitions: PARTITIONS } } : {}),
 });
 

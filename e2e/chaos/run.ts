@@ -1,7 +1,7 @@
 /**
  * Plays faults on real tabs and judges what they keep; see chaos.ts.
  *
- *   npm run e2e:chaos -- [--minutes M] [--seed N] [--json]
+ *   npm run e2e:chaos -- [--minutes M] [--seed N] [--visitors] [--json]
  *
  * Exit code 0: no violations. 1: violations, or the run did not finish. 2: invalid flags.
  */
@@ -17,7 +17,7 @@ async function main(): Promise<number> {
     process.stderr.write(`${settings} Nothing was started.\n${USAGE}\n`);
     return 2;
   }
-  const { minutes, seed, json } = settings;
+  const { minutes, seed, json, visitors } = settings;
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => stop.abort());
   const say = (text: string): void => void (json || process.stdout.write(`${text}\n`));
@@ -25,7 +25,7 @@ async function main(): Promise<number> {
   const logPath = fileURLToPath(new URL(`../../test-results/chaos-${seed}.jsonl`, import.meta.url));
   try {
     await buildServer();
-    const result = await runChaos({ minutes, seed, logPath, say, signal: stop.signal });
+    const result = await runChaos({ minutes, seed, visitors, logPath, say, signal: stop.signal });
     process.stdout.write(`${json ? JSON.stringify(result) : summary(result)}\n`);
     return result.violations.length === 0 ? 0 : 1;
   } catch (error) {

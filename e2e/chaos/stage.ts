@@ -28,6 +28,13 @@ const POLL_MS = 250;
 const STRICT = 2;
 const OWNERS = 3;
 
+interface StageOptions {
+  readonly browsers: number;
+  readonly tabsEach: number;
+  /** The tabs of the last browser become dormant after a very short absence. */
+  readonly hasBriefTabs: boolean;
+}
+
 export class Stage {
   readonly browsers: readonly BrowserProcess[];
   /** Tabs whose store is open and that no fault has taken away. */
@@ -37,9 +44,13 @@ export class Stage {
   readonly #cluster = randomBytes(8).toString("hex");
   readonly #secret = randomBytes(32).toString("base64url");
   readonly #tabsEach: number;
+  readonly #hasBriefTabs: boolean;
+  #visitor: BrowserProcess | undefined;
+  #visitors = 0;
   #servers = 0;
 
-  constructor({ browsers, tabsEach }: { readonly browsers: number; readonly tabsEach: number }) {
+  constructor({ browsers, tabsEach, hasBriefTabs }: StageOptions) {
+    this.#hasBriefTabs = hasBriefTabs;
     this.#tabsEach = tabsEach;
     this.#folder = mkdtempSync(join(tmpdir(), "tabring-chaos-"));
     this.browsers = Array.from({ length: browsers }, (_, i) => new BrowserProcess(join(this.#folder, `profile-${i}`)));
@@ -64,6 +75,7 @@ export class Stage {
   /** Ends everything and removes its files. */
   async close(): Promise<void> {
     for (const browser of this.browsers) await browser.close();
+    await this.#visitor?.close();
     await this.#server?.kill();
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
@@ -72,8 +84,20 @@ export class Stage {
   async fill(): Promise<void> {
     for (const browser of this.browsers) {
       if (!browser.runs) await browser.start();
-      while (browser.tabs.length < this.#tabsEach) await this.#openTab(browser);
+      const more = this.#hasBriefTabs && browser === this.browsers.at(-1) ? "&brief" : "";
+      while (browser.tabs.length < this.#tabsEach) await this.#openTab(browser, more);
     }
+  }
+
+  /** A new browser joins, serves callers for this long, and is killed. It never returns. */
+  async visit(forMs: number): Promise<void> {
+    const visitor = (this.#visitor = new BrowserProcess(join(this.#folder, `visitor-${++this.#visitors}`)));
+    await visitor.start();
+    await this.#openTab(visitor, "&brief");
+    await visitor.tabs[0]!.page.evaluate(() => window.tabring!.store.ready());
+    await pause(forMs);
+    this.leave(visitor.tabs);
+    await visitor.kill();
   }
 
   async #openTab(browser: BrowserProcess, more = ""): Promise<void> {
