@@ -8,7 +8,7 @@
  */
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { type Member, isGone, isKeeper, memberOf } from "../../core/membership/membership.ts";
+import { type Member, hasDeparted, isKeeper, memberOf } from "../../core/membership/membership.ts";
 import type { Plan, PlannedChange } from "../../core/membership/membership-plan.ts";
 import type { NodeView } from "../../core/node.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
@@ -190,7 +190,7 @@ export class RecordedWorld implements LabWorld {
     if (phase === "open" || phase === "opening") return "running";
     if (phase === "closed" || phase === "away") return "down";
     const entry = this.#entryOf(tab);
-    if (entry !== undefined && isGone(entry)) return "gone";
+    if (entry !== undefined && hasDeparted(entry)) return "gone";
     const beliefs = [...this.#tabs.keys()].flatMap((node) =>
       this.reports(node) ? (this.viewOf(node)?.peers.filter((peer) => peer.node === tab.id) ?? []) : [],
     );
