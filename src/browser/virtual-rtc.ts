@@ -12,6 +12,7 @@ import type { RtcSignal } from "./signal-payload.ts";
 export class VirtualRtc {
   /** Of all frames that were sent. */
   bytes = 0;
+  frames = 0;
   made = 0;
   open = 0;
   blocked = false;
@@ -46,7 +47,7 @@ class VirtualConnection implements RtcConnection {
   readonly bufferedBytes = 0;
   readonly #post: (callback: () => void) => void;
   readonly #answered: (sdp: string) => void;
-  readonly #sent: { bytes: number };
+  readonly #sent: { bytes: number; frames: number };
   #other: VirtualConnection | undefined;
   #ended = false;
 
@@ -54,7 +55,7 @@ class VirtualConnection implements RtcConnection {
     name: string,
     handlers: RtcHandlers,
     post: (callback: () => void) => void,
-    sent: { bytes: number },
+    sent: { bytes: number; frames: number },
     answered: (sdp: string) => void,
   ) {
     this.name = name;
@@ -84,6 +85,7 @@ class VirtualConnection implements RtcConnection {
   send(frame: Uint8Array): void {
     const copy = frame.slice();
     this.#sent.bytes += frame.length;
+    this.#sent.frames++;
     this.#post(() => {
       if (this.#other !== undefined && !this.#other.#ended) this.#other.handlers.frame(copy);
     });
