@@ -1,4 +1,4 @@
-/** Rings of many tabs with the real link limit, on virtual time. The figures shown are counts, the same on every machine. */
+/** Rings of many tabs with the real link limit, on virtual time. The counts are the same on every machine. */
 
 import { defaultConfig } from "../../../src/core/protocol/config.ts";
 import { json } from "../../../src/json.ts";
