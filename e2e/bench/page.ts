@@ -76,6 +76,13 @@ export class BenchPage {
     );
   }
 
+  ringInWords(): string {
+    const nodes = this.store!.nodes().map(
+      ({ self, state, link, partitionsHeld }) => `${self ? "self" : (link ?? "no link")}, ${state}, ${partitionsHeld}`,
+    );
+    return `${this.store!.status.state}; links, states and partitions: ${nodes.join("; ")}`;
+  }
+
   /** Resolves when no member's tokens or partitions have changed for this long. */
   async viewAtRest(ms: number): Promise<void> {
     const look = () =>

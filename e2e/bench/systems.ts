@@ -68,7 +68,11 @@ export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenSto
 export async function joinTabring({ pages }: Tabs, options: OpenStoreOptions): Promise<void> {
   for (const page of pages) await call(page, "openTabring", options);
   for (const page of pages)
-    await page.waitForFunction((members) => window.bench.settled(members), pages.length, LINKING);
+    await page
+      .waitForFunction((members) => window.bench.settled(members), pages.length, LINKING)
+      .catch(async (cause: unknown) => {
+        throw new Error(`The ring did not settle. One tab sees: ${await call(page, "ringInWords")}`, { cause });
+      });
 }
 
 async function openPeer({ scope, pages, builtFolder }: Tabs, name: PeerName): Promise<void> {
