@@ -8,7 +8,7 @@ import { deliverOutbox } from "./offline/last-delivery.ts";
 import { type Reopener, takeCourier, takeReopener } from "./open-store.ts";
 
 /** The time in which another member must answer, and in which the nodes must have handed their data over. */
-const REACH_MS = 3_000;
+const REACH_MS = 8_000;
 const LEAVE_MS = 15_000;
 /** Each of them is a whole node with links of its own. Further ones become dormant. */
 const LEAVERS_MAX = 8;

@@ -1,14 +1,16 @@
-/** A node whose peers are gone for good waits, says for which nodes, and continues when it is told to. */
+/** Without dormancy, a node whose peers are gone for good waits, says for which nodes, and continues when told to. */
 
 import { afterEach, expect, test } from "vitest";
 import { utf8Encode } from "./base/bytes.ts";
 import { MemoryCluster, nodeId } from "./memory-cluster.ts";
 
+const NEVER_DORMANT = { dormantAfterMs: Infinity };
+
 let cluster: MemoryCluster | undefined;
 afterEach(() => cluster?.close());
 
 test("a node continues without members that will not come back, but only when it is told to", async () => {
-  cluster = await MemoryCluster.of(2);
+  cluster = await MemoryCluster.of(2, "test", {}, NEVER_DORMANT);
   const { clock, stores } = cluster;
   const [first, second] = stores;
   await clock.during(first!.put("k", utf8Encode("v")));
@@ -23,7 +25,7 @@ test("a node continues without members that will not come back, but only when it
 });
 
 test("a newcomer names the nodes that it waits for, and becomes a member when it goes on without them", async () => {
-  cluster = await MemoryCluster.of(1);
+  cluster = await MemoryCluster.of(1, "test", {}, NEVER_DORMANT);
   const { clock, stores } = cluster;
   const [first] = stores;
   // It accepts the newcomer, but never sends it any data.

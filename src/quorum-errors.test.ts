@@ -17,7 +17,7 @@ const value = new Uint8Array([1]);
 const UNKNOWN = "It may still take effect, and what was acknowledged before is safe.";
 
 async function clusterOf(size: number): Promise<[TabringStore, ...TabringStore[]]> {
-  cluster = await MemoryCluster.of(size);
+  cluster = await MemoryCluster.of(size, "test", {}, { dormantAfterMs: Infinity });
   return cluster.stores as [TabringStore, ...TabringStore[]];
 }
 
