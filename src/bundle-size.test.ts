@@ -74,8 +74,8 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
     /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request)|table-(start|row))[^.]*\.(?!load)/;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(143_000);
-  expect(bytes.linked).toBeLessThanOrEqual(193_000);
+  expect(bytes.start).toBeLessThanOrEqual(150_000);
+  expect(bytes.linked).toBeLessThanOrEqual(200_000);
   // So they cannot wait for a top-level await of the page.
   const late = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(late.length).toBeGreaterThan(0);

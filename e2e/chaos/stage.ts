@@ -32,7 +32,7 @@ interface StageOptions {
   readonly browsers: number;
   readonly tabsEach: number;
   /** The tabs of the last browser become dormant after a very short absence. */
-  readonly hasBriefTabs: boolean;
+  readonly hasBriefTabs?: boolean;
 }
 
 export class Stage {
@@ -49,7 +49,7 @@ export class Stage {
   #visitors = 0;
   #servers = 0;
 
-  constructor({ browsers, tabsEach, hasBriefTabs }: StageOptions) {
+  constructor({ browsers, tabsEach, hasBriefTabs = false }: StageOptions) {
     this.#hasBriefTabs = hasBriefTabs;
     this.#tabsEach = tabsEach;
     this.#folder = mkdtempSync(join(tmpdir(), "tabring-chaos-"));
