@@ -90,17 +90,17 @@ describe("in a real browser", () => {
     const storage = new IndexedDbStorage({ databaseName });
     await storage.open();
     const body = incompressible(200_000);
-    await storage.append([], "relaxed", [1, Uint8Array.of(1), body]);
+    await storage.append([], "relaxed", [2, Uint8Array.of(1), body]);
     const spans = [
       [0, 5],
       [63_990, 10],
       [63_999, 64_002],
       [199_000, 1_000],
     ] as const;
-    const read = await storage.readBodies(spans.map(([at, length]) => ({ number: 1, at, length })));
+    const read = await storage.readBodies(spans.map(([at, length]) => ({ number: 2, at, length })));
     expect(read.map(crc32Of)).toEqual(spans.map(([at, length]) => crc32Of(body.subarray(at, at + length))));
-    await storage.removeRows(1, 1);
-    expect(await storage.readBodies([{ number: 1, at: 7, length: 3 }])).toEqual([new Uint8Array(3)]);
+    await storage.removeRows(2, 2);
+    expect(await storage.readBodies([{ number: 2, at: 7, length: 3 }])).toEqual([new Uint8Array(3)]);
     await storage.close();
     await deleteDB(databaseName);
   });

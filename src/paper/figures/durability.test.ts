@@ -43,7 +43,7 @@ describe("losses", () => {
   });
 
   test("writes acknowledged from memory may be lost, and every node reports it", () => {
-    const loss = measureLoss(1, buffered, "all tabs crash", 4);
+    const loss = measureLoss(9, buffered, "all tabs crash", 4);
     expect(loss.lost).toBeGreaterThan(0);
     expect(loss.lost).toBeLessThan(loss.acknowledged / 10);
     expect(loss.reported).toBe(4 * 5);

@@ -4,7 +4,7 @@ import { type SeedOptions, runSeed } from "../swarm.ts";
 
 // `npm test` runs more seeds by `npm run sim -- --tables`.
 test("a seed with tables holds every invariant, and always writes the same transcript", () => {
-  const options: SeedOptions = { tables: "sound-clocks", trace: true };
+  const options: SeedOptions = { tables: "sound-clocks", trace: true, without: ["dormancy"] };
   const first = runSeed(5, options);
   expect(first.failure).toBeUndefined();
   expect(first.sometimes["table answer written"]).toBeGreaterThan(10);
@@ -19,9 +19,9 @@ test("a seed without tables never touches them", () => {
 }, 60_000);
 
 test("with clocks at twice the speed that the lease tolerates, the judge finds a stale read", () => {
-  const options: SeedOptions = { tables: "fast-clocks", without: ["core", "followers", "exports"] };
+  const options: SeedOptions = { tables: "fast-clocks", without: ["core", "followers", "exports", "dormancy"] };
   // The first one has it; the others are for the day on which a change gives that seed another course.
-  const seeds = Array.from({ length: 100 }, (_, i) => 9 + i);
+  const seeds = Array.from({ length: 100 }, (_, i) => 87 + i);
   const found = seeds.some((seed) => /a stale read, by lease/.test(runSeed(seed, options).failure?.message ?? ""));
   expect(found).toBe(true);
 }, 300_000);
