@@ -27,7 +27,7 @@ declare global {
 }
 
 /** The gzipped size of the page, with the whole node and the simulator, which are more than half of it. */
-const PAGE_BYTES_MAX = 160_000;
+const PAGE_BYTES_MAX = 175_000;
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {

@@ -11,6 +11,7 @@
  */
 
 import { isServer } from "../membership/acquaintance.ts";
+import { ofOneStart } from "../membership/epochs.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import { memberOf, presentMembers } from "../membership/membership.ts";
 import type { Lane } from "../protocol/effect.ts";
@@ -46,7 +47,7 @@ export interface OverlayActions {
   down(peer: NodeId): void;
 }
 
-type Detector = Pick<FailureDetector, "reachable" | "up" | "isLight">;
+type Detector = Pick<FailureDetector, "reachable" | "up" | "isLight" | "epochOf">;
 
 export class Overlay {
   readonly #env: Environment;
@@ -193,7 +194,10 @@ export class Overlay {
         this.#env.send(to, { ...routed, relays: [self] }, routed.lane);
       return false;
     }
-    const isValid = this.#isRouting && this.#routes!.router.accepts(routed);
+    // A link can know of the sender's restart before gossip does, and the answer would go over that link.
+    const linkEpoch = this.#detector.epochOf(sender.node);
+    const isOfThisStart = linkEpoch === undefined || ofOneStart(linkEpoch, sender.epoch);
+    const isValid = this.#isRouting && isOfThisStart && this.#routes!.router.accepts(routed);
     if (isValid) this.#silences.delete(sender.node);
     else this.#env.note({ what: "late-dropped", from: sender.node, message: message.kind });
     return isValid;
