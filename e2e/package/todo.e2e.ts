@@ -30,8 +30,9 @@ const observe = (page: Page) =>
     const stop = window.store.inspector.observe({
       stored() {},
       stepped(event) {
-        if (event.kind === "message-received" && event.message.kind === "follow-news")
-          seen.pushed.add(event.message.key);
+        // One holder sends the value and the others its version. That one holder may be the page's own node.
+        const message = event.kind === "message-received" ? event.message : undefined;
+        if (message?.kind === "follow-news" || message?.kind === "follow-version") seen.pushed.add(message.key);
         if (["client-get", "client-gather", "client-follow"].includes(event.kind)) seen.reads++;
       },
     });

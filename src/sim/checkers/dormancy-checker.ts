@@ -89,8 +89,14 @@ export class DormancyChecker {
     const silentMs = at - (reachedAt.get(node) ?? -Infinity);
     demand(silentMs >= waitMs, `after ${silentMs} ms of silence`);
     demand(capacity === 0 ? zone !== "seed" : !zone.startsWith("keeper:"), "although it is a server");
-    const reaches = (other: NodeId): boolean => other === by || reachedAt.get(other) === Infinity;
-    demand(this.#mayJudge(by, reaches), "although it reaches neither a server nor most members");
+    demand(this.#mayJudge(by, this.#reachedBy(by)), "although it reaches neither a server nor most members");
+  }
+
+  /** By a link or, in a large ring, through other members. */
+  #reachedBy(by: NodeId): (node: NodeId) => boolean {
+    const peers = this.#simulator.inspect(by)?.peers ?? [];
+    const up = new Set(peers.flatMap(({ node, reachability }) => (reachability === "up" ? [node] : [])));
+    return (node) => node === by || up.has(node) || this.#rows.get(by)?.reachedAt.get(node) === Infinity;
   }
 
   #mayJudge(by: NodeId, reaches: (node: NodeId) => boolean): boolean {
@@ -115,13 +121,13 @@ export class DormancyChecker {
   /** What keeps these connected nodes from being a healthy ring without all others; undefined if nothing does. */
   unhealthy(core: readonly NodeId[]): string | undefined {
     const simulator = this.#simulator;
-    const isUp = (by: NodeId) => (node: NodeId) => node === by || this.#rows.get(by)?.reachedAt.get(node) === Infinity;
     for (const node of core) {
       const view = simulator.viewOf(node);
       const { dormantAfterMs, protocolMax } = simulator.configOf(node);
       if (view === undefined || dormantAfterMs === undefined || protocolMax < 4) continue;
-      if (!this.#mayJudge(node, isUp(node))) continue;
-      const absent = presentMembers(view).filter((member) => !isUp(node)(member.node));
+      const reaches = this.#reachedBy(node);
+      if (!this.#mayJudge(node, reaches)) continue;
+      const absent = presentMembers(view).filter((member) => !reaches(member.node));
       const awaited = absent.find((member) => !isServer(member));
       if (awaited !== undefined) return `${simulator.nameOf(node)} still waits for ${simulator.nameOf(awaited.node)}`;
       const phase = simulator.inspect(node)?.phase;
