@@ -63,7 +63,8 @@ test("the statements of the lab's page about them hold", () => {
   const [early, noon] = [1, 3].map((part) => results.figure4.served.byHour[part]!);
   for (const of of ["reads", "writes"] as const) {
     expect(noon![of].meanMs).toBeGreaterThan(1.2 * early![of].meanMs);
-    expect(noon![of].p999Ms).toBeGreaterThan(1.5 * early![of].p999Ms);
+    // At night a handful of requests decide this percentile, so the page claims no factor for it.
+    expect(noon![of].p999Ms).toBeGreaterThan(early![of].p999Ms);
     for (const { byHour } of results.figure4.controls)
       expect(Math.abs(byHour[3]![of].meanMs / byHour[1]![of].meanMs - 1)).toBeLessThan(0.1);
   }
