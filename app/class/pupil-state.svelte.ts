@@ -99,8 +99,10 @@ export class PupilState {
       isSending = true;
       do {
         try {
-          const { value } = await pupils.update(id, merged, { signal, timeoutMs: TIMEOUT_MS });
-          this.#stored = stampsOf(value);
+          const { value, local } = await pupils.update(id, merged, { signal, timeoutMs: TIMEOUT_MS });
+          // A write in this device's outbox has not reached the class yet.
+          if (local === true) await pause(RETRY_MS, signal);
+          else this.#stored = stampsOf(value);
           if (!signal.aborted) this.take(value);
         } catch {
           await pause(RETRY_MS, signal);
