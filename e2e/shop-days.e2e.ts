@@ -26,7 +26,8 @@ test.beforeAll(async () => {
   pages = join(folder, "pages");
   await cp(TEST_PAGES, pages, { recursive: true });
   browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`));
-  const server = await ServerProcess.start(0, join(folder, "data"), pages, ["--keep"]);
+  // Closed tabs stay in the ring, so that the next day has hints to show. `visitors.e2e.ts` tests the default.
+  const server = await ServerProcess.start(0, join(folder, "data"), pages, ["--keep", "--dormant-after", "never"]);
   laptop = new Cluster(server, await browser.newContext({ serviceWorkers: "allow" }), [folder]);
 });
 test.afterEach(() => expect(laptop.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]));
