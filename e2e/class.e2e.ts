@@ -95,6 +95,8 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
       if (wifi !== undefined) {
         await wifi(false);
         await phone.getByTestId("assignment-check").dblclick();
+        // The answer is still waiting when the store has put it into the outbox.
+        await expect.poll(() => phone.evaluate(() => window.tabring!.store.unspread.current)).toBeGreaterThan(0);
         await expect(phone.getByTestId("assignment-kept")).toHaveAttribute("data-delivery", "waiting");
         await expect(phone.getByTestId("assignment-outcome")).toBeInViewport();
         recoveries.push(() => wifi(true));

@@ -99,9 +99,9 @@ export class PupilState {
       isSending = true;
       do {
         try {
-          const { value, local } = await pupils.update(id, merged, { signal, timeoutMs: TIMEOUT_MS });
+          const { value, result } = await pupils.update(id, merged, { signal, timeoutMs: TIMEOUT_MS });
           // A write in this device's outbox has not reached the class yet.
-          if (local === true) await pause(RETRY_MS, signal);
+          if (result.local === true) await pause(RETRY_MS, signal);
           else this.#stored = stampsOf(value);
           if (!signal.aborted) this.take(value);
         } catch {
