@@ -95,11 +95,13 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
       if (wifi !== undefined) {
         await wifi(false);
         await phone.getByTestId("assignment-check").dblclick();
-        // The answer is still waiting when the store has put it into the outbox.
-        await expect.poll(() => phone.evaluate(() => window.tabring!.store.unspread.current)).toBeGreaterThan(0);
         await expect(phone.getByTestId("assignment-kept")).toHaveAttribute("data-delivery", "waiting");
         await expect(phone.getByTestId("assignment-outcome")).toBeInViewport();
-        recoveries.push(() => wifi(true));
+        recoveries.push(async () => {
+          // By now the store has put the answer into its outbox, which must not count as saved in the class.
+          await expect(phone.getByTestId("assignment-kept")).toHaveAttribute("data-delivery", "waiting");
+          await wifi(true);
+        });
       } else if (i >= MISHAPS) await phone.getByTestId("assignment-check").click();
       else if (i % 3 === 0) recoveries.push(await freezeAfter(phone, HAND_IN));
       else await Promise.all([phone.waitForEvent("load"), phone.evaluate(`${HAND_IN}; location.reload()`)]);
