@@ -27,7 +27,7 @@ import {
 } from "./base/errors.ts";
 import type { Gathering } from "./core/backup/partition-read.ts";
 import { dormantMembers } from "./core/membership/dormant-entries.ts";
-import type { Key, OperationId, Partition } from "./core/protocol/identifiers.ts";
+import { type Key, MEMBERS_MAX, type OperationId, type Partition } from "./core/protocol/identifiers.ts";
 import type {
   ArchiveManifestInfo,
   ArchiveSource,
@@ -116,11 +116,12 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
             throw new IncompleteGatheringError(partition, w, part.unread);
           const { attempts, members } = part;
           // The caller has asked for the writes of every member, so the dormant ones count as unread.
-          const asleep = options.w === 1 ? dormant() : [];
-          if (asleep.length > 0 && options.incomplete !== "tell")
-            throw new IncompleteGatheringError(partition, w, asleep);
-          const unread = [...new Set([...part.unread, ...asleep])].sort();
-          const coversW = Math.max(part.coversW, asleep.length + 1);
+          const missed = options.w === 1 ? dormant() : [];
+          if (missed.length > 0 && options.incomplete !== "tell")
+            throw new IncompleteGatheringError(partition, w, missed);
+          const unread = [...new Set([...part.unread, ...missed])].sort();
+          // Each dormant member may have given one of a write's acknowledgements.
+          const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);
           const endedAt = host.wall();
           writer.part({ partition, beganAt: endedAt - part.elapsedMs, endedAt, coversW, attempts, members, unread });
         }

@@ -57,6 +57,21 @@ test("a closed tab is absent, then dormant, and returns as itself without a `dep
   expect(cluster.discarded).toEqual([]);
 });
 
+test("a member that returns is not `online` before it answers reads", async () => {
+  cluster = new MemoryCluster("returning");
+  for (const n of [1, 2, 3]) await cluster.open(n);
+  await run(cluster.stores[2]!.close());
+  await cluster.clock.pass(50_000);
+  const back = await cluster.start(3);
+  const states: string[] = [];
+  back.on("trace", ({ note }) => {
+    if (note.what === "phase" && note.phase === "joining") states.push(back.status.state);
+  });
+  await cluster.clock.pass(10_000);
+  expect(states).toEqual(["joining"]);
+  expect(back.status.state).toBe("online");
+});
+
 test("a member's own `dormantAfterMs` holds whoever misses it, also after all have restarted", async () => {
   cluster = new MemoryCluster("chosen");
   cluster.partsOf = (n) => (n === 2 ? { dormantAfterMs: Infinity } : n === 3 ? { dormantAfterMs: 5_000 } : {});
@@ -84,7 +99,9 @@ test("a keeper lists and exports while all tabs are closed, and names the member
   await run(Promise.all(tabs.map((tab) => tab.close())));
   let dormant: readonly string[] = [];
   const archive = await run(archiveOf(keeper!, { onProgress: (progress) => (dormant = progress.dormant) }));
-  expect(await run(keeper!.verifyArchive(archive))).toMatchObject({ records: 3 });
+  const { records, parts } = await run(keeper!.verifyArchive(archive));
+  // The three tabs may have acknowledged a write without the keeper, so the manifest must not claim to cover that.
+  expect([records, new Set(parts.map(({ coversW }) => coversW))]).toEqual([3, new Set([4])]);
   expect(dormant.toSorted()).toEqual([2, 3, 4].map(nodeId));
   expect(await run(notes(keeper!).list())).toHaveLength(3);
   expect(keeper!.status.state).toBe("online");

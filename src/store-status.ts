@@ -161,6 +161,9 @@ export function statusOf(
       return ["alone", isOne ? "The other node does not answer." : `None of the ${others.length} other nodes answers.`];
     }
     if (reachable < keepers.length) return ["degraded", `${reachable} of ${count(keepers.length, "node")} answer.`];
+    // A member that has just joined or returned holds its partitions before it may answer reads of them.
+    if (node.phase === "joining")
+      return ["joining", "This node compares its copy with those of other nodes before it answers reads."];
     return ["online", keepers.length === 1 ? "A cluster of one." : `All ${keepers.length} nodes answer.`];
   };
   let [state, reason] = stateWithReason();

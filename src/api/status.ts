@@ -5,7 +5,7 @@ import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { AdmissionReason } from "../core/protocol/effect.ts";
 import type { BackgroundWork } from "../core/protocol/environment.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import type { ReapObstacle } from "../core/tombstones/reaping.ts";
+import type { ReapObstacle } from "../core/protocol/effect.ts";
 import type { FaultName } from "./faults.ts";
 import type { TablesStatus } from "./tables.ts";
 
@@ -19,7 +19,7 @@ export interface StoreStatus {
   /**
    * - starting: the node opens its storage.
    * - waiting: it has not met a member of its cluster yet, and refuses requests.
-   * - joining: it is a member, but still copies some of its partitions.
+   * - joining: it is a member, but still copies some of its partitions, or compares them with other copies.
    * - leaving: it hands its data to other nodes before it leaves for good.
    * - online: all members are reachable. Dormant members do not count, here and below.
    * - degraded: some members are not reachable, or this node's disk refuses new data.
