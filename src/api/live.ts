@@ -41,15 +41,18 @@ export interface Entry<Value> {
   readonly local?: true;
 }
 
-/** The entries that `list` has found. Its two properties are not enumerable, and copies of the array lack them. */
+/**
+ * The entries that `list` has found. `list` always sets both properties. They are optional and not enumerable, so that
+ * a plain array of entries, such as a filtered copy, can take the place of a listing.
+ */
 export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
   /**
    * False if too few nodes answered, so that keys may be missing or old. Only a bucket with `offline: "keep"` returns
    * such a list; others reject with an `IncompleteListError`.
    */
-  readonly complete: boolean;
+  readonly complete?: boolean;
   /** The nodes that were needed and did not answer, as far as they are known. Empty if the list is complete. */
-  readonly unreached: readonly string[];
+  readonly unreached?: readonly string[];
 }
 
 export interface ListOptions {

@@ -208,7 +208,7 @@ export class BucketLists<Value> {
 /** The two properties are not enumerable, so that the listing still equals a plain array of its entries. */
 function listing<Value>(entries: Entry<Value>[], complete: boolean, unreached: readonly string[]): Listing<Value> {
   const properties = { complete: { value: complete }, unreached: { value: complete ? [] : unreached } };
-  return Object.defineProperties(entries, properties) as unknown as Listing<Value>;
+  return Object.defineProperties(entries, properties);
 }
 
 function precedes(a: string, b: string, reverse: boolean | undefined): boolean {

@@ -90,7 +90,7 @@ export async function crowd(members: number, progress: Job["progress"]): Promise
   await tabs.close();
   const isComplete = (list: (typeof lists)[number]): boolean =>
     list.status === "fulfilled" &&
-    list.value.complete &&
+    list.value.complete === true &&
     written.every((n) => list.value.some(({ value }) => value === n));
   return {
     kind: "crowd",
