@@ -92,10 +92,10 @@ for (const role of ["light", "member"] as const)
     expect(await appendToAll(tab, role, "+3")).toBe(0);
     const left = await tab.page.evaluate(async (name) => {
       await window.tabring!.store.close();
-      await window.forgetCluster!(name);
-      return (await indexedDB.databases()).filter((database) => database.name?.includes(name));
+      const { handedOver } = await window.forgetCluster!(name);
+      return [handedOver, (await indexedDB.databases()).filter((database) => database.name?.includes(name))];
     }, inviteParts(cluster.server.invite).cluster);
-    expect(left).toEqual([]);
+    expect(left).toEqual([true, []]);
     await expect.poll(() => shown(other, role)).toEqual(withSuffix("+1+2+3"));
     await context.close();
   });

@@ -137,10 +137,23 @@ test("`forgetCluster` at a logout hands the data over and leaves no member behin
     await window.closeAll!();
     return window.forgetCluster!(store.status.cluster);
   });
-  expect(forgotten).toEqual({ deleted: [0], held: [] });
+  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: true });
   expect(server.store.nodes()).toHaveLength(1);
   expect((await server.store.inspector.recordsOf("raw/offline")).record).toBeDefined();
   expect(await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual([
     "tabring/profile",
   ]);
+});
+
+test("`forgetCluster` says when no member was there to take the data", async () => {
+  await start("no-taker", 0);
+  const page = await arrive();
+  await expect.poll(() => stateOf(page), PATIENT).toBe("online");
+  const forgotten = await page.evaluate(async () => {
+    const { store } = window.tabring!;
+    await store.put("raw/only-here", new Uint8Array([7]));
+    await window.closeAll!();
+    return window.forgetCluster!(store.status.cluster);
+  });
+  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: false });
 });

@@ -20,7 +20,8 @@ const LEAVERS_MAX = 8;
  *
  * If this page has had the cluster open, it first delivers the outbox, and its nodes hand their data to the other
  * members and leave. That takes 25 seconds at most. Otherwise, and if no member answers, writes that only this browser
- * has are deleted with it, and the other members declare its nodes dormant.
+ * has are deleted with it, and the other members declare its nodes dormant. `handedOver` is false if that may have
+ * happened.
  *
  * ```ts
  * const { held } = await forgetCluster("my-app");
@@ -30,17 +31,18 @@ const LEAVERS_MAX = 8;
 export async function forgetCluster(
   cluster: string,
   options: IdentityHost = {},
-): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
+): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[]; readonly handedOver: boolean }> {
   checkForgetting(cluster, options);
   const [courier, reopen] = [takeCourier(cluster), takeReopener(cluster)];
-  if (courier !== undefined) await deliverOutbox(cluster, courier);
-  if (reopen === undefined) return deleteSlots(cluster, options);
-  const before = (await clusterSlots()).get(cluster) ?? [];
-  await leaveAll(cluster, reopen);
+  const isDelivered = await deliverOutbox(cluster, courier);
+  const before = reopen === undefined ? [] : ((await clusterSlots()).get(cluster) ?? []);
+  if (reopen !== undefined) await leaveAll(cluster, reopen);
   const { deleted, held } = await deleteSlots(cluster, options);
   // A node that has left has deleted its own database.
   const all = new Set([...before, ...deleted].filter((slot) => !held.includes(slot)));
-  return { deleted: [...all].sort((a, b) => a - b), held };
+  // The outbox stays while a tab holds a slot.
+  const handedOver = deleted.length === 0 && (isDelivered || held.length > 0);
+  return { deleted: [...all].sort((a, b) => a - b), held, handedOver };
 }
 
 async function leaveAll(cluster: string, reopen: Reopener): Promise<void> {
