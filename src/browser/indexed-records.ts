@@ -24,7 +24,7 @@ export class IndexedRecords {
     });
   }
 
-  /** Call it when a transaction begins, and its result with what the transaction has found or stored. */
+  /** Must be called when a transaction begins. The returned function takes the records that it has read or stored. */
   learner(): (present: readonly StorageRead[]) => void {
     const removals = this.#removals;
     return (present) => {

@@ -344,7 +344,7 @@ export class FollowedPrefixes {
   readonly #host: FollowHost;
   /** By what they follow. */
   readonly #all = new Map<string, FollowedKeys>();
-  /** Those that are not about a single key. Whole prefixes, mapped to true, serve all wishes for keys under them. */
+  /** Those that are not about a single key. Whole prefixes, mapped to true, also serve every key under them. */
   readonly #lists = new Map<FollowedKeys, boolean>();
 
   constructor(host: FollowHost) {

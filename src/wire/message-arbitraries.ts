@@ -324,7 +324,6 @@ const refused = { outcome: fc.constant("refused" as const), records: fc.constant
 
 const livenessEntry = record({ node: nodeId, version: uint, epoch: uint });
 
-/** What messages of each kind contain besides it. The compiler reports a missing one. */
 const windowBounds = record({
   id: uint,
   after: maybe(key),
@@ -333,6 +332,7 @@ const windowBounds = record({
   until: maybe(key),
 });
 
+/** What messages of each kind contain besides it. The compiler reports a missing one. */
 const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } = {
   ping: record({ sequence: uint, epoch: uint }),
   pong: record({ sequence: uint, epoch: uint }),

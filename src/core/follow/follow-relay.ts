@@ -1,6 +1,6 @@
 /**
  * Follows keys for light clients. A light client has links to a few members, and none of them has all keys. So it asks
- * one member, which follows the whole cluster itself and passes on what it learns. Clients with equal wishes share.
+ * one member, which follows the whole cluster itself and passes on what it learns. Clients can share a window.
  *
  * States of a window: gathering (requests wait), followed. It is given up when the last lease has ended.
  *

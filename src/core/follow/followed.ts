@@ -60,7 +60,7 @@ export function contains(window: KeyWindow, key: string): boolean {
   );
 }
 
-/** Equal for equal wishes. */
+/** A name that is equal for requests that want the same keys. */
 export function nameOf({ prefix, isOneKey, after, reverse = false, limit }: WantedKeys): string {
   return JSON.stringify([prefix, isOneKey, after, reverse, limit]);
 }

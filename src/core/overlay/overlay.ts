@@ -57,7 +57,7 @@ export class Overlay {
   #routes: Routes | undefined;
   #isRouting = false;
   #ring: Ring | undefined;
-  /** The other members that have not departed. */
+  /** The other members that have a part in the ring. */
   #members: readonly NodeId[] = [];
   /** These are undefined when they must be computed again. */
   #coOwners: readonly NodeId[] | undefined;

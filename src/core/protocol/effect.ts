@@ -234,19 +234,7 @@ export type Note =
   /** These entries were removed from a clock, because no version that they cover exists anywhere. */
   | { readonly what: "clock-shortened"; readonly key: Key; readonly spare: Clock }
   /** A round of reaping failed because of this member. */
-  | {
-      readonly what: "reap-blocked";
-      readonly by: NodeId;
-      readonly why:
-        | "unreachable"
-        | "dormant"
-        | "silent"
-        | "not-quiet"
-        | "not-reaping"
-        | "older"
-        | "too-large"
-        | "unknown";
-    }
+  | { readonly what: "reap-blocked"; readonly by: NodeId; readonly why: ReapObstacle }
   | { readonly what: "table"; readonly change: GroupChange; readonly era: string; readonly term: number }
   | { readonly what: "storage-failed"; readonly reason: string }
   | { readonly what: "damaged"; readonly key: Key }
@@ -285,3 +273,27 @@ export type AdmissionReason = "requests" | "disk" | "queue" | "failures" | "stea
  *   light     is a light client that knows the members
  */
 export type NodePhase = "starting" | "waiting" | "joining" | "member" | "leaving" | "gone" | "light";
+
+/**
+ * Why a member blocks a round of reaping (`tombstones/reaping.ts`).
+ *
+ *   unreachable  it cannot be reached
+ *   dormant      it is dormant, and its disk may have the deleted value. The id of 32 zeros stands for all dormant
+ *                members that were forgotten
+ *   silent       it does not answer
+ *   not-quiet    it has another record of a key, or work under way
+ *   not-reaping  it was started without `reapAfterMs`
+ *   older        its build does not know reaping, or not all members may use that protocol version
+ *                (`protocol-versions.ts`)
+ *   too-large    it routes messages, and the proof cannot rule out that one is still on its way (`overlay.ts`)
+ *   unknown      it wrote a deleted value, and is not a known member
+ */
+export type ReapObstacle =
+  | "unreachable"
+  | "dormant"
+  | "silent"
+  | "not-quiet"
+  | "not-reaping"
+  | "older"
+  | "too-large"
+  | "unknown";

@@ -155,7 +155,7 @@ export class Replica {
     return set === EMPTY ? undefined : { set, digest: digestOf(state, set) };
   }
 
-  /** Tells why a read has just failed: for a damaged record, and not for a disk that did not answer. */
+  /** After a failed read: true if the record is damaged, false if the disk did not answer. */
   isDamaged(key: Key): boolean {
     return this.#keys.get(key)?.damaged === true;
   }

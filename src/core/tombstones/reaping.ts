@@ -13,7 +13,7 @@
 
 import { keyOfRecord } from "../ring/address.ts";
 import { type Clock, type DvvSet, isDeleted, spareEntries } from "../replica/dvvset.ts";
-import type { ScannedRecord } from "../protocol/effect.ts";
+import type { ReapObstacle, ScannedRecord } from "../protocol/effect.ts";
 import { keepMsOf } from "../backup/history-ledger.ts";
 import { type Key, type Millis, NOT_REAPING, type NodeId, type RequestId } from "../protocol/identifiers.ts";
 import { isDormant, isKeeper, memberOf, membersDigest, remainingMembers } from "../membership/membership.ts";
@@ -39,30 +39,6 @@ const NODE_ID_CHARACTERS = 32;
 const CLOCKS_SINCE = 3;
 const AGAIN_MS = 1_000;
 const AGAIN_MS_MAX = 30_000;
-
-/**
- * Why a member blocks a round.
- *
- *   unreachable  it cannot be reached
- *   dormant      it is dormant, and its disk may have the deleted value. The id of 32 zeros stands for all dormant
- *                members that were forgotten
- *   silent       it does not answer
- *   not-quiet    it has another record of a key, or work under way
- *   not-reaping  it was started without `reapAfterMs`
- *   older        its build does not know reaping, or not all members may use that protocol version
- *                (`protocol-versions.ts`)
- *   too-large    it routes messages, and the proof cannot rule out that one is still on its way (`overlay.ts`)
- *   unknown      it wrote a deleted value, and is not a known member
- */
-export type ReapObstacle =
-  | "unreachable"
-  | "dormant"
-  | "silent"
-  | "not-quiet"
-  | "not-reaping"
-  | "older"
-  | "too-large"
-  | "unknown";
 
 export interface ReapingActions {
   /** Sends a message to a member, which may be this node itself. */
