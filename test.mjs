@@ -116,7 +116,7 @@ const installPackage = () => (installing ??= check("tsx/dist/cli.mjs", ["e2e/pac
 
 async function testsInTabs() {
   await installPackage();
-  const result = await playwright("shops", "pages", "stores", "package");
+  const result = await playwright("shops", "lab", "stores", "package");
   await runTool("tsx/dist/cli.mjs", ["e2e/package/run.ts", "--clean"]);
   return result;
 }
@@ -160,7 +160,7 @@ const PARTS = [
 /** Finds a browser, or installs one. Ends the process if neither works. */
 async function installBrowser() {
   const { tsImport } = await import("tsx/esm/api");
-  const { findChromium } = await tsImport("./e2e/browser.ts", import.meta.url);
+  const { findChromium } = await tsImport("./e2e/support/browser.ts", import.meta.url);
   let found;
   try {
     found = findChromium();

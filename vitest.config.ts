@@ -7,9 +7,9 @@ import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { playwright } from "@vitest/browser-playwright";
 import { defineConfig } from "vitest/config";
 import type { BrowserConfigOptions } from "vitest/node";
-import { chromiumLaunch } from "./e2e/browser.ts";
-import { ENTRY_POINTS } from "./src/entry-points.ts";
-import { pageSnippets } from "./src/page-snippets.ts";
+import { chromiumLaunch } from "./e2e/support/browser.ts";
+import { ENTRY_POINTS } from "./tool/package/entry-points.ts";
+import { pageSnippets } from "./tool/docs/page-snippets.ts";
 
 // Otherwise Vite finds these packages in the first run on a fresh machine, and reloads the page under a test.
 const optimizeDeps = {
@@ -67,7 +67,7 @@ export default defineConfig({
     // Vitest leaves one core free by default.
     maxWorkers: availableParallelism(),
     restoreMocks: true,
-    setupFiles: ["./src/property-tests.setup.ts"],
+    setupFiles: ["./tool/checks/property-tests.setup.ts"],
     unstubGlobals: true,
     projects: [
       {
@@ -80,7 +80,7 @@ export default defineConfig({
           // Files share a process and load common modules once, which takes a third of the time. It is safe because
           // the modules keep nothing but caches.
           isolate: false,
-          include: ["{src,signaling,app,e2e,tool}/**/*.test.ts"],
+          include: ["{src,signaling,app,e2e,bench,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**", ...pure],
         },
       },
@@ -90,7 +90,7 @@ export default defineConfig({
         optimizeDeps,
         test: {
           name: "browser",
-          include: ["{src,app}/**/*.browser.test.ts", "src/page-snippets-run.test.ts"],
+          include: ["{src,app}/**/*.browser.test.ts", "tool/docs/page-snippets-run.test.ts"],
           browser: chromium(),
         },
       },
@@ -98,10 +98,14 @@ export default defineConfig({
         extends: true,
         resolve: { alias: [...ownPackage, ...react18] },
         optimizeDeps: {
-          entries: ["src/react.test.ts", "src/react.browser.test.ts"],
+          entries: ["src/bindings/react.test.ts", "src/bindings/react.browser.test.ts"],
           include: ["react/jsx-dev-runtime", "fast-check", "simple-peer/simplepeer.min.js"],
         },
-        test: { name: "react-18", include: ["src/react.test.ts", "src/react.browser.test.ts"], browser: chromium() },
+        test: {
+          name: "react-18",
+          include: ["src/bindings/react.test.ts", "src/bindings/react.browser.test.ts"],
+          browser: chromium(),
+        },
       },
       { extends: true, optimizeDeps, test: { name: "pure", include: pure, isolate: false, browser: chromium() } },
     ],

@@ -8,7 +8,7 @@
   let { openStore }: { openStore: OpenStore } = $props();
 
   const lab = () => import("./lab/Lab.svelte");
-  const visit = () => import("./Visit.svelte");
+  const visit = () => import("./start/Visit.svelte");
   const failed = "A part of this page could not be loaded. Your data is safe in this browser.";
 
   let hash = $state(location.hash);

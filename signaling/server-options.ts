@@ -22,10 +22,10 @@ import {
   parametersFault,
   parametersFrom,
 } from "../src/core/protocol/config.ts";
-import { INVITE } from "../src/invite.ts";
+import { INVITE } from "../src/open/invite.ts";
 import { memberOptions } from "../src/driver/member-options.ts";
 import { iceOption } from "../src/driver/ice-option.ts";
-import { certificateFault, tidyPem } from "./certificate.ts";
+import { certificateFault, tidyPem } from "./http/certificate.ts";
 
 /** The options of `startServer`. */
 export interface ServerOptions {

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
 import { decodeRelay, encodeRelay, parseServerMessage, type ServerMessage } from "../src/wire/signaling.ts";
-import { PortTakenError } from "./listening.ts";
+import { PortTakenError } from "./http/listening.ts";
 import { type RunningServer, type ServerOptions, startServer } from "./server.ts";
 
 const [ada, bob, eve, seed] = ["a", "b", "e", "5"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId, NodeId];

@@ -28,13 +28,13 @@ import {
 } from "../src/wire/signaling.ts";
 import { isLoopback } from "../src/wire/signaling-news.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { type Certificate, namesOf } from "./certificate.ts";
-import type { Health } from "./health.ts";
-import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./listening.ts";
-import { defaultRoomLimits, type RoomLimits, Rooms, type RoomSend, type SocketId } from "./room.ts";
-import { type Routes, answer } from "./routes.ts";
-import { answerText, isDemo, requestedPath } from "./static-files.ts";
-import { acceptTls } from "./tls-port.ts";
+import { type Certificate, namesOf } from "./http/certificate.ts";
+import type { Health } from "./http/health.ts";
+import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./http/listening.ts";
+import { defaultRoomLimits, type RoomLimits, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
+import { type Routes, answer } from "./http/routes.ts";
+import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
+import { acceptTls } from "./http/tls-port.ts";
 
 export interface ServerLimits extends RoomLimits {
   /** The most connections of all kinds. Further ones are closed at once. */

@@ -6,11 +6,11 @@ import { dirname, join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { parseInvite } from "../src/invite.ts";
-import { renewIdentity } from "./data-folder.ts";
-import { FileStorage } from "./file-storage.ts";
-import { refreshIceServers } from "./ice-refresh.ts";
-import { inviteLines } from "./invite-lines.ts";
+import { parseInvite } from "../src/open/invite.ts";
+import { renewIdentity } from "./storage/data-folder.ts";
+import { FileStorage } from "./storage/file-storage.ts";
+import { refreshIceServers } from "./rooms/ice-refresh.ts";
+import { inviteLines } from "./cli/invite-lines.ts";
 import { startServer as startSignaling } from "./server.ts";
 import { type ServerOptions, type TabringServer, startServer } from "./store-server.ts";
 

@@ -9,20 +9,20 @@ import { parametersFrom } from "../src/core/protocol/config.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
-import { keepCertificate, ownCertificate } from "./certificate.ts";
-import { ClusterRooms } from "./cluster-rooms.ts";
-import { openDataFolder, rememberServers, renewIdentity } from "./data-folder.ts";
-import { type Health, healthOf } from "./health.ts";
-import { iceServersOf, refreshIceServers } from "./ice-refresh.ts";
-import { noticeKeeping } from "./keeping-notices.ts";
-import { ownAddresses, signalAddressOf } from "./listening.ts";
-import { defaultRoomLimits } from "./room.ts";
-import { SeedTransport } from "./seed-transport.ts";
+import { keepCertificate, ownCertificate } from "./http/certificate.ts";
+import { ClusterRooms } from "./rooms/cluster-rooms.ts";
+import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
+import { type Health, healthOf } from "./http/health.ts";
+import { iceServersOf, refreshIceServers } from "./rooms/ice-refresh.ts";
+import { noticeKeeping } from "./node/keeping-notices.ts";
+import { ownAddresses, signalAddressOf } from "./http/listening.ts";
+import { defaultRoomLimits } from "./rooms/room.ts";
+import { SeedTransport } from "./node/seed-transport.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startServer as startSignaling } from "./server.ts";
-import { noticeTables } from "./table-notices.ts";
+import { noticeTables } from "./node/table-notices.ts";
 
-export { ListenError, PortTakenError } from "./listening.ts";
+export { ListenError, PortTakenError } from "./http/listening.ts";
 export type { ServerOptions } from "./server-options.ts";
 
 /** A running server. */

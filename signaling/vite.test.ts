@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type InlineConfig, createLogger, createServer, preview } from "vite";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { parseInvite } from "../src/invite.ts";
+import { parseInvite } from "../src/open/invite.ts";
 import tabring, { type PluginOptions } from "./vite.ts";
 
 const PATIENT = { timeout: 60_000 };

@@ -5,7 +5,7 @@ import { resolve, sep } from "node:path";
 import { unescape } from "node:querystring";
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { InvalidArgumentError, type Kinds, takeOptions } from "../src/driver/arguments.ts";
-import { inviteLines } from "./invite-lines.ts";
+import { inviteLines } from "./cli/invite-lines.ts";
 import {
   DEFAULT_DATA_FOLDER,
   NOTHING_STARTED,
@@ -13,7 +13,7 @@ import {
   type ServerOptions,
   checkMemberOptions,
 } from "./server-options.ts";
-import { DATA_FILE, answerText } from "./static-files.ts";
+import { DATA_FILE, answerText } from "./http/static-files.ts";
 import { startServer } from "./store-server.ts";
 
 const NOT_FOR_PLUGIN = ["port", "host", "http", "address", "https", "staticFolder", "invite", "onNotice"] as const;

@@ -7,7 +7,7 @@ import type { BucketOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import { TabringError } from "./base/errors.ts";
 import { InvalidArgumentError, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
-import { CHANGE_INTENT } from "./extension-host.ts";
+import { CHANGE_INTENT } from "./store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
 import { OwnActors } from "./reconcile/own-actors.ts";

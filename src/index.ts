@@ -4,14 +4,14 @@
  */
 
 export type * from "./api.ts";
-export { newCluster, openStore, parseSecret } from "./open-store.ts";
-export { InvalidClusterOptionsError } from "./open-options.ts";
-export { ChannelLimitError } from "./store-channels.ts";
-export { InvalidFaultError } from "./store-faults.ts";
-export { DepartedError, MembershipChangeError } from "./operator.ts";
-export { mergeOf } from "./buckets/versions.ts";
-export { DamagedInviteError, inviteLink, parseInvite } from "./invite.ts";
-export { json } from "./json.ts";
+export { newCluster, openStore, parseSecret } from "./open/open-store.ts";
+export { InvalidClusterOptionsError } from "./store/open-options.ts";
+export { ChannelLimitError } from "./store/channels.ts";
+export { InvalidFaultError } from "./store/faults.ts";
+export { DepartedError, MembershipChangeError } from "./store/membership/operator.ts";
+export { mergeOf } from "./store/buckets/versions.ts";
+export { DamagedInviteError, inviteLink, parseInvite } from "./open/invite.ts";
+export { json } from "./store/json.ts";
 export { InvalidArgumentError } from "./driver/arguments.ts";
 export type { BucketProperties } from "./core/membership/buckets.ts";
 export { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
@@ -27,5 +27,5 @@ export type {
 export type { RequestReport } from "./core/protocol/message.ts";
 export type { ArchivePart } from "./wire/archive.ts";
 export * from "./base/errors.ts";
-export { forgetCluster } from "./forget-cluster.ts";
+export { forgetCluster } from "./open/forget-cluster.ts";
 export { InsecureContextError, InvalidClusterError, knownClusters } from "./browser/identity.ts";

@@ -11,7 +11,7 @@ import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
 import type { Storage } from "./driver/ports.ts";
 import { TabringStore } from "./store.ts";
-import type { StoreParts, StoreTransport } from "./store-parts.ts";
+import type { StoreParts, StoreTransport } from "./store/parts.ts";
 
 export function nodeId(n: number): NodeId {
   return n.toString(16).padStart(32, "0") as NodeId;

@@ -10,11 +10,11 @@ import type { Channel, Live, Store } from "./api.ts";
 import { CHANNEL_BYTES_MAX } from "./base/limits.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
 import { isPlain, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
-import { type ExtensionHost, extensionHost } from "./extension-host.ts";
-import { exactJson } from "./json.ts";
-import { LiveSource } from "./live.ts";
-import { ChannelLimitError } from "./store-channels.ts";
-import { throttle } from "./throttle.ts";
+import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
+import { exactJson } from "./store/json.ts";
+import { LiveSource } from "./store/live.ts";
+import { ChannelLimitError } from "./store/channels.ts";
+import { throttle } from "./bindings/throttle.ts";
 
 /** Another page that is here. */
 export interface Present<State> {

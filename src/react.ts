@@ -27,11 +27,11 @@ import type {
   StoreStatus,
 } from "./api.ts";
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
-import { WeakValues } from "./buckets/weak-values.ts";
+import { WeakValues } from "./store/buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
 import { warnIgnored } from "./driver/invalid-argument.ts";
-import { LiveSource, reportAside } from "./live.ts";
-import { openStore } from "./open-store.ts";
+import { LiveSource, reportAside } from "./store/live.ts";
+import { openStore } from "./open/open-store.ts";
 
 export type { Edit };
 

@@ -32,11 +32,33 @@ import { toHex } from "./base/bytes.ts";
 import { NobodyThereError, NotReadyError, RtcRefusedError } from "./base/errors.ts";
 import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
-import { makeBucket } from "./buckets/bucket.ts";
-import { bucketHost } from "./buckets/bucket-host.ts";
-import type { Acknowledged, Got, ReadOptions, SendOptions, WriteOptions, WriteTerms } from "./buckets/request-host.ts";
-import { CANARY, CLUSTER_STATISTICS, EVENT, SETTINGS, STOPPABLE, isNotShared, requestOptions } from "./call-options.ts";
-import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, RunningCanary, canaryFault, clientKey } from "./canary.ts";
+import { makeBucket } from "./store/buckets/bucket.ts";
+import { bucketHost } from "./store/buckets/bucket-host.ts";
+import type {
+  Acknowledged,
+  Got,
+  ReadOptions,
+  SendOptions,
+  WriteOptions,
+  WriteTerms,
+} from "./store/buckets/request-host.ts";
+import {
+  CANARY,
+  CLUSTER_STATISTICS,
+  EVENT,
+  SETTINGS,
+  STOPPABLE,
+  isNotShared,
+  requestOptions,
+} from "./store/call-options.ts";
+import {
+  CANARY_BUCKET,
+  CANARY_INTERVAL_MS,
+  LIGHT_CANARY,
+  RunningCanary,
+  canaryFault,
+  clientKey,
+} from "./store/canary.ts";
 import { type BucketEntry, MERGE_MARK } from "./core/membership/buckets.ts";
 import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
@@ -53,24 +75,24 @@ import { FreezableInput } from "./driver/freezable-input.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
 import { loadedWithin, timeLeft } from "./driver/time-limit.ts";
-import { expiryOf, readableAt, withDeadline } from "./expiry.ts";
-import { EXTENSION_HOST } from "./extension-host.ts";
-import { Founding } from "./founding.ts";
-import { Listeners } from "./listeners.ts";
-import { InvalidClusterOptionsError } from "./open-options.ts";
-import { DepartedError } from "./operator.ts";
-import { Refusals } from "./refusals.ts";
-import { backupCalls } from "./store-backups.ts";
-import { StoreChannels } from "./store-channels.ts";
-import { StoreFaults } from "./store-faults.ts";
-import { inspectorOf } from "./store-inspector.ts";
-import { StoreMembership } from "./store-membership.ts";
-import { type Spares, type StoreHost, type StoreParts, configOf } from "./store-parts.ts";
-import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store-status.ts";
-import { StoreTables } from "./store-tables.ts";
+import { expiryOf, readableAt, withDeadline } from "./store/expiry.ts";
+import { EXTENSION_HOST } from "./store/extension-host.ts";
+import { Founding } from "./store/membership/founding.ts";
+import { Listeners } from "./store/listeners.ts";
+import { InvalidClusterOptionsError } from "./store/open-options.ts";
+import { DepartedError } from "./store/membership/operator.ts";
+import { Refusals } from "./store/membership/refusals.ts";
+import { backupCalls } from "./store/backup/backups.ts";
+import { StoreChannels } from "./store/channels.ts";
+import { StoreFaults } from "./store/faults.ts";
+import { inspectorOf } from "./store/inspector.ts";
+import { StoreMembership } from "./store/membership/membership.ts";
+import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
+import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store/status.ts";
+import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
 
-const clusterFigures = onDemand("statistics", () => import("./cluster-figures.ts"));
+const clusterFigures = onDemand("statistics", () => import("./store/cluster-figures.ts"));
 
 /** Changes of the status within this time are reported together. */
 const STATUS_MS = 30;

@@ -2,11 +2,11 @@
 
 import type { Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
-import { TestClock } from "./bindings/test-clock.ts";
-import { TestNodes } from "./bindings/test-nodes.ts";
+import { TestClock } from "./testing/test-clock.ts";
+import { TestNodes } from "./testing/test-nodes.ts";
 import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
 import { FLAG, InvalidArgumentError, type Kind, NUMBER, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
-import { InvalidClusterOptionsError } from "./open-options.ts";
+import { InvalidClusterOptionsError } from "./store/open-options.ts";
 
 const SIZE_MAX = 64;
 /** Fewer than in a page, so that a cluster is ready sooner. */

@@ -12,12 +12,12 @@ import { NotReadyError } from "./base/errors.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
 import { kind, takeArgument, takeOptions } from "./driver/arguments.ts";
 import { callAside } from "./driver/request-errors.ts";
-import { type ExtensionHost, extensionHost } from "./extension-host.ts";
-import { LiveSource } from "./live.ts";
-import { throttle } from "./throttle.ts";
-import { fromBase64, toBase64 } from "./yjs/base64.ts";
-import { shareAwareness } from "./yjs/shared-awareness.ts";
-import { StoredDocument, mergeAll, reportUnexpected } from "./yjs/stored-document.ts";
+import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
+import { LiveSource } from "./store/live.ts";
+import { throttle } from "./bindings/throttle.ts";
+import { fromBase64, toBase64 } from "./bindings/yjs/base64.ts";
+import { shareAwareness } from "./bindings/yjs/shared-awareness.ts";
+import { StoredDocument, mergeAll, reportUnexpected } from "./bindings/yjs/stored-document.ts";
 
 const SEND_MS: Millis = 25;
 const SAVE_MS: Millis = 200;

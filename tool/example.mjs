@@ -17,7 +17,7 @@ if (!names.includes(name)) {
   process.exit(2);
 }
 await installPackages();
-await import("./build-package.mjs");
+await import("./package/build-package.mjs");
 
 // Vite runs in this same process, so that Ctrl-C reaches it once and directly.
 const vite = join(root, "node_modules", "vite", "bin", "vite.js");

@@ -1,7 +1,7 @@
 <!-- What a class link shows first. A pupil enters a name, or continues under one that this browser knows. -->
 <script lang="ts">
   import Bookshelf from "../components/Bookshelf.svelte";
-  import type { Invite } from "../invite.ts";
+  import type { Invite } from "../shared/invite.ts";
   import NameForm from "./NameForm.svelte";
   import { type Seat, knownSeats, newSeat } from "./seats.ts";
 

@@ -3,10 +3,10 @@
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../src/api.ts";
   import NewerVersion from "../components/NewerVersion.svelte";
-  import { fragmentOf } from "../invite.ts";
+  import { fragmentOf } from "../shared/invite.ts";
   import { fragmentBig } from "../lab/place.ts";
   import type { OpenStore } from "../state/cluster.svelte.ts";
-  import { errorWords } from "../words.ts";
+  import { errorWords } from "../shared/words.ts";
   import { DELIVERY_WORDS, desk } from "./desk.svelte.ts";
   import NameForm from "./NameForm.svelte";
   import { connectPupil } from "./pupil-line.ts";

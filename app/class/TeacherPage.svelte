@@ -4,10 +4,10 @@
   import LocalAddress from "../components/LocalAddress.svelte";
   import NewerVersion from "../components/NewerVersion.svelte";
   import QrCode from "../components/QrCode.svelte";
-  import { type Invite, fragmentOf } from "../invite.ts";
+  import { type Invite, fragmentOf } from "../shared/invite.ts";
   import { ClusterState, type OpenStore } from "../state/cluster.svelte.ts";
   import { PhoneAddress } from "../state/phone-address.svelte.ts";
-  import { isServer, openingWords } from "../words.ts";
+  import { isServer, openingWords } from "../shared/words.ts";
   import AllAnswers from "./AllAnswers.svelte";
   import { CALL_MS } from "./roll-call.ts";
   import Roster from "./Roster.svelte";

@@ -5,8 +5,8 @@
 
 import type { Store } from "../../src/api.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
-import type { Invite } from "../invite.ts";
-import { seedAddress } from "../server.ts";
+import type { Invite } from "../shared/invite.ts";
+import { seedAddress } from "../shared/server.ts";
 import type { OpenStore } from "../state/cluster.svelte.ts";
 import type { PupilState } from "./pupil-state.svelte.ts";
 

@@ -4,9 +4,9 @@
  * overwrites what another has not sent yet.
  */
 
-import { type Invite, drawLetters } from "../invite.ts";
-import { KeptMap } from "../kept-map.ts";
-import { rememberTabFact } from "../remembered.ts";
+import { type Invite, drawLetters } from "../shared/invite.ts";
+import { KeptMap } from "../shared/kept-map.ts";
+import { rememberTabFact } from "../shared/remembered.ts";
 import type { PupilWork } from "./pupil-state.svelte.ts";
 import { mergePupil } from "./pupil.ts";
 import { SEATS, hasSeats } from "./seat-trace.ts";

@@ -1,7 +1,7 @@
 /** The classes that this browser has taught, with the teacher's own choices. Tasks and answers are in the cluster. */
 
-import type { Invite } from "../invite.ts";
-import { KeptMap } from "../kept-map.ts";
+import type { Invite } from "../shared/invite.ts";
+import { KeptMap } from "../shared/kept-map.ts";
 
 export interface Taught {
   readonly invite: Invite;

@@ -1,8 +1,8 @@
 <!-- One book, read from its own key. -->
 <script lang="ts">
-  import { yearText, type Book } from "../books.ts";
+  import { yearText, type Book } from "../shop/books.ts";
   import type { CatalogueState } from "../state/catalogue.svelte.ts";
-  import { errorWords, price } from "../words.ts";
+  import { errorWords, price } from "../shared/words.ts";
   import Cover from "./Cover.svelte";
 
   interface Props {

@@ -1,6 +1,6 @@
 <!-- How far the last change of the cart has come, and which copies wait for tabs that are away. -->
 <script lang="ts">
-  import { followHints, type KeptHint } from "../../src/hint-news.ts";
+  import { followHints, type KeptHint } from "../../src/bindings/hint-news.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import TabName from "./TabName.svelte";

@@ -1,11 +1,11 @@
 <!-- The cart: its books, how safely it is stored, and whose it is. -->
 <script lang="ts">
   import { QUANTITY_MAX } from "../../src/reconcile/cart-names.ts";
-  import { isCartId } from "../invite.ts";
+  import { isCartId } from "../shared/invite.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { CatalogueState } from "../state/catalogue.svelte.ts";
   import { priceOfCart } from "../state/cart-price.ts";
-  import { count, errorCode, errorWords, listed, price } from "../words.ts";
+  import { count, errorCode, errorWords, listed, price } from "../shared/words.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import CartCopies from "./CartCopies.svelte";
   import { goTo } from "./focus.ts";

@@ -1,9 +1,9 @@
 <!-- The shelves, the search and the books. While the shelves are being filled, it shows the progress. -->
 <script lang="ts">
-  import type { Book } from "../books.ts";
-  import { yearText } from "../books.ts";
+  import type { Book } from "../shop/books.ts";
+  import { yearText } from "../shop/books.ts";
   import type { CatalogueState } from "../state/catalogue.svelte.ts";
-  import { count, errorWords, price } from "../words.ts";
+  import { count, errorWords, price } from "../shared/words.ts";
   import { unreadWords } from "./status-words.ts";
   import Cover from "./Cover.svelte";
 

@@ -3,7 +3,7 @@
   import type { NodeInfo } from "../../src/api.ts";
   import type { NodeId } from "../../src/core/protocol/identifiers.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { isServer } from "../words.ts";
+  import { isServer } from "../shared/words.ts";
   import { goTo } from "./focus.ts";
   import TabName from "./TabName.svelte";
 

@@ -1,7 +1,7 @@
 <!-- The invite link: to the cluster, and on request to this cart in it. -->
 <script lang="ts">
-  import { fragmentOf, type Invite, linkOf } from "../invite.ts";
-  import { isOwnAddress } from "../server.ts";
+  import { fragmentOf, type Invite, linkOf } from "../shared/invite.ts";
+  import { isOwnAddress } from "../shared/server.ts";
   import { PhoneAddress } from "../state/phone-address.svelte.ts";
   import LocalAddress from "./LocalAddress.svelte";
 

@@ -1,9 +1,9 @@
 <!-- Says which tabs are missing when the shop needs them, and offers to continue without them or to start over. -->
 <script lang="ts">
-  import { fragmentOf, newInvite } from "../invite.ts";
-  import { rememberTabFact } from "../remembered.ts";
+  import { fragmentOf, newInvite } from "../shared/invite.ts";
+  import { rememberTabFact } from "../shared/remembered.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { errorWords, isServer } from "../words.ts";
+  import { errorWords, isServer } from "../shared/words.ts";
   import TabNames from "./TabNames.svelte";
 
   let { cluster, isUnread }: { cluster: ClusterState; isUnread: boolean } = $props();

@@ -4,7 +4,7 @@
   import type { NoMajorityError } from "../../src/base/errors.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import type { RareBookState } from "../state/rare-book.svelte.ts";
-  import { count, errorWords, isServer } from "../words.ts";
+  import { count, errorWords, isServer } from "../shared/words.ts";
   import TabNames from "./TabNames.svelte";
 
   let { rare, cluster, votes }: { rare: RareBookState; cluster: ClusterState; votes: NoMajorityError } = $props();

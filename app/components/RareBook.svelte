@@ -5,7 +5,7 @@
   import { desk } from "../class/desk.svelte.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import type { Purchase, RareBookState } from "../state/rare-book.svelte.ts";
-  import { errorWords } from "../words.ts";
+  import { errorWords } from "../shared/words.ts";
   import MissingVotes from "./MissingVotes.svelte";
 
   type Props = { rare: RareBookState | undefined; cluster: ClusterState; shopper: string | undefined };

@@ -5,7 +5,7 @@
 <script lang="ts">
   import type { NodeId } from "../../src/core/protocol/identifiers.ts";
   import { tokenOf } from "../state/hash.ts";
-  import { count } from "../words.ts";
+  import { count } from "../shared/words.ts";
   import NodeMark from "./NodeMark.svelte";
   import NodeName from "./NodeName.svelte";
   import { tabMark, tabName } from "./tab-marks.ts";

@@ -11,7 +11,7 @@
   import { MERGE_CHOICES } from "./merge-choices.ts";
   import { tabName } from "./tab-marks.ts";
   import TabNames from "./TabNames.svelte";
-  import { count, listed, timeOfDay, versionName } from "../words.ts";
+  import { count, listed, timeOfDay, versionName } from "../shared/words.ts";
   import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "./strategy-words.ts";
 
   let { cart, cluster, titleOf }: { cart: CartState; cluster: ClusterState; titleOf: (id: string) => string } =

@@ -1,7 +1,7 @@
 <!-- For the curious: all nodes, the ring, and the latest events at this node. -->
 <script lang="ts">
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { timeOfDay } from "../words.ts";
+  import { timeOfDay } from "../shared/words.ts";
   import { tabMark } from "./tab-marks.ts";
   import NodeName from "./NodeName.svelte";
   import NodeMark from "./NodeMark.svelte";

@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { PreferenceEntry } from "../../src/api.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { count, isServer, listed } from "../words.ts";
+  import { count, isServer, listed } from "../shared/words.ts";
   import NodeName from "./NodeName.svelte";
   import { FAULT_WORDS, statusWord } from "./status-words.ts";
   import { tabMark } from "./tab-marks.ts";

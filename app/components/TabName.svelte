@@ -1,7 +1,7 @@
 <!-- A node by its letter and colour, as in the lab. -->
 <script lang="ts">
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import { isServer } from "../words.ts";
+  import { isServer } from "../shared/words.ts";
   import NodeName from "./NodeName.svelte";
   import { tabMark } from "./tab-marks.ts";
 

@@ -2,7 +2,7 @@
 
 import type { AdmissionReason, Note } from "../../src/core/protocol/effect.ts";
 import type { Message } from "../../src/core/protocol/message.ts";
-import { count } from "../words.ts";
+import { count } from "../shared/words.ts";
 
 /** Stands around a node's id, so that the page can draw its letter and colour there. No valid key contains it. */
 const AROUND_NODE = "\udfff\udfff";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { generate } from "lean-qr";
 import { expect, test } from "vitest";
-import { newInvite, fragmentOf } from "../invite.ts";
+import { newInvite, fragmentOf } from "../shared/invite.ts";
 import { QUIET, qrPath, type Squares } from "./qr-path.ts";
 
 /** The squares that the path covers, as text. */

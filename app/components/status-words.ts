@@ -3,7 +3,7 @@
 import type { FaultName, StoreStatus } from "../../src/api.ts";
 import { QuorumError, TabringError } from "../../src/base/errors.ts";
 import type { Progress } from "../state/cart-progress.ts";
-import { errorCode, errorWords } from "../words.ts";
+import { errorCode, errorWords } from "../shared/words.ts";
 
 /** Names a fault that somebody has set in this tab on purpose. */
 export const FAULT_WORDS: Readonly<Record<FaultName, string>> = {

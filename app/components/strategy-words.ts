@@ -3,7 +3,7 @@
 import type { Comparison, Difference, Outcome } from "../../src/reconcile/cart-comparison.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
 import type { CartStrategy } from "../../src/reconcile/cart-names.ts";
-import { listed, versionName, count } from "../words.ts";
+import { listed, versionName, count } from "../shared/words.ts";
 
 export const STRATEGY_NAMES: Readonly<Record<CartStrategy, string>> = {
   union: "union of all versions",

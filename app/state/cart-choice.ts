@@ -3,8 +3,8 @@
  * A shopper's own cart has a random id, so others find it only when it is shared.
  */
 
-import { isCartId } from "../invite.ts";
-import { rememberTabFact, tabFact } from "../remembered.ts";
+import { isCartId } from "../shared/invite.ts";
+import { rememberTabFact, tabFact } from "../shared/remembered.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 import { randomHex } from "./hash.ts";
 

@@ -1,7 +1,7 @@
 /** The price of a cart, if the prices of all its books are known. */
 
 import type { Quantities } from "../../src/reconcile/quantities.ts";
-import type { Book } from "../books.ts";
+import type { Book } from "../shop/books.ts";
 
 export interface CartPrice {
   /** Undefined while a price is missing, because a sum without it would be wrong. */

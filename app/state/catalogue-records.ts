@@ -10,7 +10,7 @@
 
 import type { Bucket, Codec, Store } from "../../src/api.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";
-import type { Book } from "../books.ts";
+import type { Book } from "../shop/books.ts";
 import { md5Hex } from "./hash.ts";
 import { keptPut } from "./kept-put.ts";
 import { bookCodec, markerCodec, shelfCodec, type Marker, type StoredShelf } from "./records.ts";

@@ -12,7 +12,7 @@
 
 import type { Store } from "../../src/api.ts";
 import { NotReadyError, OverloadedError, QuorumError } from "../../src/base/errors.ts";
-import { books, shelves, type Book } from "../books.ts";
+import { books, shelves, type Book } from "../shop/books.ts";
 import { CatalogueRecords, indexed } from "./catalogue-records.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 import type { StoredShelf } from "./records.ts";

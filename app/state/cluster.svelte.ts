@@ -9,11 +9,11 @@ import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } 
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { tellOfHints } from "../../src/hint-news.ts";
-import type { Invite } from "../invite.ts";
+import { tellOfHints } from "../../src/bindings/hint-news.ts";
+import type { Invite } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
-import { rememberInvite, rememberTabFact, tabFact } from "../remembered.ts";
-import { seedAddress } from "../server.ts";
+import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
+import { seedAddress } from "../shared/server.ts";
 import { FaultChannel, type Sides } from "./fault-channel.ts";
 import { setShopBuckets } from "./shop-buckets.ts";
 

@@ -1,7 +1,7 @@
 /** The address of this page for other devices. The server knows it if this page came from localhost. */
 
-import { type Invite, fragmentOf, linkOf } from "../invite.ts";
-import { addressesForPhones } from "../server.ts";
+import { type Invite, fragmentOf, linkOf } from "../shared/invite.ts";
+import { addressesForPhones } from "../shared/server.ts";
 
 export class PhoneAddress {
   /** The likeliest first; undefined until the server was asked. */

@@ -8,7 +8,7 @@
 
 import type { Channel, RecoveryPlan, RequestOptions, Store, Table } from "../../src/api.ts";
 import { NoMajorityError, NoTableError } from "../../src/base/errors.ts";
-import { rememberTabFact, tabFact } from "../remembered.ts";
+import { rememberTabFact, tabFact } from "../shared/remembered.ts";
 import { randomHex } from "./hash.ts";
 import { CALM_MS, onReachChange } from "./rereader.ts";
 import { pause } from "./waiting.ts";

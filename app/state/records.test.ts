@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
 import { TabringError } from "../../src/base/errors.ts";
-import { books, shelves } from "../books.ts";
+import { books, shelves } from "../shop/books.ts";
 import { bookCodec, markerCodec, sessionCodec, shelfCodec } from "./records.ts";
 
 test("books, shelves and sessions survive encoding", () => {

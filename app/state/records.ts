@@ -4,7 +4,7 @@ import * as v from "valibot";
 import type { Codec } from "../../src/api.ts";
 import { MalformedMessageError } from "../../src/base/errors.ts";
 import { isItemId, isShopperName } from "../../src/reconcile/cart-names.ts";
-import type { Book } from "../books.ts";
+import type { Book } from "../shop/books.ts";
 
 const itemId = v.pipe(v.string(), v.check(isItemId));
 const line = v.pipe(v.string(), v.minLength(1), v.maxLength(200));

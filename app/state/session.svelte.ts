@@ -8,8 +8,8 @@ import type { Bucket, Store } from "../../src/api.ts";
 import { QuorumError } from "../../src/base/errors.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";
-import { drawLetters } from "../invite.ts";
-import { rememberTabFact, tabFact } from "../remembered.ts";
+import { drawLetters } from "../shared/invite.ts";
+import { rememberTabFact, tabFact } from "../shared/remembered.ts";
 import { pause } from "./waiting.ts";
 import { sessionCodec, type Session } from "./records.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import { type BrowserContext, chromium } from "@playwright/test";
-import { chromiumLaunch } from "../browser.ts";
-import { type Tab, Tabs } from "../cluster.ts";
+import { chromiumLaunch } from "../support/browser.ts";
+import { type Tab, Tabs } from "../support/cluster.ts";
 
 export class BrowserProcess {
   readonly profile: string;

@@ -12,7 +12,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "../../src/base/prng.ts";
-import type { Tab } from "../cluster.ts";
+import type { Tab } from "../support/cluster.ts";
 import { Caller, type CallerHost } from "./caller.ts";
 import { type Fault, inject, OTHER_FAULTS, PROCESS_FAULTS } from "./faults.ts";
 import { HistoryLog } from "./history.ts";

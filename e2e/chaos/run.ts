@@ -7,7 +7,7 @@
  */
 
 import { fileURLToPath } from "node:url";
-import { buildServer } from "../store-page/build.ts";
+import { buildServer } from "../support/store-page/build.ts";
 import { runChaos } from "./chaos.ts";
 import { USAGE, settingsOf, summary } from "./command-line.ts";
 

@@ -12,7 +12,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { ServerProcess, type Tab } from "../cluster.ts";
+import { ServerProcess, type Tab } from "../support/cluster.ts";
 import { BrowserProcess } from "./browser-process.ts";
 import type { Read } from "./judge.ts";
 

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { type BrowserContext, expect, type Page, test as base } from "@playwright/test";
 import type { Store } from "../../src/api.ts";
-import { chromiumLaunch } from "../browser.ts";
+import { chromiumLaunch } from "../support/browser.ts";
 import { outside, USER_ENV } from "./folders.ts";
 
 declare global {

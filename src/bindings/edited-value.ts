@@ -4,8 +4,8 @@
  */
 
 import type { Bucket, BucketPutResult, Live } from "../api.ts";
-import { exactJson } from "../json.ts";
-import { LiveSource } from "../live.ts";
+import { exactJson } from "../store/json.ts";
+import { LiveSource } from "../store/live.ts";
 
 /** A new value, a function of the present one, or undefined to delete it. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);

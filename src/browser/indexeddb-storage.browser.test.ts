@@ -8,7 +8,7 @@ import { StorageError } from "../base/errors.ts";
 import { GroupCommit } from "../driver/group-commit.ts";
 import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
 import type { StorageWrite } from "../driver/ports.ts";
-import { describeStorageContract } from "../driver/storage-contract.ts";
+import { describeStorageContract } from "../driver/testing/storage-contract.ts";
 import { IndexedDbStorage } from "./indexeddb-storage.ts";
 import { pageClock } from "./page-clock.ts";
 

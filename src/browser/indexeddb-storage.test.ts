@@ -10,7 +10,7 @@ import { GroupCommit } from "../driver/group-commit.ts";
 import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
 import { STORE_NAMES } from "../driver/memory-storage.ts";
 import type { StorageWrite } from "../driver/ports.ts";
-import { describeStorageContract } from "../driver/storage-contract.ts";
+import { describeStorageContract } from "../driver/testing/storage-contract.ts";
 import { LATE_AFTER_MS } from "../wire/link.ts";
 import { IndexedDbStorage, openNodeDatabase, type ClosedReason } from "./indexeddb-storage.ts";
 import { pageClock } from "./page-clock.ts";

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { InMemoryRoom } from "./in-memory-room.ts";
+import { InMemoryRoom } from "./testing/in-memory-room.ts";
 import { LateTransport } from "./late-transport.ts";
 import { pageClock } from "./page-clock.ts";
 import * as linkCode from "./webrtc-transport.ts";

@@ -7,7 +7,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
-import { describeTransportContract } from "../driver/transport-contract.ts";
+import { describeTransportContract } from "../driver/testing/transport-contract.ts";
 import { formatMessage, ROOM_MEMBERS_MAX } from "../wire/signaling.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
 import type { SignalingHandlers } from "./signaling.ts";

@@ -10,7 +10,7 @@ import { Prng } from "../base/prng.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 import { MESSAGE_BYTES_MAX } from "../wire/frame.ts";
-import { InMemoryRoom } from "./in-memory-room.ts";
+import { InMemoryRoom } from "./testing/in-memory-room.ts";
 import { formatSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { Signaling } from "./signaling.ts";
 import { VirtualRtc } from "./virtual-rtc.ts";

@@ -10,7 +10,7 @@ import { InvalidBucketError, NotReadyError, QuorumError, StorageError, type Tabr
 import type { Key, NodeId, OperationId } from "../core/protocol/identifiers.ts";
 import { MemberNode } from "../core/node.ts";
 import { Driver } from "./driver.ts";
-import { FailingStorage } from "./failing-storage.ts";
+import { FailingStorage } from "./testing/failing-storage.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryDisk, MemoryStorage } from "./memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";

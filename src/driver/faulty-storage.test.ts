@@ -4,7 +4,7 @@ import { StorageError } from "../base/errors.ts";
 import { FaultyStorage } from "./faulty-storage.ts";
 import { MemoryDisk, MemoryStorage, STORE_NAMES } from "./memory-storage.ts";
 import type { StorageWrite } from "./ports.ts";
-import { describeStorageContract } from "./storage-contract.ts";
+import { describeStorageContract } from "./testing/storage-contract.ts";
 
 describeStorageContract("in front of memory, with room", {
   persistent: true,

@@ -8,7 +8,7 @@ import { encodeMessage } from "../wire/codec.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
-import { describeTransportContract } from "./transport-contract.ts";
+import { describeTransportContract } from "./testing/transport-contract.ts";
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];

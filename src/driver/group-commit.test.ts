@@ -2,12 +2,12 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { StorageError } from "../base/errors.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
-import { FailingStorage } from "./failing-storage.ts";
+import { FailingStorage } from "./testing/failing-storage.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryDisk, MemoryStorage } from "./memory-storage.ts";
 import type { StorageWrite } from "./ports.ts";
-import { describeStorageContract } from "./storage-contract.ts";
+import { describeStorageContract } from "./testing/storage-contract.ts";
 
 describeStorageContract("group commit over memory", {
   persistent: true,

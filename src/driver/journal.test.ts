@@ -4,13 +4,13 @@ import { describe, expect, test, vi } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { Prng } from "../base/prng.ts";
-import { CrashingDisk, type DiskCall } from "./crashing-disk.ts";
+import { CrashingDisk, type DiskCall } from "./testing/crashing-disk.ts";
 import { type Entry, REMOVED, decodeRow, encodeRow } from "./journal-row.ts";
 import { JOURNAL_LIMITS, Journal } from "./journal.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { SortedBytes } from "./memory-storage.ts";
 import type { StorageWrite } from "./ports.ts";
-import { describeStorageContract } from "./storage-contract.ts";
+import { describeStorageContract } from "./testing/storage-contract.ts";
 
 /** Nearly every row has a body, and only the disk keeps it for long. */
 const WITH_BODIES = { bodyFromBytes: 3, bodiesKeptBytes: 6 };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
 import { MemoryDisk, MemoryStorage, SortedBytes } from "./memory-storage.ts";
-import { describeStorageContract } from "./storage-contract.ts";
+import { describeStorageContract } from "./testing/storage-contract.ts";
 
 describeStorageContract("memory", {
   persistent: true,

@@ -6,7 +6,7 @@ import { MESSAGE_BYTES_MAX, QUEUE_BYTES_MAX } from "../wire/frame.ts";
 import { ANSWER_MS_MAX, HANDSHAKE_MS_MAX, PING_AFTER_MS } from "../wire/link.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { Clock, TransportHandlers } from "./ports.ts";
-import { describeTransportContract } from "./transport-contract.ts";
+import { describeTransportContract } from "./testing/transport-contract.ts";
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];

@@ -5,7 +5,7 @@ import { bucketOf } from "../core/membership/buckets.ts";
 import { isGone, presentMembers } from "../core/membership/membership.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { writersOf } from "../core/requests/request-quorum.ts";
-import type { StoreHost } from "../store-parts.ts";
+import type { StoreHost } from "../store/parts.ts";
 
 export class ClusterContact {
   /** When the node opened, or when the number of reachable nodes last changed. */

@@ -8,16 +8,22 @@ import { toHex } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
 import { OperationReusedError, TimedOutError } from "../base/errors.ts";
 import { Prng } from "../base/prng.ts";
-import { type Kept, endOf, isAbsence, keptGet, keptPut, pause } from "../buckets/kept-requests.ts";
-import type { Acknowledged, ReadOptions, RequestHost, WriteOptions, WriteTerms } from "../buckets/request-host.ts";
-import { clientKey } from "../canary.ts";
+import { type Kept, endOf, isAbsence, keptGet, keptPut, pause } from "../store/buckets/kept-requests.ts";
+import type {
+  Acknowledged,
+  ReadOptions,
+  RequestHost,
+  WriteOptions,
+  WriteTerms,
+} from "../store/buckets/request-host.ts";
+import { clientKey } from "../store/canary.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { EMPTY, covers, descends, joinClocks, update } from "../core/replica/dvvset.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
 import { within } from "../driver/time-limit.ts";
-import type { StoreHost } from "../store-parts.ts";
+import type { StoreHost } from "../store/parts.ts";
 import { encodeContext } from "../wire/context.ts";
 import type { Device } from "./device.ts";
 import { HELD_MS_MAX, type OutboxDelivery } from "./outbox-delivery.ts";

@@ -3,7 +3,7 @@
 import type { Store } from "../api.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
 import { pageClock } from "../browser/page-clock.ts";
-import { pause } from "../buckets/kept-requests.ts";
+import { pause } from "../store/buckets/kept-requests.ts";
 import { ROW, type Row } from "./outbox.ts";
 
 /** The time in which a member must answer, and in which the rows must have arrived. */

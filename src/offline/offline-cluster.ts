@@ -3,7 +3,7 @@
 import { onTestFinished } from "vitest";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { MemoryCluster, nodeId } from "../memory-cluster.ts";
-import type { StoreParts } from "../store-parts.ts";
+import type { StoreParts } from "../store/parts.ts";
 import type { TabringStore } from "../store.ts";
 
 /** Light clients have a new node at each opening. Their numbers begin here. */

@@ -6,7 +6,7 @@ import { utf8Encode } from "../base/bytes.ts";
 import { IncompleteListError, NotReadyError, OperationReusedError } from "../base/errors.ts";
 import { OutboxFullError, QuorumError, StorageError, TooManySiblingsError } from "../base/errors.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
-import { json } from "../json.ts";
+import { json } from "../store/json.ts";
 import { OfflineCluster, type Tab } from "./offline-cluster.ts";
 import { OUTBOX_BYTES_MAX } from "./outbox.ts";
 import { CACHE_BYTES_MAX } from "./record-cache.ts";

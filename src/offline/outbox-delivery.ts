@@ -7,8 +7,8 @@
  */
 
 import { OverloadedError } from "../base/errors.ts";
-import { REQUEST_MS, isAbsence } from "../buckets/kept-requests.ts";
-import type { RequestHost } from "../buckets/request-host.ts";
+import { REQUEST_MS, isAbsence } from "../store/buckets/kept-requests.ts";
+import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { descends } from "../core/replica/dvvset.ts";
 import type { Device } from "./device.ts";

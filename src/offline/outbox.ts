@@ -17,7 +17,7 @@ import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type DvvSet, EMPTY, descends, sync, update } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
-import { LiveSource } from "../live.ts";
+import { LiveSource } from "../store/live.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 
 export const OUTBOX_ROWS_MAX = 10_000;

@@ -299,7 +299,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: [
       "src/core/membership/buckets.ts",
       "src/core/requests/request-quorum.ts",
-      "src/buckets/bucket.ts",
+      "src/store/buckets/bucket.ts",
       "src/reconcile/last-write-wins.ts",
     ],
     scenarios: ["bucket-in-two-halves", "last-write-wins-under-skew"],
@@ -393,7 +393,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D35: {
     from: "Dynamo 4.8.2",
     title: "seeds: nodes that are known from outside and with which all others reconcile, so that separate rings merge",
-    source: ["signaling/main.ts", "signaling/seed-transport.ts", "src/core/membership/gossip.ts"],
+    source: ["signaling/main.ts", "signaling/node/seed-transport.ts", "src/core/membership/gossip.ts"],
     scenarios: ["newcomers-in-both-halves", "seed-without-data-founds"],
     faults: ["seed-outages"],
     limits: "The server of the demo is the seed: a node of capacity 0 behind a WebSocket.",
@@ -417,10 +417,10 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     title: "the local storage engine is exchangeable: memory, IndexedDB, or a log file",
     source: [
       "src/driver/ports.ts",
-      "src/driver/storage-contract.ts",
+      "src/driver/testing/storage-contract.ts",
       "src/driver/memory-storage.ts",
       "src/browser/indexeddb-storage.ts",
-      "signaling/file-storage.ts",
+      "signaling/storage/file-storage.ts",
     ],
   },
   D38: {
@@ -721,8 +721,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "DynamoDB 5.5",
     title: "backups of a running cluster, and restores to a point in time, into a new place",
     source: [
-      "src/archive.ts",
-      "src/rewind.ts",
+      "src/store/backup/archive.ts",
+      "src/store/backup/rewind.ts",
       "src/core/backup/partition-reader.ts",
       "src/core/backup/history-pruner.ts",
     ],
@@ -736,7 +736,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "DynamoDB 6",
     title: "power-off tests of random nodes, then everything is checked",
     source: [
-      "e2e/power-off.e2e.ts",
+      "e2e/load/power-off.e2e.ts",
       "src/sim/faults/fault-injector.ts",
       "src/sim/world/virtual-storage.ts",
       "src/sim/checkers/statistics-checker.ts",
@@ -760,7 +760,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E17: {
     from: "DynamoDB 6.3",
     title: "availability is measured as clients see it, with canaries in addition to real traffic",
-    source: ["src/canary.ts", "src/core/statistics/statistics.ts"],
+    source: ["src/store/canary.ts", "src/core/statistics/statistics.ts"],
     invariants: ["statistics"],
     limits: "Measured per minute and since the start, not by customer and day. Alarms are up to the application.",
   },
@@ -806,7 +806,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E22: {
     from: "DynamoDB 7",
     title: "size limits, and measurements with YCSB A and B on items of 900 bytes",
-    source: ["e2e/bench/closed-loop.ts", "e2e/bench/run.ts", "src/driver/request.ts"],
+    source: ["bench/closed-loop.ts", "bench/run.ts", "src/driver/request.ts"],
     commands: ["bench"],
     limits:
       "Three tabs on one machine are compared with a minimal handwritten store, so only the ratios matter. Keys are " +

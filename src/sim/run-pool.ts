@@ -21,7 +21,7 @@ export interface Unanswered {
 export const SEED_MS_MAX = 900_000;
 const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 /** From the project's root, because a mutant's copy of the source lacks it. */
-const BROWSER_WORKER = "e2e/seed-worker.ts";
+const BROWSER_WORKER = "e2e/support/seed-worker.ts";
 
 interface Pool {
   readonly processes: number;

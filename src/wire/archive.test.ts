@@ -14,7 +14,7 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import { md5Of } from "../base/md5.ts";
 import { addDigests, recordDigest } from "../core/repair/merkle-forest.ts";
 import { type ArchivePiece, ArchiveReader, type ArchiveRecord, ArchiveWriter } from "./archive.ts";
-import { dvvSet, key } from "./message-arbitraries.ts";
+import { dvvSet, key } from "./testing/message-arbitraries.ts";
 
 const NODE = "1".repeat(32) as NodeId;
 const HEAD = {

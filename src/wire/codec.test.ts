@@ -20,7 +20,7 @@ import { FORMS, PROTOCOL_VERSION, formOf, reads } from "../core/protocol/protoco
 import { HOPS_MAX } from "../core/requests/forwarded-request.ts";
 import { decodeMessage, encodeMessage } from "./codec.ts";
 import { MESSAGE_BYTES_MAX } from "./frame.ts";
-import { message, messageOfKind, mutated } from "./message-arbitraries.ts";
+import { message, messageOfKind, mutated } from "./testing/message-arbitraries.ts";
 import { finishEncoding, startEncoding, writeByte, writeRaw, writeUint } from "./primitives.ts";
 import { clusterParameters, nodeId, view } from "./values.ts";
 

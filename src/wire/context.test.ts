@@ -5,7 +5,7 @@ import type { Clock } from "../core/replica/dvvset.ts";
 import { InvalidContextError, OversizedError } from "../base/errors.ts";
 import type { Actor, Key, NodeId } from "../core/protocol/identifiers.ts";
 import { CONTEXT_BYTES_MAX, decodeContext, encodeContext } from "./context.ts";
-import * as arbitrary from "./message-arbitraries.ts";
+import * as arbitrary from "./testing/message-arbitraries.ts";
 
 const ada = "carts/ada" as Key;
 const first = "f".repeat(32) as NodeId;

@@ -4,7 +4,7 @@ import { crc32 } from "../base/crc32.ts";
 import { EMPTY } from "../core/replica/dvvset.ts";
 import { MalformedMessageError, NewerFormatError } from "../base/errors.ts";
 import type { Actor } from "../core/protocol/identifiers.ts";
-import { meta, mutated, storedRecord } from "./message-arbitraries.ts";
+import { meta, mutated, storedRecord } from "./testing/message-arbitraries.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./record.ts";
 
 function expectDamaged(decode: () => unknown): void {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { mutated, nodeId } from "./message-arbitraries.ts";
+import { mutated, nodeId } from "./testing/message-arbitraries.ts";
 import {
   type ClientMessage,
   decodeRelay,

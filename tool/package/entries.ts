@@ -1,20 +1,33 @@
 /** The source files that programs can import from the package. */
 
-import { readdirSync } from "node:fs";
-import { ENTRY_POINTS } from "../../src/entry-points.ts";
-import { ROOT } from "./syntax.ts";
+import { ENTRY_POINTS } from "./entry-points.ts";
 
-const reconcilers = readdirSync(`${ROOT}src/reconcile`)
-  .filter((file) => /^[^.]+\.ts$/.test(file))
-  .map((file) => `reconcile/${file.replace(".ts", "")}`);
+/** The modules of `src/reconcile` that are public. A new file there is private until it is listed here. */
+const RECONCILERS = [
+  "canonical-json",
+  "cart",
+  "cart-comparison",
+  "cart-names",
+  "cart-union",
+  "grow-counter",
+  "last-write-wins",
+  "observed-remove-cart",
+  "observed-remove-set",
+  "own-actors",
+  "quantities",
+  "strategy",
+  "up-down-counter",
+  "writer",
+  "yjs-cart",
+].map((name) => `reconcile/${name}`);
 
 /** Source files that programs imported before the package had entry points, and the modules with their exports. */
 export const DEEP: Readonly<Record<string, readonly string[]>> = {
   index: ["index"],
   api: ["api"],
-  store: ["store", "store-parts", "index"],
+  store: ["store", "store/parts", "index"],
   bucket: ["index"],
-  operator: ["operator"],
+  operator: ["store/membership/operator"],
   "memory-cluster": ["memory-cluster"],
   "base/assert": ["base/assert"],
   "core/errors": ["base/errors"],
@@ -23,7 +36,7 @@ export const DEEP: Readonly<Record<string, readonly string[]>> = {
   "core/config": ["core/protocol/config"],
   "core/identifiers": ["core/protocol/identifiers"],
   "core/dvvset": ["core/replica/dvvset"],
-  ...Object.fromEntries(reconcilers.map((each) => [each, [each]])),
+  ...Object.fromEntries(RECONCILERS.map((each) => [each, [each]])),
 };
 
 export const ENTRIES: readonly string[] = [

@@ -3,7 +3,7 @@
  * leaves it only by public types and through files outside. A name is shortened everywhere or nowhere.
  *
  * Limit: it reads syntax, so it misses keys that leave as `unknown`, or in a table that is filled elsewhere.
- * `src/bundle-size.test.ts` compares what the built nodes show with what those of the source show.
+ * `tool/package/bundle-size.test.ts` compares what the built nodes show with what those of the source show.
  */
 
 import { readFileSync, readdirSync } from "node:fs";

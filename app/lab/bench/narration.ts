@@ -1,7 +1,7 @@
 /** Says in everyday words what happened last: an action, a fault, or a request for the chosen key. */
 
 import { LOAD_LABEL, type LabWorld, type TraceRecord } from "../../../src/lab/worlds/world.ts";
-import { count, listed } from "../../words.ts";
+import { count, listed } from "../../shared/words.ts";
 import { answerWords, callWords } from "../tables/call-words.ts";
 import { shortValue } from "./node-tags.ts";
 

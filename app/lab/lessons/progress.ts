@@ -1,6 +1,6 @@
 /** How far the learner is with each lesson: the predictions in the finished rounds, kept in this browser. */
 
-import { KeptMap } from "../../kept-map.ts";
+import { KeptMap } from "../../shared/kept-map.ts";
 
 /** By lesson id. */
 export type Progress = Readonly<Record<string, readonly string[]>>;

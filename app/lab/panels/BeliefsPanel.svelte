@@ -1,7 +1,7 @@
 <!-- What each node believes about the others, side by side. Gossip is complete when the columns agree. -->
 <script lang="ts">
   import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { momentWords, spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";

@@ -12,7 +12,7 @@
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
   import { outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "../../components/strategy-words.ts";
   import { randomHex } from "../../state/hash.ts";
-  import { count, versionName } from "../../words.ts";
+  import { count, versionName } from "../../shared/words.ts";
   import { type Strategy, boardOf, chosen, edited, readCarts, reconciled, shown } from "../carts/cart-board.ts";
   import { rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
   import { BOOKS, quantitiesWords, titleOf } from "../carts/cart-text.ts";

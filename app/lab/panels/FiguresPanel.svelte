@@ -20,7 +20,7 @@
     liveFigures,
     placeAmong,
   } from "../../../src/lab/views/figures.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { spanWords } from "../lab-words.ts";
   import { type Move, get, put, wait } from "../lessons/lesson.ts";
   import type { LabSession } from "../session.svelte.ts";

@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import { hintsOwed } from "../../../src/lab/views/hints-owed.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
 

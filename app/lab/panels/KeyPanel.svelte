@@ -3,7 +3,7 @@
   import type { Key } from "../../../src/core/protocol/identifiers.ts";
   import type { PutContext } from "../../../src/lab/worlds/actions.ts";
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import NodeName from "../../components/NodeName.svelte";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { CATCHABLE_KINDS, type Catch, type CatchableKind, CATCHES } from "../../../src/lab/worlds/actions.ts";
   import { type Letter, isUp } from "../../../src/lab/worlds/world.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { FATE_WORDS, ROLE_WORDS, momentWords } from "../lab-words.ts";
   import WireLog from "./WireLog.svelte";
   import { TOPIC_WORDS } from "../tables/topic-words.ts";

@@ -1,7 +1,7 @@
 <!-- The chosen node: its state, and everything that can be done to it. -->
 <script lang="ts">
   import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-  import { listed } from "../../words.ts";
+  import { listed } from "../../shared/words.ts";
   import { STATE_WORDS, spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { isServing, isUp } from "../../../src/lab/worlds/world.ts";

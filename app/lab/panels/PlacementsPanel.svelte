@@ -12,7 +12,7 @@
   } from "../../../src/lab/views/placement-comparison.ts";
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import NodeMark from "../../components/NodeMark.svelte";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { SIZE, arcsOf, sector } from "../bench/ring-geometry.ts";
   import type { LabSession } from "../session.svelte.ts";
   import FigureRow from "./FigureRow.svelte";

@@ -6,7 +6,7 @@
   import type { Plan, PlannedChange } from "../../../src/core/membership/membership-plan.ts";
   import { type MovePlan, movePlanAt } from "../../../src/lab/views/move-plan.ts";
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";
   import Choice from "./Choice.svelte";

@@ -9,7 +9,7 @@
   import type { LabOptions } from "../../../src/lab/worlds/options.ts";
   import { shareOf, verdictOf } from "../../../src/lab/views/quorum-math.ts";
   import { Measurement, type Measured, predict } from "../../../src/lab/views/staleness.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import FigureRow from "./FigureRow.svelte";
   import Table from "../../components/Table.svelte";

@@ -8,7 +8,7 @@
   import { versionsIn } from "../../../src/lab/views/version-graph.ts";
   import { type CallAction, STORES, isWriteCall } from "../../../src/lab/worlds/actions.ts";
   import { type LabNode, isUp } from "../../../src/lab/worlds/world.ts";
-  import { count, listed } from "../../words.ts";
+  import { count, listed } from "../../shared/words.ts";
   import { groupsOf } from "../bench/node-groups.ts";
   import { spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";

@@ -19,7 +19,7 @@
     talksBetween,
     type Cost,
   } from "../../../src/lab/views/tree-comparison.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { momentWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import FigureRow from "./FigureRow.svelte";

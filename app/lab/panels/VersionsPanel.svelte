@@ -5,7 +5,7 @@
 <script lang="ts">
   import type { Actor, Key } from "../../../src/core/protocol/identifiers.ts";
   import { type Version, versionsIn } from "../../../src/lab/views/version-graph.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { type PlacedVersion, actorNames, layOut } from "./version-layout.ts";
   import Scroll from "../../components/Scroll.svelte";

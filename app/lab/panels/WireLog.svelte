@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import { FATE_WORDS, momentWords } from "../lab-words.ts";
   import { FAMILIES, type Family } from "../bench/message-families.ts";
   import NodeName from "../../components/NodeName.svelte";

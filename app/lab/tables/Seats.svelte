@@ -4,7 +4,7 @@
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import { NODE_COLOURS } from "../../components/node-marks.ts";
   import NodeName from "../../components/NodeName.svelte";
-  import { count } from "../../words.ts";
+  import { count } from "../../shared/words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { votesOf } from "./call-words.ts";
 

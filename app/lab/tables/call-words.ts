@@ -3,7 +3,7 @@
 import type { Seat, TableReport } from "../../../src/core/tables/table-request.ts";
 import { type CallAction, isWriteCall } from "../../../src/lab/worlds/actions.ts";
 import type { CallAnswer } from "../../../src/lab/worlds/world.ts";
-import { listed } from "../../words.ts";
+import { listed } from "../../shared/words.ts";
 import { shortValue } from "../bench/node-tags.ts";
 
 const REFUSALS: Readonly<Record<string, string>> = {

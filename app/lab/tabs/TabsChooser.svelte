@@ -1,6 +1,6 @@
 <!-- Asks which cluster's tabs the lab should show, and offers those that this browser remembers. -->
 <script lang="ts">
-  import { rememberedInvites } from "../../remembered.ts";
+  import { rememberedInvites } from "../../shared/remembered.ts";
   import { fragmentOfPlace } from "../place.ts";
   import WorldSwitch from "./WorldSwitch.svelte";
 

@@ -3,9 +3,9 @@
   is missing. Also opens one more tab.
 -->
 <script lang="ts">
-  import { fragmentOf, type Invite } from "../../invite.ts";
-  import { rememberedInvites } from "../../remembered.ts";
-  import { count, listed } from "../../words.ts";
+  import { fragmentOf, type Invite } from "../../shared/invite.ts";
+  import { rememberedInvites } from "../../shared/remembered.ts";
+  import { count, listed } from "../../shared/words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { actsThatEnd, faultWords } from "./fault-words.ts";
   import type { TabsVisit } from "./tabs-visit.ts";

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
 import type { CaughtMessage, TabFaults } from "../../../src/lab/tabs/tab-reports.ts";
-import { listed } from "../../words.ts";
+import { listed } from "../../shared/words.ts";
 import { spanWords } from "../lab-words.ts";
 
 type NameOf = (node: NodeId) => string;

@@ -4,7 +4,7 @@ import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import { PROTOCOL_VERSION, formOf } from "../../core/protocol/protocol-versions.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
-import { messageOfKind, storedRecord } from "../../wire/message-arbitraries.ts";
+import { messageOfKind, storedRecord } from "../../wire/testing/message-arbitraries.ts";
 import { encodeRecord } from "../../wire/record.ts";
 import { type Field, mapOfLetter, mapOfMessage, mapOfRecord, sizeOf } from "./byte-fields.ts";
 

@@ -2,7 +2,7 @@
  * Recorded older builds together with current nodes, over bytes: each side uses its own codec, and any message
  * that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts): it reads and writes only version 1. `version-2.js` is the last build
- * before version 3, and `version-3.js` the last before version 4. `src/recorded-store.test.ts` covers its tables.
+ * before version 3, and `version-3.js` the last before version 4. `src/store/recorded-store.test.ts` covers its tables.
  */
 
 import { describe, expect, test } from "vitest";

@@ -1,0 +1,100 @@
+/**
+ * The invite link is `/#/shop?cluster=<id>&secret=<base64url>`, with these optional fields before the
+ * secret, so that a link that was cut off is noticed. They are also read after it.
+ * - `&cart=<id>`: opens a shared cart
+ * - `&light`: the tab joins as a light client
+ * - `&same-browser`: the cluster has no server
+ * - `&class` or `&teach`: the tab belongs to a pupil or to the teacher of a class
+ *
+ * Everything is in the fragment. A browser never sends it, so only the page learns the secret. It stays in
+ * the address bar, so a reload opens the same cluster.
+ */
+
+import { CUT_OFF, type LinkFault, findLink } from "../../src/open/invite-text.ts";
+
+export interface Invite {
+  /** 1 to 64 characters of a-z, A-Z, 0-9, `-` and `_`. */
+  readonly cluster: string;
+  /** 32 bytes in base64url. */
+  readonly secret: string;
+  /** The shared cart that the link opens, if any. */
+  readonly cart?: string | undefined;
+  /** This tab can shop, but stores no data for others. */
+  readonly light?: boolean;
+  /** The cluster has no server. Its tabs find each other within one browser, and the link works only there. */
+  readonly sameBrowser?: boolean;
+  /** The role of this tab in a class that uses the cluster. */
+  readonly class?: "pupil" | "teacher";
+}
+
+const CLUSTER = /^[A-Za-z0-9_-]{1,64}$/;
+const CART = /^[a-z0-9-]{1,24}$/;
+const FIELDS = ["cluster", "secret", "cart", "light", "same-browser", "class", "teach", "found"];
+const SECRET_BYTES = 32;
+
+export function isCartId(text: string): boolean {
+  return CART.test(text);
+}
+
+export function fragmentOf(invite: Invite): string {
+  const cart = invite.cart === undefined ? "" : `&cart=${invite.cart}`;
+  const light = invite.light === true ? "&light" : "";
+  const place = invite.sameBrowser === true ? "&same-browser" : "";
+  const role = invite.class === undefined ? "" : invite.class === "teacher" ? "&teach" : "&class";
+  return `#/shop?cluster=${invite.cluster}${cart}${light}${place}${role}&secret=${invite.secret}`;
+}
+
+/** The whole link, to this page. */
+export function linkOf(invite: Invite): string {
+  return `${location.origin}${location.pathname}${fragmentOf(invite)}`;
+}
+
+/** `page` is the address before the "#", if the text has one. */
+export type Reading = { readonly invite: Invite; readonly page: string } | LinkFault;
+
+/** Finds and repairs the invite in a link, a fragment or a text around one; undefined if it has no trace of one. */
+export function readInvite(text: string): Reading | undefined {
+  const found = findLink(text, FIELDS);
+  if (found === undefined) return /#\/s(h(op?)?)?\b/.test(text) ? CUT_OFF : undefined;
+  if ("fault" in found) return found;
+  const { page, fields } = found;
+  const [cluster, secret, cart] = [fields.get("cluster") ?? "", fields.get("secret"), fields.get("cart")];
+  if (!CLUSTER.test(cluster) || secret === null) return { fault: "the cluster’s name is missing or was changed" };
+  if (cart !== null && !isCartId(cart)) return { fault: "the cart’s name is cut off or was changed" };
+  // It may have been `class`. Fields with a value are what trackers add.
+  if ([...fields].some(([name, value]) => value === "" && !FIELDS.includes(name)))
+    return { fault: "a word in it was changed" };
+  const invite: Invite = {
+    cluster,
+    secret,
+    ...(cart !== null && { cart }),
+    ...(fields.has("light") && { light: true }),
+    ...(fields.has("same-browser") && { sameBrowser: true }),
+    ...(fields.has("class") && { class: "pupil" }),
+    ...(fields.has("teach") && { class: "teacher" }),
+  };
+  return { invite, page };
+}
+
+/** Undefined unless the text has a whole invite. */
+export function parseInvite(text: string): Invite | undefined {
+  const reading = readInvite(text);
+  return reading !== undefined && "invite" in reading ? reading.invite : undefined;
+}
+
+/** Random letters and digits that are hard to mix up, five bits each. */
+export function drawLetters(count: number): string {
+  const letters = "abcdefghijkmnpqrstuvwxyz23456789";
+  return Array.from(crypto.getRandomValues(new Uint8Array(count)), (byte) => letters[byte % letters.length]).join("");
+}
+
+/** Makes an invite to a new cluster with a random name and secret. */
+export function newInvite(): Invite {
+  const cluster = `shop-${drawLetters(8)}`;
+  const bytes = crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
+  const secret = btoa(String.fromCharCode(...bytes))
+    .replaceAll("+", "-")
+    .replaceAll("/", "_")
+    .replaceAll("=", "");
+  return { cluster, secret };
+}

@@ -1,0 +1,59 @@
+/**
+ * What a browser remembers: between visits, the invites that it has opened, so that a cluster can be opened
+ * again without its link; and for the life of a tab, who shops in it.
+ *
+ * Invites are in IndexedDB, beside the data of the clusters, so that the browser evicts both or neither. If
+ * storage is blocked or full, nothing is remembered and nothing fails.
+ */
+
+import { fragmentOf, parseInvite, type Invite } from "./invite.ts";
+import { KeptMap } from "./kept-map.ts";
+import { DeviceDisk } from "../state/device-disk.ts";
+
+/** By cluster. The value is the fragment of the link, which is checked again when it is read. */
+const invites = new KeptMap<{ readonly fragment: string; readonly atMs: number }>("tabring-shop", "invites");
+
+/** Newest first. */
+export async function rememberedInvites(): Promise<readonly Invite[]> {
+  const known = (await invites.all()).map(([, value]) => value);
+  return known.sort((a, b) => b.atMs - a.atMs).flatMap(({ fragment }) => parseInvite(fragment) ?? []);
+}
+
+/** Keeps only the parts of the link that belong to the cluster, not to one tab. */
+export function rememberInvite({ cluster, secret, sameBrowser }: Invite): Promise<void> {
+  const fragment = fragmentOf({ cluster, secret, ...(sameBrowser && { sameBrowser }) });
+  return invites.keep(cluster, { fragment, atMs: Date.now() });
+}
+
+export async function forgetInvite(cluster: string): Promise<void> {
+  await new DeviceDisk(cluster).forget();
+  return invites.forget(cluster);
+}
+
+/**
+ * What a tab remembers in one cluster: `shopper`, their own `cart`, a `shared-cart` that is open, or `founding`.
+ * `founding` means that this tab is creating the cluster, and must continue after a reload. `rare-book` means that the
+ * glass case is open, and holds the tab's last purchase.
+ */
+type TabFact = "shopper" | "cart" | "shared-cart" | "founding" | "rare-book";
+
+function factName(cluster: string, fact: TabFact): string {
+  return `tabring-${fact}-${cluster}`;
+}
+
+export function tabFact(cluster: string, fact: TabFact): string | undefined {
+  try {
+    return sessionStorage.getItem(factName(cluster, fact)) ?? undefined;
+  } catch {
+    return undefined; // storage is blocked
+  }
+}
+
+export function rememberTabFact(cluster: string, fact: TabFact, text: string | undefined): void {
+  try {
+    if (text === undefined) sessionStorage.removeItem(factName(cluster, fact));
+    else sessionStorage.setItem(factName(cluster, fact), text);
+  } catch {
+    // Storage is blocked or full: after a reload the page asks again.
+  }
+}

@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import { QuorumError, StorageError, RtcRefusedError, WrongSecretError } from "../../src/base/errors.ts";
+import { refusalWords } from "../components/status-words.ts";
+import { count, errorCode, errorWords, listed, openingWords, versionName } from "./words.ts";
+
+test("counts and lists read as people write them", () => {
+  expect(count(1, "hint")).toBe("1 hint");
+  expect(count(0, "hint")).toBe("0 hints");
+  expect(listed([])).toBe("");
+  expect(listed(["a"])).toBe("a");
+  expect(listed(["a", "b", "c"])).toBe("a, b and c");
+  expect([0, 25, 26].map(versionName)).toEqual(["A", "Z", "27"]);
+});
+
+test("an error text says what is safe, and an unknown error keeps its own text", () => {
+  expect(errorWords(new StorageError("quota"))).toContain("What was kept before is safe");
+  expect(openingWords(new StorageError("Another tab holds it."))).toBe("Another tab holds it.");
+  expect(errorWords(new QuorumError("put", 2, ["a"], ["b"]))).toContain("Only 1 node of 2 confirmed");
+  expect(errorWords(new QuorumError("get", 2, [], ["b"]))).toContain("Nothing was changed");
+  const owners = new QuorumError("put", 2, ["a", "d"], ["b"], { needed: 2, answered: 1 });
+  expect(errorWords(owners)).toContain("Only 1 owner of 2 confirmed");
+  const full = new QuorumError("put", 2, [], ["a", "b"], undefined, undefined, {
+    coordinator: "a",
+    refused: ["a", "b"],
+  });
+  expect(errorWords(full)).toBe(
+    "The disks of 2 nodes refused it: full or failing. The change may still arrive; what was kept before is safe. " +
+      "Free some space there.",
+  );
+  expect(errorWords(new QuorumError("get", 1, ["c"], ["a"]))).toBe(
+    "No node that keeps it answered. Nothing was changed.",
+  );
+  expect(errorWords(new TypeError("odd"))).toContain("odd");
+  expect(errorCode(new TypeError("odd"))).toBe("unexpected");
+});
+
+test("a stranger with a wrong secret and a wrong link of one’s own have different texts", () => {
+  const error = new WrongSecretError("…");
+  expect(errorWords(error)).not.toBe(refusalWords(error));
+  expect(refusalWords(error)).toContain("turned away");
+});
+
+test("a refusal by the browser or its disk is not blamed on another tab", () => {
+  expect(refusalWords(new RtcRefusedError("stun:one.test", "SyntaxError"))).toContain("stun:one.test");
+  expect(refusalWords(new StorageError("…"))).not.toContain("Another tab");
+});

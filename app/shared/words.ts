@@ -1,0 +1,92 @@
+/** Says what happened in words for somebody who has never heard of a preference list. */
+
+import { QuorumError, TabringError } from "../../src/base/errors.ts";
+import type { NodeInfo } from "../../src/api.ts";
+
+const EUROS = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
+const CLOCK_TIME = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
+
+/** A server either keeps no data, or says by its zone that it keeps all. */
+export function isServer({ capacity, zone }: NodeInfo): boolean {
+  return capacity === 0 || zone.startsWith("keeper:");
+}
+
+export function price(cents: number): string {
+  return EUROS.format(cents / 100);
+}
+
+export function timeOfDay(atMs: number): string {
+  return CLOCK_TIME.format(atMs);
+}
+
+export function count(n: number, one: string, many = `${one}s`): string {
+  return `${n} ${n === 1 ? one : many}`;
+}
+
+/** "a", "a and b", or "a, b and c". */
+export function listed(parts: readonly string[]): string {
+  return parts.length < 2 ? (parts[0] ?? "") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1) ?? ""}`;
+}
+
+/** Names the versions of a conflict: A, B and so on. */
+export function versionName(index: number): string {
+  return index < 26 ? String.fromCharCode(65 + index) : String(index + 1);
+}
+
+const BY_CODE: Readonly<Record<string, string>> = {
+  "wrong-secret":
+    "This link does not belong to the cluster: the secret in it is wrong. Nothing was exchanged. " +
+    "Ask for the link again.",
+  "not-ready":
+    "This node cannot do that now: it is starting, stopped, or handing data over. What was kept before is safe. " +
+    "The line at the top of the page says more.",
+  overloaded: "There is too much to do right now. What was kept before is safe. Try again in a moment.",
+  storage:
+    "The browser’s storage did not answer, or has no room. What was kept before is safe. " +
+    "Free some space or reload the page, then try again.",
+  "value-too-large": "That is too large to keep. Nothing was written.",
+  "invalid-key": "That name cannot be used as a key. Nothing was written.",
+  "too-many-siblings":
+    "This cart has too many versions side by side. Nothing is lost: choose one below, then continue.",
+  "newer-format":
+    "A newer version of this page has written this data. It is safe and was not touched. Reload to get that version.",
+  "protocol-version": "The other tabs run another version of this page. Reload all of them.",
+  "cart-too-large":
+    "This cart has been changed so often that it is full. What is in it is safe. Continue with a new cart.",
+};
+
+/** An error as a sentence: what happened, what is safe, what to do. */
+export function errorWords(error: unknown): string {
+  if (error instanceof QuorumError) return quorumWords(error);
+  if (error instanceof TabringError) return BY_CODE[error.code] ?? error.message;
+  if (error instanceof Error) return `Something unexpected happened: ${error.message}`;
+  return "Something unexpected happened.";
+}
+
+function quorumWords(error: QuorumError): string {
+  const { operation, needed, answered, refused, ownersNeeded, ownersAnswered, strictNeeded, strictAnswered } = error;
+  const safe = error.mayTakeEffect
+    ? "The change may still arrive; what was kept before is safe."
+    : "Nothing was changed.";
+  if (operation === "put" && refused.length > 0)
+    return `The disks of ${count(refused.length, "node")} refused it: full or failing. ${safe} Free some space there.`;
+  const few =
+    ownersAnswered < ownersNeeded
+      ? `${count(ownersAnswered, "owner")} of ${ownersNeeded}`
+      : strictAnswered < strictNeeded
+        ? `${count(strictAnswered, "disk")} of ${strictNeeded}`
+        : answered.length < needed
+          ? `${count(answered.length, "node")} of ${needed}`
+          : undefined;
+  if (few === undefined) return `No node that keeps it answered. ${safe}`;
+  return operation === "put" ? `Only ${few} confirmed it. ${safe}` : `Only ${few} answered. ${safe}`;
+}
+
+/** Why this tab could not open its node. The storage's own message is more precise than a general text. */
+export function openingWords(error: unknown): string {
+  return error instanceof TabringError && error.code === "storage" ? error.message : errorWords(error);
+}
+
+export function errorCode(error: unknown): string {
+  return error instanceof TabringError ? error.code : "unexpected";
+}

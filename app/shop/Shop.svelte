@@ -1,0 +1,325 @@
+<!--
+  The shop of one cluster. Opens this tab's node, then the catalogue, the shopper's session, the cart, the
+  bestsellers and the rare book.
+-->
+<script lang="ts">
+  import { onDestroy, untrack } from "svelte";
+  import type { Book } from "./books.ts";
+  import Bestsellers from "../components/Bestsellers.svelte";
+  import BookDetail from "../components/BookDetail.svelte";
+  import CartPanel from "../components/CartPanel.svelte";
+  import Catalogue from "../components/Catalogue.svelte";
+  import FaultControls from "../components/FaultControls.svelte";
+  import InviteBox from "../components/InviteBox.svelte";
+  import MissingTabs from "../components/MissingTabs.svelte";
+  import NewerVersion from "../components/NewerVersion.svelte";
+  import RareBook from "../components/RareBook.svelte";
+  import ShopperBox from "../components/ShopperBox.svelte";
+  import SiblingsPanel from "../components/SiblingsPanel.svelte";
+  import StatusDetails from "../components/StatusDetails.svelte";
+  import StatusStrip from "../components/StatusStrip.svelte";
+  import { goTo } from "../components/focus.ts";
+  import { keptWord, refusalWords } from "../components/status-words.ts";
+  import { markTabsOf, tabName } from "../components/tab-marks.ts";
+  import type { Invite } from "../shared/invite.ts";
+  import { fragmentOfPlace } from "../lab/place.ts";
+  import { recallCart, recallShopper, rememberCart, rememberShopper } from "../state/cart-choice.ts";
+  import { DeviceDisk } from "../state/device-disk.ts";
+  import type { CartState } from "../state/cart.svelte.ts";
+  import { CatalogueState } from "../state/catalogue.svelte.ts";
+  import { ClusterState, type OpenStore } from "../state/cluster.svelte.ts";
+  import { RareBookState } from "../state/rare-book.svelte.ts";
+  import { NOTHING_SOLD } from "../state/sales-records.ts";
+  import { SalesState } from "../state/sales.svelte.ts";
+  import { SessionState } from "../state/session.svelte.ts";
+  import { count, errorCode, openingWords } from "../shared/words.ts";
+
+  let { openStore, invite }: { openStore: OpenStore; invite: Invite } = $props();
+
+  // Another cluster gets a new Shop component, so the first invite is the only one.
+  const cluster = untrack(() => new ClusterState(openStore, invite));
+  const name = cluster.invite.cluster;
+  const disk = new DeviceDisk(name);
+  void markTabsOf(name);
+
+  let catalogue = $state.raw<CatalogueState>();
+  let session = $state.raw<SessionState>();
+  let sales = $state.raw<SalesState>();
+  let rare = $state.raw<RareBookState>();
+  let cart = $state.raw<CartState>();
+  let own = $state("");
+  let looking = $state<string>();
+  let loadError = $state.raw<unknown>();
+
+  const cartKey = $derived(`carts/${cart?.id ?? ""}`);
+  const owners = $derived(cart === undefined ? [] : cluster.preferenceList(cartKey));
+  const stopped = $derived(cluster.stopped);
+  const running = $derived(cluster.usable && cluster.phase === "open" && !stopped ? cluster.store : undefined);
+  const isUnread = $derived(
+    (catalogue?.phase === "looking" && catalogue.fault !== undefined) || (cart?.opened === true && !cart.known),
+  );
+  const canAdd = $derived(cart?.opened === true && running !== undefined);
+  const waitsLong = $derived(cluster.usable && cluster.status?.state === "waiting");
+
+  void cluster.open();
+  onDestroy(() => {
+    cluster.dispose();
+    disk.close();
+  });
+
+  $effect(() => {
+    const store = running;
+    if (store === undefined) return;
+    const stop = new AbortController();
+    untrack(() => {
+      cart = undefined;
+      catalogue = new CatalogueState(store, disk, stop.signal);
+      sales = new SalesState(store, stop.signal);
+      rare = new RareBookState(store, name, stop.signal);
+      void catalogue.open();
+      void sales.follow();
+      void rare.follow();
+      void openCart(store, stop.signal);
+    });
+    return () => stop.abort();
+  });
+  $effect(() => {
+    const current = session;
+    if (cluster.ready) untrack(() => void current?.open());
+  });
+  $effect(() => session && rememberShopper(disk, session.name));
+
+  /** Loads the cart separately, because it needs Yjs and would delay the first view of the shop. */
+  async function openCart(store: NonNullable<typeof cluster.store>, signal: AbortSignal): Promise<void> {
+    try {
+      const [{ CartState }, choice] = await Promise.all([
+        import("../state/cart.svelte.ts"),
+        recallCart(disk, cluster.invite.cart),
+        recallShopper(disk),
+      ]);
+      if (signal.aborted) return;
+      const shopper = new SessionState(store, name, signal);
+      session = shopper;
+      cart = new CartState(store, disk, () => shopper.name, signal);
+      own = choice.own;
+      loadError = undefined;
+      switchTo(choice.open);
+      void cart.follow();
+    } catch (error) {
+      if (!signal.aborted) loadError = error;
+    }
+  }
+
+  function switchTo(id: string): void {
+    rememberCart(disk, { own, open: id });
+    void cart?.open(id);
+  }
+
+  function titleOf(id: string): string {
+    return catalogue?.titleOf(id) ?? id.replaceAll("-", " ");
+  }
+
+  function add(book: Book): void {
+    void cart?.step(book.id, 1);
+  }
+
+  function look(id: string): void {
+    looking = id;
+    void session?.looked(id);
+  }
+</script>
+
+<svelte:head>
+  <title
+    >{session?.name ?? "Opening"} · {isSecureContext ? tabName(cluster.status?.node ?? "") : "guest"} · Tabring Books</title
+  >
+</svelte:head>
+
+<header class="top">
+  <div class="inner row">
+    <a class="brand alone" href="#/" data-testid="home">Tabring Books</a>
+    <span class="small soft cluster" data-testid="cluster-id">{name}</span>
+    <a
+      class="alone small"
+      href={fragmentOfPlace({ page: "tabs", cluster: name })}
+      target="_blank"
+      rel="noopener"
+      data-testid="to-tabs-lab"
+    >
+      See it in the lab<span class="unseen"> (a new tab)</span>
+    </a>
+    {#if session !== undefined}<div class="shopper"><ShopperBox {session} {titleOf} {look} /></div>{/if}
+  </div>
+</header>
+
+<main>
+  <h1 class="unseen">The bookshop of {name}</h1>
+  <StatusStrip {cluster} {owners} />
+  <NewerVersion store={running} />
+  {#if running !== undefined}<MissingTabs {cluster} {isUnread} />{/if}
+
+  {#if stopped}
+    <section class="card fault stack" data-testid="node-closed">
+      <h2>Stopped</h2>
+      <p data-testid="node-closed-why">
+        {#if cluster.phase === "closed"}
+          This tab’s node, its part of the cluster, is stopped. It is still a member: this browser keeps its data and
+          its id. The other tabs continue without it and keep the writes that it misses.
+        {:else}{cluster.status?.reason}{/if}
+      </p>
+      <div><button class="primary" data-testid="node-reopen" onclick={() => cluster.open()}>Open it again</button></div>
+    </section>
+  {:else if cluster.phase === "failed"}
+    <section class="card fault stack" role="alert" data-testid="cluster-error" data-code={errorCode(cluster.error)}>
+      <h2>This cluster could not be opened</h2>
+      <p>{openingWords(cluster.error)}</p>
+      <div class="row">
+        <button class="primary" data-testid="cluster-retry" onclick={() => cluster.open()}>Try again</button>
+        <a href="#/">Back to the start</a>
+      </div>
+    </section>
+  {:else if waitsLong}
+    <section class="card heed stack" data-testid="cluster-waiting">
+      <h2>Waiting for the other tabs</h2>
+      <p>
+        None of the tabs that share this shop (its cluster) answers yet. Open another of its tabs, or check that the
+        link is right. This page continues by itself.
+        {#if invite.sameBrowser}
+          This cluster has no server. It can be joined only in the one browser where it was started.
+        {/if}
+      </p>
+      <div><a class="alone" href="#/">Start over with another shop</a></div>
+    </section>
+  {/if}
+  {#if cluster.refusal !== undefined}
+    <div class="card heed row" role="alert" data-testid="refused" data-code={errorCode(cluster.refusal.error)}>
+      <p class="small grow">{refusalWords(cluster.refusal.error)}</p>
+      <button onclick={() => (cluster.refusal = undefined)}>OK</button>
+    </div>
+  {/if}
+  {#if loadError !== undefined}
+    <p class="card fault" role="alert">
+      The part of this page that handles carts could not be loaded. Reload the page when the server is back; nothing is
+      lost.
+    </p>
+  {/if}
+
+  {#if cart !== undefined && canAdd && cart.conflicted}
+    <SiblingsPanel {cart} {cluster} {titleOf} />
+  {/if}
+
+  <div class="columns" hidden={cluster.phase === "failed"}>
+    <div>
+      <Catalogue {catalogue} sold={sales?.sold ?? NOTHING_SOLD} {canAdd} {add} {look} />
+    </div>
+    <aside class="stack side" aria-label="Cart and cluster">
+      <CartPanel {cart} {catalogue} {cluster} {own} {switchTo} />
+      <FaultControls {cluster} conflicted={cart?.conflicted ?? false} />
+      <InviteBox {invite} cartId={cart?.id} />
+      <RareBook rare={running && rare} {cluster} shopper={session?.name} />
+      <Bestsellers {sales} {titleOf} {look} />
+    </aside>
+  </div>
+
+  <StatusDetails {cluster} {cartKey} />
+</main>
+
+{#if cart !== undefined && cart.opened}
+  <button class="to-cart primary" onclick={() => goTo("cart")}>
+    Cart{cart.known || cart.copies > 0 ? ` · ${count(cart.copies, "book")}` : ""}{#if cart.conflicted}<small>
+        several versions
+      </small>{:else if cart.progress !== undefined}<small>{keptWord(cart.progress, cluster.status?.node)}</small>{/if}
+  </button>
+{/if}
+
+{#if looking !== undefined && catalogue !== undefined}
+  {#key looking}
+    <BookDetail
+      {catalogue}
+      id={looking}
+      sold={sales?.sold.get(looking) ?? 0}
+      {canAdd}
+      {add}
+      close={() => (looking = undefined)}
+    />
+  {/key}
+{/if}
+
+<style>
+  .top {
+    border-bottom: 1px solid var(--line);
+    background: var(--card);
+  }
+  .inner,
+  main {
+    max-width: 80rem;
+    margin: 0 auto;
+    padding: 0 var(--gap);
+  }
+  .inner {
+    gap: 0 var(--gap);
+    min-height: 4rem;
+  }
+  .brand {
+    font-size: var(--title);
+    color: var(--act);
+    text-decoration: none;
+  }
+  main {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 1.5rem;
+    padding-top: var(--gap);
+    padding-bottom: 5rem;
+  }
+  .columns {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) 22rem;
+    gap: var(--gap-l);
+    align-items: start;
+  }
+  .columns[hidden] {
+    display: none;
+  }
+  .grow {
+    flex: 1;
+  }
+  .to-cart {
+    display: none;
+  }
+  .to-cart small {
+    display: block;
+    margin-top: -0.25rem;
+    font-weight: 400;
+  }
+  .cluster {
+    flex: 1;
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  @media (max-width: 40rem) {
+    .inner {
+      justify-content: space-between;
+    }
+    .cluster {
+      display: none;
+    }
+    .shopper {
+      width: 100%;
+    }
+  }
+  @media (max-width: 56rem) {
+    .columns {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .to-cart {
+      display: block;
+      position: fixed;
+      right: var(--gap);
+      bottom: var(--gap);
+      border-radius: var(--touch);
+      box-shadow: 0 3px 12px rgb(0 0 0 / 30%);
+    }
+  }
+</style>

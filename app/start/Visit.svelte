@@ -1,0 +1,97 @@
+<!--
+  The pages that depend on an invite: the start page, the shop, joining a class, and the teacher's page. A pupil's bar
+  stays above all of them, and above the lab.
+-->
+<script lang="ts">
+  import { type Seat, keepTabSeat, seatOfLesson, sitDown, tabSeat } from "../class/seats.ts";
+  import Loaded from "../components/Loaded.svelte";
+  import { type Invite, fragmentOf, readInvite } from "../shared/invite.ts";
+  import type { OpenStore } from "../state/cluster.svelte.ts";
+
+  type Props = { openStore: OpenStore; hash: string; inLab: boolean; failed: string };
+  let { openStore, hash, inLab, failed }: Props = $props();
+
+  const start = () => import("./Start.svelte");
+  const shop = () => import("../shop/Shop.svelte");
+  const joinPage = () => import("../class/JoinPage.svelte");
+  const pupilBar = () => import("../class/PupilBar.svelte");
+  const teacherPage = () => import("../class/TeacherPage.svelte");
+
+  let held = $state.raw(tabSeat());
+  let hasLeft = false;
+
+  const reading = $derived(inLab ? undefined : readInvite(hash));
+  const invite = $derived(reading !== undefined && "invite" in reading ? reading.invite : undefined);
+  const fault = $derived(reading !== undefined && "fault" in reading ? reading.fault : undefined);
+  const seat = $derived(held !== undefined && fits(held) ? held : undefined);
+  const joins = $derived(invite?.class === "pupil" && seat === undefined);
+  /** A pupil's node that stores data for others must run on during a task, so its shop is only hidden. */
+  const member = $derived(seat?.invite.light !== true && isSecureContext ? seat?.invite : undefined);
+  const shopInvite = $derived(joins || invite?.class === "teacher" ? undefined : (invite ?? member));
+  /** The cart in the link only decides how a visit starts. It does not reopen a shop that is open. */
+  const nameOf = ({ cluster, secret }: Invite): string => `${cluster} ${secret}`;
+
+  function fits(one: Seat): boolean {
+    return invite === undefined || (invite.class !== "teacher" && nameOf(invite) === nameOf(one.invite));
+  }
+
+  /** The shop and the class use one light client. */
+  const openShared: OpenStore = (options) => openStore({ ...options, shared: options.light === true });
+
+  async function findSeat(): Promise<void> {
+    const looks = (): boolean => held === undefined && !hasLeft && (inLab || (invite !== undefined && !invite.class));
+    const found = looks() ? await seatOfLesson() : undefined;
+    if (found !== undefined && looks() && fits(found)) held = found;
+  }
+
+  function open(next: Invite): void {
+    location.hash = fragmentOf(next);
+  }
+
+  function left(): void {
+    hasLeft = true;
+    held = undefined;
+  }
+
+  $effect(() => {
+    if (held === undefined) void findSeat();
+    else if (seat === undefined) keepTabSeat((held = undefined));
+  });
+
+  // People pass on what the address bar shows.
+  $effect(() => {
+    if (invite !== undefined && !/^#\/shop\?[\w&=-]+$/.test(hash)) history.replaceState(null, "", fragmentOf(invite));
+  });
+
+  /** A dialog of the hidden shop would block the page. */
+  function closeDialogs(part: HTMLElement): void {
+    if (invite === undefined) for (const dialog of part.querySelectorAll("dialog")) dialog.close();
+  }
+</script>
+
+<svelte:document onvisibilitychange={findSeat} />
+
+{#if seat !== undefined}
+  {#key seat}<Loaded code={pupilBar()} props={{ openStore, seat, hash, left }} {failed} />{/key}
+{/if}
+{#if invite?.class === "teacher"}
+  {#key nameOf(invite)}
+    <Loaded code={teacherPage()} props={{ openStore, invite }} waiting="Opening your class…" {failed} />
+  {/key}
+{:else if invite !== undefined && joins}
+  <Loaded code={joinPage()} props={{ invite, sit: (one: Seat) => (held = sitDown(one, invite)) }} {failed} />
+{:else if invite === undefined && !inLab}
+  <Loaded code={start()} props={{ open, fault }} {failed} />
+{/if}
+{#if shopInvite !== undefined}
+  <div hidden={invite === undefined} {@attach closeDialogs}>
+    {#key nameOf(shopInvite)}
+      <Loaded
+        code={shop()}
+        props={{ openStore: openShared, invite: shopInvite }}
+        waiting="Opening the shop…"
+        {failed}
+      />
+    {/key}
+  </div>
+{/if}

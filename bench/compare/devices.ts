@@ -1,0 +1,65 @@
+/** Browsers with a profile on disk each, and the tabs in them that share one value. */
+
+import { type BrowserContext, type Page, chromium, errors } from "@playwright/test";
+import { chromiumLaunch } from "../../e2e/support/browser.ts";
+
+/** What the page has. Times are milliseconds since 1970. */
+declare const shared: {
+  readonly shownAt: Map<string, number>;
+  readonly opened: Promise<(text: string) => unknown>;
+  now(): number;
+};
+
+/** A script for the start of a page. */
+export const NO_ICE_SERVERS = `window.RTCPeerConnection = class extends RTCPeerConnection {
+  constructor(config) {
+    if (config?.iceServers?.length) throw new Error("The comparison uses no STUN or TURN server.");
+    super(config);
+  }
+};`;
+
+export function pageHtml(server: unknown): string {
+  return `<!doctype html><script>
+    ${NO_ICE_SERVERS}
+    const shared = { shownAt: new Map(), now: () => performance.timeOrigin + performance.now() };
+    const show = (text) => shared.shownAt.has(text) || shared.shownAt.set(text, shared.now());
+    shared.opened = import("./page.js").then(({ share }) => share(${JSON.stringify(server)}, show));
+  </script>`;
+}
+
+export function openDevice(profile: string, { args = [], ...launch } = chromiumLaunch()): Promise<BrowserContext> {
+  return chromium.launchPersistentContext(profile, {
+    ...launch,
+    // No other name is resolved, so no library reaches a public server.
+    args: [...args, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"],
+    // With this permission WebRTC uses this computer's addresses directly, and announces no names in the network.
+    permissions: ["microphone"],
+  });
+}
+
+export async function openTab(device: BrowserContext, address: string): Promise<Page> {
+  const tab = await device.newPage();
+  await tab.goto(address);
+  return tab;
+}
+
+/** Returns when the write began. */
+export function write(tab: Page, text: string): Promise<number> {
+  return tab.evaluate(async (text) => {
+    const set = await shared.opened;
+    const at = shared.now();
+    await set(text);
+    return at;
+  }, text);
+}
+
+/** When the tab first showed the text; undefined if it does not in time. */
+export async function shownAt(tab: Page, text: string, timeout: number): Promise<number | undefined> {
+  try {
+    const at = await tab.waitForFunction((text) => shared.shownAt.get(text), text, { timeout, polling: 50 });
+    return await at.jsonValue();
+  } catch (error) {
+    if (error instanceof errors.TimeoutError) return undefined;
+    throw error;
+  }
+}

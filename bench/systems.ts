@@ -1,0 +1,100 @@
+/** Opens the measured systems in tabs, with their servers, and links them. */
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import type { Page } from "@playwright/test";
+import { PEERS, type PeerName } from "./compare/peers.ts";
+import { startLibraryServer } from "./compare/start-server.ts";
+import type { OpenStoreOptions } from "../src/index.ts";
+import { inviteParts } from "../e2e/support/cluster.ts";
+import type { SystemName } from "./page.ts";
+import { type Tabs, call } from "./tabs.ts";
+
+export const TABS = 3;
+const LINKING = { polling: 50, timeout: 60_000 };
+const REPOSITORY = fileURLToPath(new URL("..", import.meta.url));
+
+/** What one measurement is about. Tabring shares its tabs with the floor. */
+export type Subject = "tabring" | PeerName;
+
+/** Opens three tabs, and returns the systems in them. */
+export async function openSystems(tabs: Tabs, subject: Subject): Promise<readonly SystemName[]> {
+  await tabs.grow(TABS);
+  if (subject !== "tabring") {
+    await openPeer(tabs, subject);
+    return [subject];
+  }
+  await tabs.all("openFloor");
+  await link(tabs.pages, "floor");
+  await joinTabring(tabs, await startSeed(tabs));
+  return ["tabring", "floor"];
+}
+
+/** Opens this many tabs with a floor in which each key has three of them as its owners. */
+export async function openShardedFloor(tabs: Tabs, of: number): Promise<void> {
+  await tabs.grow(of);
+  await Promise.all(tabs.pages.map((page, tab) => call(page, "openFloor", { tab, of })));
+  await link(tabs.pages, "floor");
+}
+
+/** Starts the server as `npm start` does, but without the demo: signaling, and a seed node that keeps no data. */
+export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenStoreOptions> {
+  const data = await scope.folder("data");
+  const server = spawn(process.execPath, ["--import", "tsx", "signaling/main.ts", "--port", "0", "--data", data], {
+    cwd: REPOSITORY,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const exit = once(server, "exit");
+  scope.defer(() => {
+    server.kill("SIGKILL");
+    return exit;
+  });
+  return new Promise((resolve, reject) => {
+    createInterface({ input: server.stdout }).on("line", (line) => {
+      const invite = /Invite: (\S+)/.exec(line)?.[1];
+      if (invite === undefined) return;
+      const { cluster, secret } = inviteParts(invite);
+      resolve({ cluster, secret, seeds: [`ws://${new URL(invite).host}/signal`] });
+    });
+    server.once("exit", (code) => reject(new Error(`The server ended before it was ready (code ${code}).`)));
+  });
+}
+
+/** Opens a store in each tab, and waits until the ring is at rest. */
+export async function joinTabring({ pages }: Tabs, options: OpenStoreOptions): Promise<void> {
+  for (const page of pages) await call(page, "openTabring", options);
+  for (const page of pages)
+    await page
+      .waitForFunction((members) => window.bench.settled(members), pages.length, LINKING)
+      .catch(async (cause: unknown) => {
+        throw new Error(`The ring did not settle. One tab sees: ${await call(page, "ringInWords")}`, { cause });
+      });
+}
+
+async function openPeer({ scope, pages, builtFolder }: Tabs, name: PeerName): Promise<void> {
+  const { scriptsOf } = await import("./compare/libraries.ts");
+  await mkdir(join(builtFolder, name), { recursive: true });
+  for (const [file, script] of await scriptsOf(PEERS[name])) await writeFile(join(builtFolder, name, file), script);
+  const server = startLibraryServer(name, await scope.folder("data"));
+  scope.defer(() => server.stop());
+  for (const [earlier, page] of pages.entries()) {
+    await call(page, "openPeer", `/${name}/page.js`, await server.address);
+    await page.waitForFunction((others) => window.bench.peer!.isLinked(others), earlier, LINKING);
+  }
+  await link(pages, "receipts");
+}
+
+/** Carries the descriptions of each pair from tab to tab. */
+async function link(pages: readonly Page[], what: "floor" | "receipts"): Promise<void> {
+  for (const [i, answering] of pages.entries())
+    for (const offering of pages.slice(0, i)) {
+      const offer = await offering.evaluate((what) => window.bench[what]!.offer(), what);
+      const { sdp } = await answering.evaluate(({ what, sdp }) => window.bench[what]!.answer(sdp), { what, ...offer });
+      await offering.evaluate(({ what, peer, sdp }) => window.bench[what]!.accept(peer, sdp), { what, ...offer, sdp });
+    }
+  for (const page of pages) await page.evaluate((what) => window.bench[what]!.linked(), what);
+}

@@ -1,0 +1,273 @@
+/** The tables of the benchmark. They are Markdown with even columns, for the terminal and docs/performance.md alike. */
+
+import { PEERS } from "./compare/peers.ts";
+import { rounded } from "./figures.ts";
+import { VALUE_BYTES } from "./items.ts";
+import { type Measurement, rowsOf } from "./measurements.ts";
+import type { SystemName } from "./page.ts";
+import type { Compared } from "./parts/closed.ts";
+import type { SimulatedRow } from "./parts/simulated.ts";
+import type { RequestName, TablesRow } from "./parts/tables.ts";
+import type { IdleFigures, Setting } from "./rounds.ts";
+
+type Cell = string | number | undefined;
+type Columns<Row> = Readonly<Record<string, (row: Row) => Cell>>;
+
+export const NONE = "–";
+
+export function shown(cell: Cell): string {
+  if (typeof cell !== "number") return cell ?? NONE;
+  return (Number.isInteger(cell) ? cell : rounded(cell))?.toLocaleString("en", { maximumFractionDigits: 2 }) ?? NONE;
+}
+
+export const several = (...cells: readonly Cell[]): string => cells.map(shown).join(" / ");
+
+export function nameOf(system: SystemName): string {
+  return system === "tabring" ? "Tabring" : system === "floor" ? system : PEERS[system].title;
+}
+
+/** Empty if there are no rows. */
+export function table<Row>(rows: readonly Row[], columns: Columns<Row>): string {
+  if (rows.length === 0) return "";
+  const heads = Object.keys(columns);
+  const cells = rows.map((row) => Object.values(columns).map((cell) => shown(cell(row))));
+  const widths = heads.map((head, i) => Math.max(3, head.length, ...cells.map((line) => line[i]!.length)));
+  return [heads, widths.map((width) => "-".repeat(width)), ...cells]
+    .map((line) => `| ${line.map((cell, i) => cell.padEnd(widths[i]!)).join(" | ")} |`)
+    .join("\n");
+}
+
+const LOAD: Columns<Setting> = {
+  load: (row) => `${row.workload.toUpperCase()} ${row.inFlight}`,
+  from: (row) => Math.min(row.drivers, row.inFlight),
+};
+const SYSTEM: Columns<{ system: SystemName; drivers: number }> = {
+  system: (row) => nameOf(row.system),
+  from: (row) => row.drivers,
+};
+const both =
+  (name: keyof Compared["floor"]) =>
+  (row: Compared): string =>
+    several(row.tabring[name], row.floor[name]);
+const SPEED: Columns<Compared> = {
+  "requests/s": both("throughput"),
+  ratio: (row) => row.ratio.throughput,
+  "of single turns": (row) => row.spread?.map(shown).join(" to "),
+};
+const CPU: Columns<Compared> = { "CPU µs": both("cpuMicrosPerRequest"), "of it deferred": both("deferredMicros") };
+const LEADER: Columns<TablesRow> = { leader: (row) => row.leader, "in flight": (row) => row.inFlight };
+const speedsOf = (what: string, ...names: RequestName[]): Columns<TablesRow> => ({
+  [`${what}/s`]: (row) => several(...names.map((name) => Math.round(row[name].perSecond))),
+  "p50 ms": (row) => several(...names.map((name) => row[name].p50Ms)),
+  "p99 ms": (row) => several(...names.map((name) => row[name].p99Ms)),
+});
+const costOf = ({ messages, bytes, micros }: SimulatedRow["idle"]): string => several(messages, bytes, micros);
+const perThousand = (bytes: number, keys: number): string => several(bytes / 1e6, bytes / keys);
+
+/** By their titles, which are also their marks in the page. */
+export function tablesOf(all: readonly Measurement[]): Record<string, string> {
+  const [closed, peers, reopened, rings] = [
+    rowsOf(all, "closed"),
+    rowsOf(all, "peer"),
+    rowsOf(all, "reopen"),
+    rowsOf(all, "ring"),
+  ];
+  const ycsb = [...closed.map((row) => ({ ...row, ...row.tabring, system: "tabring" as const })), ...peers];
+  const isLike = (a: Setting, b: Setting): boolean => Object.values(LOAD).every((cell) => cell(a) === cell(b));
+  const idle: (IdleFigures & { tabs: number; keys: number })[] = [
+    ...rings.map((row) => ({ ...row, tabs: row.drivers })),
+    ...reopened.map((row) => ({ ...row, tabs: 1, keys: row.records })),
+  ];
+  return {
+    "Closed loop, Tabring / floor": table<Compared>(closed, {
+      ...LOAD,
+      ...SPEED,
+      "get p50 ms": both("getP50Ms"),
+      "get p99": both("getP99Ms"),
+      "put p50": both("putP50Ms"),
+      "put p99": both("putP99Ms"),
+    }),
+    "CPU a request, Tabring / floor": table<Compared>(closed, {
+      ...LOAD,
+      ...CPU,
+      renderers: both("renderersMicros"),
+      "browser process": both("browserMicros"),
+      "network service": both("networkMicros"),
+    }),
+    "Disk and wire a request, Tabring / floor": table<Compared>(closed, {
+      ...LOAD,
+      transactions: both("transactionsPerRequest"),
+      "rows a write": both("recordsPerTransaction"),
+      "rows a read": both("readsPerTransaction"),
+      frames: both("framesPerRequest"),
+      "messages a frame": both("messagesPerFrame"),
+      bytes: both("bytesPerRequest"),
+    }),
+    "Other libraries, requests a second / put p50 ms": table<Setting>(
+      peers.filter((row) => row.system === peers[0]!.system),
+      {
+        ...LOAD,
+        ...Object.fromEntries(
+          ycsb.map(({ system }) => [
+            nameOf(system),
+            (setting: Setting) => {
+              const row = ycsb.find((each) => each.system === system && isLike(each, setting));
+              return several(row?.throughput, row?.putP50Ms);
+            },
+          ]),
+        ),
+      },
+    ),
+    "Open loop": table(rowsOf(all, "open"), {
+      ...SYSTEM,
+      "due/s": (row) => row.perSecond,
+      rounds: (row) => `${row.rounds} × ${row.durationMs / 1_000} s`,
+      "answered/s": (row) => row.answeredPerSecond,
+      "p99.9 ms": (row) => (Number.isFinite(row.p999Ms) ? row.p999Ms : "missed"),
+      "accepted p50 / p99.9": (row) => several(row.acceptedP50Ms, row.acceptedP999Ms),
+      "last third, p99": (row) => row.lastCallsP99Ms,
+      hints: (row) => (row.system === "tabring" ? row.hints : undefined),
+      misses: ({ misses, requests }) =>
+        Object.entries(misses)
+          .map(([why, count]) => `${shown(count)} ${why} (${shown((100 * count) / requests)} %)`)
+          .join(", ") || 0,
+    }),
+    "From a put to another tab": table(
+      rowsOf(all, "live").sort((a, b) => b.drivers - a.drivers),
+      {
+        ...SYSTEM,
+        system: (row) => nameOf(row.system) + (row.isEarly ? ", not stored yet" : ""),
+        "p50 ms": (row) => row.p50Ms,
+        p90: (row) => row.p90Ms,
+        most: (row) => row.maxMs,
+        samples: (row) => row.samples,
+      },
+    ),
+    "Converged writes": table(
+      rowsOf(all, "converged").sort((a, b) => a.perCall - b.perCall || b.drivers - a.drivers),
+      {
+        ...SYSTEM,
+        "writes a call": (row) => row.perCall,
+        "in all tabs, a second": (row) => row.perSecond,
+        "on all disks": (row) => row.storedPerSecond,
+        "CPU µs a write": (row) => row.cpuMicros,
+      },
+    ),
+    "More keys, Tabring / floor": table(rowsOf(all, "keys"), {
+      keys: (row) => row.keys,
+      ...LOAD,
+      ...SPEED,
+      ...CPU,
+      "get p50 ms": both("getP50Ms"),
+      "put p50": both("putP50Ms"),
+    }),
+    "More keys than the cache holds": table(rowsOf(all, "uncached"), {
+      keys: (row) => row.keys,
+      ...LOAD,
+      "requests/s": (row) => row.throughput,
+      "CPU µs": (row) => row.cpuMicrosPerRequest,
+      "get p50 ms": (row) => row.getP50Ms,
+      "put p50": (row) => row.putP50Ms,
+    }),
+    "Reopening, ms": table(reopened, {
+      records: (row) => row.records,
+      "page loaded": (row) => row.calledMs,
+      online: (row) => row.onlineMs,
+      "first get": (row) => row.firstGetMs,
+      "online, closed right after writing": (row) => row.unrestedMs,
+    }),
+    "Memory of a tab, MB / kB per 1,000 keys": table(
+      [
+        ...new Map(
+          rowsOf(all, "keys").map(({ keys, writtenBytes, restedBytes }) => [
+            keys,
+            [keys, VALUE_BYTES, perThousand(writtenBytes, keys), perThousand(restedBytes, keys)],
+          ]),
+        ).values(),
+        ...reopened.map((row) => [
+          row.records,
+          row.valueBytes,
+          perThousand(row.writtenBytes, row.records),
+          undefined,
+          perThousand(row.reopenedBytes, row.records),
+        ]),
+      ],
+      {
+        keys: (row) => row[0],
+        "bytes a value": (row) => row[1],
+        "right after writing": (row) => row[2],
+        "journal folded": (row) => row[3],
+        reopened: (row) => row[4],
+      },
+    ),
+    "A list of 20, ms / relative to alone": table(rowsOf(all, "lists"), {
+      "other keys": (row) => row.otherKeys,
+      "first after a start": (row) => several(row.firstMs, row.ratio.firstMs),
+      "later ones": (row) => several(row.laterMs, row.ratio.laterMs),
+      "their CPU": (row) => several(row.laterCpuMs, row.ratio.laterCpuMs),
+    }),
+    "Rings of real tabs": table(rings, {
+      tabs: (row) => row.drivers,
+      "formed, s": (row) => row.formedMs / 1_000,
+      "requests/s": (row) => row.throughput,
+      "get / put p50 ms": (row) => several(row.getP50Ms, row.putP50Ms),
+      "CPU µs": (row) => row.cpuMicrosPerRequest,
+      messages: (row) => row.messagesPerFrame * row.framesPerRequest,
+      frames: (row) => row.framesPerRequest,
+      bytes: (row) => row.bytesPerRequest,
+      transactions: (row) => row.transactionsPerRequest,
+    }),
+    "Costs of scale": table(rowsOf(all, "ratio"), {
+      cost: (row) => row.what,
+      measured: (row) => row.value,
+      beside: (row) => row.base,
+      there: (row) => row.baseValue,
+      ratio: (row) => row.value / row.baseValue,
+    }),
+    "Writes, table / bucket": table(rowsOf(all, "tables"), {
+      ...LEADER,
+      ...speedsOf("writes", "tablePut", "bucketPut"),
+    }),
+    "Reads, strong / eventual / bucket": table(rowsOf(all, "tables"), {
+      ...LEADER,
+      ...speedsOf("reads", "strongGet", "eventualGet", "bucketGet"),
+    }),
+    "Idle beside closed members": table(rowsOf(all, "closed-members"), {
+      open: (row) => row.open,
+      closed: (row) => row.closed,
+      "others reached": (row) => row.reached,
+      "bytes, a tab and second": (row) => row.idleBytes,
+      "× none closed": (row) => row.idleBytes / row.idleBytesWithoutClosed,
+    }),
+    "Members beyond the link limit": table(rowsOf(all, "crowd"), {
+      members: (row) => row.members,
+      online: (row) => row.online,
+      "links, least / most": (row) => several(row.linksMin, row.linksMax),
+      "failed puts": (row) => `${row.failedPuts} of ${row.puts}`,
+      "failed gets": (row) => row.failedGets,
+      "complete lists": (row) => `${row.completeLists} of ${row.lists}`,
+    }),
+    "Simulated rings with the link limit, messages / bytes": table(rowsOf(all, "routed"), {
+      nodes: (row) => row.nodes,
+      "idle, a node and second": ({ idle }) => several(idle.messages, idle.bytes),
+      "a request": ({ request }) => several(request.messages, request.bytes),
+      "a join, for each node": ({ join }) => several(join.messages, join.bytes),
+      "join, s": (row) => row.joinMs / 1_000,
+    }),
+    "Simulated rings, messages / bytes / CPU µs": table(rowsOf(all, "simulated"), {
+      nodes: (row) => row.nodes,
+      "idle, a node and second": (row) => costOf(row.idle),
+      "a request": (row) => costOf(row.request),
+      "a join, for each node": (row) => costOf(row.join),
+      "join, s": (row) => row.joinMs / 1_000,
+    }),
+    "An idle tab, in one second": table(idle, {
+      tabs: (row) => row.tabs,
+      keys: (row) => row.keys,
+      "CPU ms": (row) => row.idleCpuMs,
+      "bytes sent": (row) => row.idleBytes,
+      "frames to tabs": (row) => row.idleFrames,
+      transactions: (row) => row.idleTransactions,
+    }),
+  };
+}

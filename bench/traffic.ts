@@ -1,0 +1,106 @@
+/**
+ * Counts what a system writes to disk and wire, by wrapping the browser's own methods of IndexedDB and data channels.
+ * So the measured code needs no counters, and both systems are counted alike. Only the floor counts its own messages.
+ */
+
+import { FRAME_KIND, FrameReader, readNotes } from "../src/wire/frame.ts";
+
+export interface Traffic {
+  readonly writeTransactions: number;
+  readonly recordsWritten: number;
+  readonly readTransactions: number;
+  readonly recordsRead: number;
+  readonly frames: number;
+  readonly frameBytes: number;
+  readonly messages: number;
+  /** Sent by WebSocket. */
+  readonly serverBytes?: number;
+}
+
+/** Counts the traffic of this page's database and channels of `name` until `stop`. */
+export function startCounting(name: "tabring" | "floor"): { stop(): Traffic } {
+  const counts = {
+    writeTransactions: 0,
+    recordsWritten: 0,
+    readTransactions: 0,
+    recordsRead: 0,
+    frames: 0,
+    frameBytes: 0,
+    messages: 0,
+    serverBytes: 0,
+  };
+  const isOurs = (database: IDBDatabase): boolean => database.name.split("/")[0] === name;
+  const undo = [
+    standBefore(IDBDatabase.prototype, "transaction", (database, [, mode]) => {
+      if (!isOurs(database)) return;
+      if (mode === "readwrite") counts.writeTransactions++;
+      else counts.readTransactions++;
+    }),
+    ...(["put", "add"] as const).map((method) =>
+      standBefore(IDBObjectStore.prototype, method, (store) => {
+        if (isOurs(store.transaction.db)) counts.recordsWritten++;
+      }),
+    ),
+    standBefore(WebSocket.prototype, "send", (_, [data]) => {
+      counts.serverBytes += (data as Uint8Array | string).length;
+    }),
+    standBefore(IDBObjectStore.prototype, "get", (store) => {
+      if (isOurs(store.transaction.db)) counts.recordsRead++;
+    }),
+    standBefore(RTCDataChannel.prototype, "send", (channel, [data]) => {
+      // One end of a link of tabring has no name for its channel.
+      if ((channel.label === "floor") !== (name === "floor")) return;
+      const frame = data as Uint8Array;
+      counts.frames++;
+      counts.frameBytes += frame.length;
+      if (name === "tabring") counts.messages += messagesIn(frame);
+    }),
+  ];
+  return {
+    stop: () => {
+      for (const each of undo) each();
+      return counts;
+    },
+  };
+}
+
+/** Calls `stored` whenever a transaction of this page that has written is complete, until the result is called. */
+export function watchCommits(stored: () => void): () => void {
+  const undo = (["put", "add"] as const).map((method) =>
+    standBefore(IDBObjectStore.prototype, method, (store) => store.transaction.addEventListener("complete", stored)),
+  );
+  return () => undo.forEach((each) => each());
+}
+
+/** Shows `look` each call of a method before it happens. The returned function removes the wrapper. */
+function standBefore<Host extends object, Name extends keyof Host>(
+  prototype: Host,
+  name: Name,
+  look: (host: Host, parameters: readonly unknown[]) => void,
+): () => void {
+  const method = prototype[name] as (...parameters: unknown[]) => unknown;
+  function standIn(this: Host, ...parameters: unknown[]): unknown {
+    look(this, parameters);
+    return method.apply(this, parameters);
+  }
+  prototype[name] = standIn as Host[Name];
+  return () => (prototype[name] = method as Host[Name]);
+}
+
+/** Counts the messages and parts of messages in an unencrypted frame of a link. */
+export function messagesIn(frame: Uint8Array): number {
+  const reader = new FrameReader(frame);
+  const kind = reader.byte();
+  if (kind !== FRAME_KIND.foreground && kind !== FRAME_KIND.background) return 0;
+  readNotes(reader);
+  reader.uint();
+  let messages = 0;
+  while (reader.left > 0) {
+    const head = reader.uint();
+    // The first part of a cut message gives the length of the whole.
+    if (head % 4 === 1) reader.uint();
+    reader.view(Math.floor(head / 4));
+    messages++;
+  }
+  return messages;
+}

@@ -1,0 +1,89 @@
+/**
+ * The tour and all lessons, as a beginner takes them. `npm test` takes them on a phone and without motion, where they
+ * jump from event to event. The full run plays them at normal speed, at both widths, and prints the times.
+ */
+
+import { expect } from "@playwright/test";
+import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
+import { STEPS } from "../../app/lab/tour/steps.ts";
+import { type Sight, nextSight } from "./beginner.ts";
+import { FULL } from "../support/full.ts";
+import { test } from "../support/lab-page.ts";
+
+/** What the browser's own bars leave of a phone and of a laptop. */
+const [PHONE, DESK] = [
+  { width: 390, height: 664 },
+  { width: 1280, height: 720 },
+];
+const PRESSES_MAX = 200;
+
+for (const viewport of FULL ? [PHONE, DESK] : [PHONE])
+  test(`at ${viewport.width} px, the most prominent button leads through all lessons @full`, async ({ openLab }) => {
+    test.slow(FULL);
+    const page = await openLab({ viewport, reducedMotion: FULL ? "no-preference" : "reduce" });
+    await page.goto("/#/lab");
+    const sights: Sight[] = [];
+    const seconds = new Map<string, number>();
+    let sight = await nextSight(page, undefined);
+    await expect(page.locator("[data-node]")).toHaveCount(1);
+    await expect(page.getByTestId("lab-paused")).toHaveCount(0);
+    while (sight.place !== "lessons") {
+      const [before, pressedAt] = [sight, performance.now()];
+      expect(sights.push(before)).toBeLessThan(PRESSES_MAX);
+      await page.mouse.click(before.x, before.y);
+      sight = await nextSight(page, before);
+      seconds.set(before.place, (seconds.get(before.place) ?? 0) + (performance.now() - pressedAt) / 1_000);
+      // Every press has changed the text. One that lets something happen changes the picture, too.
+      if (before.place === "tour" || ["predict", "do"].includes(before.step))
+        expect(sight.picture !== before.picture, `the picture changes after: ${before.text}`).toBe(true);
+    }
+
+    expect(sights.filter(({ place }) => place === "tour")).toHaveLength(STEPS.length);
+    for (const { id, rounds } of lessons) {
+      const at = (wanted: string) => sights.filter(({ place, step }) => place === id && step === wanted);
+      for (const [i, { question, choices }] of rounds.entries()) {
+        const [asked, { outcome }] = [at("predict")[i]!, at("compare")[i]!];
+        expect(asked.text).toContain(question);
+        expect(asked.hiddenPx, question).toBe(0);
+        expect(Object.values(choices)).toContain(asked.words);
+        expect(Object.keys(choices)).toContain(outcome.answer);
+        expect(outcome.right).toBe(String(choices[outcome.answer!] === asked.words));
+      }
+    }
+    await expect(page.locator("[data-state=done]")).toHaveCount(lessons.length);
+    await page.goto(`/#/lab/lesson/${lessons[0]!.id}`);
+    await page.reload();
+    await expect(page.getByTestId("lesson")).toHaveAttribute("data-step", "over");
+    if (!FULL) return;
+    const total = [...seconds.values()].reduce((sum, each) => sum + each);
+    const each = [...seconds].map(([place, spent]) => `${place} ${spent.toFixed(0)}`).join(", ");
+    console.log(`${viewport.width} px: ${sights.length} presses in ${total.toFixed(0)} s (${each})`);
+  });
+
+test("a lesson with motion pauses at its event, and Back returns to the same world", async ({ openLab }) => {
+  const page = await openLab();
+  await page.goto("/#/lab/lesson/amnesia");
+  const hash = () => page.evaluate(() => window.tabringLab!.hash);
+  await page.getByTestId("lab-next").click();
+  const begun = await hash();
+  await page.locator("[data-choice=value]").click();
+  await expect(page.getByTestId("lesson-stop")).toContainText("x has no copy");
+  await expect(page.getByTestId("lab-paused")).toBeVisible();
+  await expect(page.locator("[data-family=request]")).toBeVisible();
+  await page.getByTestId("lab-back").click();
+  await expect(page.getByText(lessonNamed("amnesia")!.rounds[0]!.question)).toBeVisible();
+  expect(await hash()).toBe(begun);
+});
+
+test("the tour goes back, and goes on after the visitor has switched its only tab off", async ({ openLab }) => {
+  const page = await openLab({ reducedMotion: "reduce" });
+  await page.goto("/#/lab");
+  await expect(page.getByTestId("tour")).toBeVisible();
+  await page.locator("[data-node=a]").click();
+  await page.getByText("Switch off").click();
+  await expect(page.getByTestId("lab-narration")).toContainText("a is switched off");
+  await page.getByTestId("lab-next").click();
+  await expect(page.locator("[data-tags=a]")).toHaveText("2 books");
+  await page.getByTestId("lab-back").click();
+  await expect(page.locator("[data-tags=a]")).toHaveText("1 book");
+});

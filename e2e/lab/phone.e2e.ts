@@ -1,0 +1,227 @@
+/**
+ * The lab on a phone of 360 by 740 px, by touch: the ring on top, a sheet for the rest, and room for a finger
+ * at every control.
+ */
+
+import { expect, type Page } from "@playwright/test";
+import { PLACES, demandNoViolations, demandWidth, look, test } from "../support/lab-page.ts";
+
+const TARGET_PX = 44;
+const PHONE = {
+  viewport: { width: 360, height: 740 },
+  hasTouch: true,
+  isMobile: true,
+  reducedMotion: "reduce",
+} as const;
+
+/**
+ * Controls that are too small for a finger. Links within a sentence are as high as its lines, and a checkbox
+ * has the room of its label.
+ */
+async function smallTargets(page: Page): Promise<string[]> {
+  return page.evaluate((least) => {
+    const pressed = "button, a[href], input, select, textarea, summary, [role=button], [role=tab]";
+    return [...document.querySelectorAll(pressed)].flatMap((element) => {
+      if (!element.checkVisibility()) return [];
+      const inSentence =
+        element.tagName === "A" &&
+        getComputedStyle(element).display === "inline" &&
+        element.parentElement?.textContent.trim() !== element.textContent.trim();
+      // The nodes of the ring are checked by touching beside them.
+      if (inSentence || element instanceof SVGElement) return [];
+      const isBox = element instanceof HTMLInputElement && ["checkbox", "radio"].includes(element.type);
+      const { width, height } = ((isBox ? element.closest("label") : null) ?? element).getBoundingClientRect();
+      if (Math.min(width, height) >= least - 0.5) return [];
+      return [`${element.outerHTML.slice(0, 120)}: ${width.toFixed(0)} x ${height.toFixed(0)}`];
+    });
+  }, TARGET_PX);
+}
+
+/**
+ * Checks that nothing is wider than the page, every control has room for a finger, and the whole ring is
+ * above the sheet.
+ */
+async function demandPhone(page: Page, what: string): Promise<void> {
+  expect(await smallTargets(page), what).toEqual([]);
+  await demandWidth(page, 360, what);
+  await demandRing(page, what);
+}
+
+async function demandRing(page: Page, what: string): Promise<void> {
+  const hidden = () =>
+    page.evaluate(() =>
+      [...document.querySelectorAll("[data-testid=lab-ring] [data-node]")].flatMap((node) => {
+        const { left, top, width, height } = node.getBoundingClientRect();
+        const seen = document.elementFromPoint(left + width / 2, top + height / 2);
+        return seen !== null && node.contains(seen) ? [] : [node.getAttribute("data-node")];
+      }),
+    );
+  // When the sheet has its height, the ring makes room for it, and the page scrolls to the ring.
+  await expect.poll(hidden, { message: `${what}: nodes of the ring that are covered` }).toEqual([]);
+}
+
+const height = (page: Page) => page.getByTestId("sheet").getAttribute("data-height");
+const top = async (page: Page) => (await page.getByTestId("sheet").boundingBox())!.y;
+
+test("every panel fits into the sheet, with the ring above it", async ({ openLab }) => {
+  const page = await openLab(PHONE);
+  await demandPhone(page, "at first");
+  await page.getByTestId("sheet-handle").tap();
+  await page.getByTestId("lab-put").tap();
+  await page.getByTestId("lab-skip").tap();
+  for (const panel of Object.values(PLACES).flat()) {
+    await look(page, panel);
+    await demandPhone(page, panel);
+  }
+  await demandNoViolations(page, "half");
+  await page.getByTestId("sheet-full").tap();
+  await demandPhone(page, "full height");
+  await demandNoViolations(page, "full", "html", ["light"]);
+  await page.getByTestId("sheet-handle").tap();
+  await demandNoViolations(page, "low", "html", ["light"]);
+  await page.getByTestId("lab-as-list").tap();
+  expect(await smallTargets(page)).toEqual([]);
+});
+
+test("the sheet opens by a press or a drag, and the page can scroll out from under it", async ({ openLab }) => {
+  const page = await openLab(PHONE);
+  const handle = page.getByTestId("sheet-handle");
+  expect(await height(page)).toBe("low");
+  await expect(handle).toHaveAttribute("aria-expanded", "false");
+  // The time controls are always visible.
+  await page.getByTestId("lab-step").tap();
+  await expect(page.getByRole("tablist")).toBeHidden();
+
+  await handle.tap();
+  expect(await height(page)).toBe("half");
+  await expect(handle).toHaveAttribute("aria-expanded", "true");
+  await expect(page.getByRole("tablist")).toBeVisible();
+  await handle.tap();
+  expect(await height(page)).toBe("low");
+  await page.getByTestId("lab-as-list").scrollIntoViewIfNeeded();
+  await page.getByTestId("lab-as-list").tap();
+  await expect(page.getByTestId("lab-list")).toBeVisible();
+  await page.getByTestId("lab-as-list").tap();
+
+  // This comes last: for some milliseconds after a drag, the browser takes a tap for its end.
+  const session = await page.context().newCDPSession(page);
+  /** Drags the handle to this height of the window. */
+  const drag = async (to: number) => {
+    const box = (await handle.boundingBox())!;
+    const at = (y: number) => ({ touchPoints: [{ x: box.x + 40, y }] });
+    const from = box.y + box.height / 2;
+    await session.send("Input.dispatchTouchEvent", { type: "touchStart", ...at(from) });
+    for (let i = 1; i <= 5; i++)
+      await session.send("Input.dispatchTouchEvent", { type: "touchMove", ...at(from + ((to - from) * i) / 5) });
+    await session.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
+  };
+  await drag(380);
+  await expect(page.getByTestId("sheet")).toHaveAttribute("data-height", "half");
+  await drag(100);
+  await expect(page.getByTestId("sheet")).toHaveAttribute("data-height", "full");
+  expect(await top(page)).toBeLessThan(200);
+  await demandRing(page, "full");
+  await drag(420);
+  await expect(page.getByTestId("sheet")).toHaveAttribute("data-height", "half");
+  await drag(720);
+  await expect(page.getByTestId("sheet")).toHaveAttribute("data-height", "low");
+});
+
+test("arrows, digits and Escape move the sheet, and the focus is never lost", async ({ openLab }) => {
+  const page = await openLab(PHONE);
+  const handle = page.getByTestId("sheet-handle");
+  await handle.focus();
+  for (const [key, then] of [
+    ["ArrowUp", "half"],
+    ["ArrowUp", "full"],
+    ["ArrowUp", "full"],
+    ["ArrowDown", "half"],
+    ["Enter", "low"],
+    ["Enter", "half"],
+  ] as const) {
+    await page.keyboard.press(key);
+    expect(await height(page)).toBe(then);
+    await expect(handle).toBeFocused();
+  }
+  await page.getByTestId("lab-key").focus();
+  await page.keyboard.press("Escape");
+  expect(await height(page)).toBe("low");
+  await expect(handle).toBeFocused();
+  // A digit opens a panel and makes it visible.
+  await page.keyboard.press("9");
+  expect(await height(page)).toBe("half");
+  await expect(page.locator("#tab-trace")).toBeFocused();
+  await expect(page.getByTestId("lab-trace")).toBeVisible();
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Escape");
+  await expect(handle).toBeFocused();
+});
+
+test("a node of the ring has room for a finger", async ({ openLab }) => {
+  const page = await openLab(PHONE);
+  await page.getByTestId("sheet-handle").tap();
+  const centre = async (node: string) => {
+    const box = (await page.locator(`#ring-node-${node} .body`).boundingBox())!;
+    return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
+  };
+  for (const node of ["a", "b", "c", "d", "e"]) {
+    const { x, y } = await centre(node);
+    for (const [dx, dy] of [
+      [-21, 0],
+      [21, 0],
+      [0, -21],
+      [0, 21],
+    ] as const) {
+      const hit = await page.evaluate(
+        ([left, above]) => document.elementFromPoint(left, above)?.closest("[data-node]")?.getAttribute("data-node"),
+        [x + dx, y + dy] as const,
+      );
+      expect(hit, `beside ${node}`).toBe(node);
+    }
+    await page.touchscreen.tap(x, y + 20);
+    await expect(page.locator(`#ring-node-${node}`)).toHaveAttribute("aria-pressed", "true");
+    await page.getByRole("dialog").getByText("Close").tap();
+  }
+});
+
+test("a lesson is below the ring, goes back by touch, and has the panels in a sheet", async ({ openLab }) => {
+  const page = await openLab(PHONE);
+  await page.goto("/#/lab/lesson/hinted-handoff");
+  await page.getByTestId("lab-next").tap();
+  await demandPhone(page, "question");
+  await page.locator("[data-choice=yes]").tap();
+  await page.getByTestId("lab-finish").tap();
+  await expect(page.locator("[data-tags=e]")).toHaveText("hint for c");
+  await demandPhone(page, "outcome");
+  await page.getByRole("button", { name: "Panels" }).tap();
+  await expect(page.getByTestId("lab-hints")).toHaveAttribute("data-count", "1");
+  await demandPhone(page, "panels");
+  await page.getByText("Back to the lesson").tap();
+  await page.getByTestId("lab-back").tap();
+  await expect(page.locator("[data-choice=yes]")).toBeInViewport();
+  await expect(page.locator("[data-tag=hint]")).toHaveCount(0);
+});
+
+test("the start page and the other pages of the lab have room for a finger at every control", async ({ openLab }) => {
+  const page = await openLab(PHONE);
+  for (const [place, seen] of [
+    ["#/", "to-lab"],
+    ["#/lab", "tour"],
+    ["#/lab/lessons", "lessons"],
+    ["#/lab/tabs", "lab-tabs-chooser"],
+    ["#/lab/tabs/nobody", "lab-tabs-status"],
+  ] as const) {
+    await page.goto(`/${place}`);
+    await expect(page.getByTestId(seen)).toBeVisible();
+    expect(await smallTargets(page), place).toEqual([]);
+    await demandWidth(page, 360, place);
+  }
+});
+
+test("a window too low for a sheet has none, and scrolls as a whole", async ({ openLab }) => {
+  const page = await openLab({ ...PHONE, viewport: { width: 320, height: 256 } });
+  await expect(page.getByTestId("sheet-handle")).toBeHidden();
+  await page.getByTestId("lab-put").tap();
+  await expect(page.getByTestId("lab-key")).toBeVisible();
+  await demandWidth(page, 320);
+});

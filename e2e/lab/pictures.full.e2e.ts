@@ -1,0 +1,54 @@
+/** Every page of the lab, in both themes and at both widths: axe checks it, and test-results/lab gets a picture. */
+
+import { expect } from "@playwright/test";
+import { PLACES, demandNoViolations, demandWidth, look, pass, test } from "../support/lab-page.ts";
+
+for (const viewport of [
+  { width: 390, height: 664 },
+  { width: 1280, height: 720 },
+])
+  test(`pictures of the lab at ${viewport.width} px @full`, async ({ openLab }) => {
+    const page = await openLab({ viewport, reducedMotion: "reduce" });
+    const take = async (name: string) => {
+      for (const theme of ["dark", "light"] as const) {
+        await demandNoViolations(page, name, "html", [theme]);
+        await page.screenshot({ path: `test-results/lab/${viewport.width}-${theme}-${name}.png` });
+      }
+      await demandWidth(page, viewport.width, name);
+    };
+    await page.locator("[data-node=c]").click();
+    await page.getByRole("dialog").waitFor();
+    await take("menu");
+    await page.getByText("Cut off", { exact: true }).click();
+    await page.locator("[data-node=a]").click();
+    await page.getByText("Write here").click();
+    await pass(page, 2);
+    await take("free");
+    await page.getByText("Legend").click();
+    await page.getByRole("dialog").waitFor();
+    await take("legend");
+    await page.keyboard.press("1");
+    for (const panel of Object.values(PLACES).flat()) {
+      await look(page, panel);
+      await take(`panel-${panel}`);
+    }
+    for (const [name, place, seen, presses] of [
+      ["tour", "", "tour", 0],
+      ["tour-hint", "", "tour", 7],
+      ["lessons", "/lessons", "lessons", 0],
+      ["question", "/lesson/cart", "lesson", 1],
+      ["stop", "/lesson/cart", "lesson", 2],
+      ["outcome", "/lesson/cart", "lesson", 1],
+      ["paper", "/paper", "paper", 0],
+      ["big", "/lesson/gossip?big", "lesson", 3],
+      ["assignment", "/assignment/owners?seed=1", "assignment", 0],
+      ["seed", "/seed/5", "lab-seed-status", 0],
+      ["chooser", "/tabs", "lab-tabs-chooser", 0],
+      ["no-tabs", "/tabs/nobody", "lab-tabs-status", 0],
+    ] as const) {
+      await page.evaluate((hash) => void (location.hash = hash), `#/lab${place}`);
+      await expect(page.getByTestId(seen)).toBeVisible();
+      for (let i = 0; i < presses; i++) await page.getByTestId("lab-next").click();
+      await take(name);
+    }
+  });

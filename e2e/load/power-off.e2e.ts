@@ -1,0 +1,164 @@
+/**
+ * Tabs die in the middle of their writes and folds: first some of them, finally all at once. Afterwards every
+ * acknowledged write must be there, nothing may be torn or made up, and no hint may be left (Amazon DynamoDB,
+ * ATC 2022, section 6: power-off tests).
+ *
+ * A renderer that crashes loses its memory and leaves transactions unfinished. It does not lose the caches of
+ * the operating system; the simulator covers that.
+ */
+
+import { expect, test } from "@playwright/test";
+import { type Cluster, type Tab, idsOf, openCluster, waitUntil } from "../support/cluster.ts";
+
+const TABS = 5;
+/** Puts under way at each tab. */
+const LANES = 8;
+/** Acknowledgements between one death and the next. */
+const WRITES = 200;
+
+declare global {
+  interface Window {
+    /** Tells the test, which outlives the page. */
+    acknowledged?: (key: string) => Promise<void>;
+    writing?: boolean;
+  }
+}
+
+let cluster: Cluster;
+const acknowledged = new Set<string>();
+let runs = 0;
+
+test.beforeEach(async () => {
+  cluster = await openCluster({ tabs: TABS });
+  acknowledged.clear();
+  await cluster.context.exposeBinding("acknowledged", (_, key: string) => void acknowledged.add(key));
+});
+test.afterEach(() => cluster.close());
+
+/** Writes without end through this tab, and reports each acknowledgement. */
+async function writeOn(tab: Tab): Promise<void> {
+  const run = `run-${++runs}`;
+  await tab.page.evaluate(
+    ({ run, lanes }) => {
+      const { store } = window.tabring!;
+      window.writing = true;
+      // A few rows stay in the journal, and the others are folded all the time. Only the disk has their bodies.
+      const bodies = { bodyFromBytes: 300, bodiesKeptBytes: 0 };
+      Object.assign(window.journal!.limits, { foldAboveBytes: 20_000, bytesMax: 60_000, foldWrites: 16, ...bodies });
+      const lane = async (first: number): Promise<void> => {
+        for (let n = first; window.writing; n += lanes) {
+          const key = `power/${run}-${n}`;
+          try {
+            await store.put(key, new TextEncoder().encode(`value of ${key}`));
+            await window.acknowledged!(key);
+          } catch {
+            // The outcome is unknown, because other tabs die. The next write has another key.
+          }
+        }
+      };
+      for (let first = 0; first < lanes; first++) void lane(first);
+    },
+    { run, lanes: LANES },
+  );
+}
+
+async function manyMoreAcknowledged(): Promise<void> {
+  const before = acknowledged.size;
+  await waitUntil(() => acknowledged.size >= before + WRITES, { what: `${WRITES} more writes are acknowledged` });
+}
+
+async function killAll(tabs: readonly Tab[]): Promise<void> {
+  await Promise.all(tabs.map((tab) => cluster.killTab(tab)));
+}
+
+/** How many records were folded, and how many rows wait for that, in all databases. */
+function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>> {
+  return tab.page.evaluate(async () => {
+    const done = <T>(request: IDBRequest<T>) =>
+      new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const counts = { records: 0, journal: 0 };
+    for (const { name = "" } of await indexedDB.databases()) {
+      if (!/\/\d+$/.test(name)) continue;
+      const database = await done(indexedDB.open(name));
+      // From row 2 on, to leave out the sentinels and the marker of the index by key.
+      const range = IDBKeyRange.lowerBound(2 * 65_536);
+      for (const store of ["records", "journal"] as const)
+        counts[store] += await done(database.transaction(store).objectStore(store).count(range));
+      database.close();
+    }
+    return counts;
+  });
+}
+
+/** The highest acknowledged number of each run. */
+function runsOf(keys: Iterable<string>): Map<string, number> {
+  const highest = new Map<string, number>();
+  for (const key of keys) {
+    const [, run = "", n = ""] = /^power\/(run-\d+)-(\d+)$/.exec(key) ?? [];
+    highest.set(run, Math.max(highest.get(run) ?? 0, Number(n)));
+  }
+  return highest;
+}
+
+/** Reads these keys from all replicas, and returns the values of each. */
+function readAll(tab: Tab, keys: readonly string[]): Promise<[string, string[]][]> {
+  return tab.page.evaluate(async (keys) => {
+    const { store } = window.tabring!;
+    const read: [string, string[]][] = [];
+    let next = 0;
+    const lane = async (): Promise<void> => {
+      while (next < keys.length) {
+        const key = keys[next++]!;
+        const { values } = await store.get(key, { r: 3, timeoutMs: 20_000 });
+        read.push([key, values.map((value) => new TextDecoder().decode(value))]);
+      }
+    };
+    await Promise.all(Array.from({ length: 16 }, lane));
+    return read;
+  }, keys);
+}
+
+// Paper: E15.
+test("after tabs were killed while writing, every acknowledged write is there and none is torn", async () => {
+  test.setTimeout(240_000);
+  const ids = await idsOf(cluster.tabs);
+  for (const tab of cluster.tabs) await writeOn(tab);
+  await waitUntil(async () => Object.values(await journalCounts(cluster.tabs[0]!)).every((count) => count > 0), {
+    what: "the journals are being folded",
+  });
+
+  for (let round = 0; round < 2; round++) {
+    await manyMoreAcknowledged();
+    await killAll(cluster.tabs.slice(0, 2));
+    await manyMoreAcknowledged();
+    for (let i = 0; i < 2; i++) await writeOn(await opened());
+  }
+  await cluster.settled();
+  await manyMoreAcknowledged();
+  await killAll([...cluster.tabs]);
+
+  for (let i = 0; i < TABS; i++) await cluster.openTab();
+  await cluster.settled();
+  expect(await idsOf(cluster.tabs), "the same nodes, with their disks").toEqual(ids);
+  await waitUntil(async () => (await cluster.hints()) === 0, { what: "all hints are handed over" });
+
+  // Writes that were under way when their tab died must also be there as a whole, or not at all.
+  const keys = [...runsOf(acknowledged)].flatMap(([run, highest]) =>
+    Array.from({ length: highest + 4 * LANES }, (_, n) => `power/${run}-${n}`),
+  );
+  for (const tab of cluster.tabs.slice(0, 2)) {
+    const wrong = (await readAll(tab, keys)).filter(([key, values]) =>
+      values.length === 0 ? acknowledged.has(key) : values.length > 1 || values[0] !== `value of ${key}`,
+    );
+    expect(wrong).toEqual([]);
+  }
+  expect(acknowledged.size).toBeGreaterThan(5 * WRITES - 1);
+});
+
+/** Opens one more tab, and waits until its store knows its cluster. */
+async function opened(): Promise<Tab> {
+  const tab = await cluster.openTab();
+  await tab.opened();
+  await tab.page.evaluate(() => window.tabring!.store.ready());
+  return tab;
+}

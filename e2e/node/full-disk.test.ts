@@ -1,0 +1,113 @@
+/**
+ * The server's disk fills up while it runs. Its seed node refuses what it cannot store and says so, and
+ * everything else continues.
+ */
+
+import { randomBytes } from "node:crypto";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
+import { WebSocket } from "ws";
+import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { WebRtcTransport } from "../../src/browser/webrtc-transport.ts";
+import { defaultConfig } from "../../src/core/protocol/config.ts";
+import { QuorumError } from "../../src/base/errors.ts";
+import type { Key, NodeId, OperationId } from "../../src/core/protocol/identifiers.ts";
+import { Driver } from "../../src/driver/driver.ts";
+import { MemoryStorage } from "../../src/driver/memory-storage.ts";
+import type { Clock } from "../../src/driver/ports.ts";
+
+const clock: Clock = {
+  now: () => performance.now(),
+  wall: () => Date.now(),
+  after: (delayMs, callback) => {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  },
+};
+const random = (count: number) => new Uint8Array(randomBytes(count));
+
+/** A light client without WebRTC. There is no other member, so its puts are on the seed's disk or nowhere. */
+function clientAt(invite: string): Driver {
+  const [, cluster = "", secret = ""] = /cluster=(\w+).*&secret=([\w-]+)/.exec(invite) ?? [];
+  const self = randomBytes(16).toString("hex") as NodeId;
+  const transport = new WebRtcTransport({
+    self,
+    cluster,
+    secret: new Uint8Array(Buffer.from(secret, "base64url")),
+    seeds: [`ws://${new URL(invite).host}/signal`],
+    random,
+    clock,
+    socket: WebSocket,
+    makeConnection: () => {
+      throw new Error("no WebRTC here");
+    },
+    scheduleTurn: queueMicrotask,
+  });
+  const storage = new MemoryStorage();
+  return new Driver({ id: self, config: defaultConfig, storage, transport, clock, random, light: true });
+}
+
+test.each([
+  ["full", "ENOSPC"],
+  ["read-only", "EROFS"],
+])(
+  "while the data folder is %s, the seed refuses writes but still reads, and it writes again afterwards",
+  async (state, code) => {
+    const folder = await mkdtemp(join(tmpdir(), "tabring-full-disk-"));
+    const fault = join(folder, "fault");
+    // All writes to open files pass through this.
+    const preload = `
+    import { existsSync } from "node:fs";
+    import { open } from "node:fs/promises";
+    const file = await open(${JSON.stringify(join(folder, "preload.mjs"))});
+    const handle = Object.getPrototypeOf(file);
+    await file.close();
+    for (const name of ["write", "truncate"]) {
+      const real = handle[name];
+      handle[name] = async function (...args) {
+        if (existsSync(${JSON.stringify(fault)})) throw Object.assign(new Error("injected"), { code: "${code}" });
+        return real.apply(this, args);
+      };
+    }`;
+    const server = await ChildServer.start(folder, ["--port", "0", "--data", join(folder, "data")], preload);
+    let client: Driver | undefined;
+    try {
+      client = clientAt(await server.printed(/Invite: (\S+)\n/));
+      await client.open();
+      await vi.waitFor(() => expect(client?.view).toBeDefined(), { timeout: 30_000 });
+      const put = (key: string) =>
+        client!.put(
+          key as Key,
+          {
+            value: new Uint8Array([1]),
+            context: [],
+            operation: randomBytes(16).toString("hex") as OperationId,
+            at: Date.now(),
+            w: undefined,
+          },
+          undefined,
+          undefined,
+        );
+      await put("before");
+      await writeFile(fault, "");
+      await expect(put("meanwhile")).rejects.toBeInstanceOf(QuorumError);
+      await server.printed(new RegExp(`(cannot be written: the disk is ${state})`));
+      expect((await client.get("before" as Key)).set.siblings).toHaveLength(1);
+      const health = async () => (await fetch(`${await server.printed(/Tabring is at (\S+)\n/)}health`)).status;
+      expect(await health()).toBe(503);
+      await rm(fault);
+      await put("afterwards");
+      await server.printed(/(can be written again)/);
+      expect(await health()).toBe(200);
+      expect(server.output.match(/cannot be written/g)).toHaveLength(1);
+      expect(await server.ended("SIGTERM")).toBe(0);
+      expect(server.errors).toBe("");
+    } finally {
+      await client?.close();
+      await server.ended("SIGKILL");
+      await rm(folder, { recursive: true });
+    }
+  },
+);

@@ -1,0 +1,310 @@
+/**
+ * The purpose of the shop, tried by its own buttons: carts survive a cut network, conflicts are seen and
+ * merged, and adding to a cart never fails. When data cannot be read or stored, the shop says so, and never that there
+ * is none. The situations are real: closed tabs, full disks, a deleted database.
+ */
+
+import { expect, type Locator, test } from "@playwright/test";
+import { type Cluster, inviteParts, openCluster, type Tab, waitUntil } from "../support/cluster.ts";
+import { FULL } from "../support/full.ts";
+import { demandAccessible } from "../support/lab-page.ts";
+import { add, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
+
+const CART = "story";
+const KEY = `carts/${CART}`;
+
+let cluster: Cluster;
+test.beforeAll(async () => {
+  cluster = await openCluster({ tabs: 5, shop: true, cart: CART });
+  for (const { page } of cluster.tabs) await expect(page.getByTestId("cart")).toHaveAttribute("data-opened", "true");
+});
+test.afterAll(() => cluster.close());
+
+/** The cart as this tab shows it. */
+async function shownCart(tab: Tab): Promise<Record<string, string>> {
+  return Object.fromEntries(
+    await tab.page
+      .getByTestId("cart-item")
+      .evaluateAll((items: HTMLElement[]) => items.map((item) => [item.dataset["book"], item.dataset["quantity"]])),
+  ) as Record<string, string>;
+}
+
+// Paper: D26.
+test("a cart changed on both sides of a cut has two siblings in every tab, until one tab merges them", async () => {
+  const [ada, bela, chidi, dora, emil] = cluster.tabs as [Tab, Tab, Tab, Tab, Tab];
+  const books = await ada.page
+    .getByTestId("book")
+    .evaluateAll((shown: HTMLElement[]) => shown.map((book) => book.dataset["book"] ?? ""));
+  const [first, second, third] = books as [string, string, string];
+
+  await add(ada, first);
+  await kept(ada, "confirmed");
+  for (const tab of cluster.tabs) await expect(inCart(tab, first)).toHaveAttribute("data-quantity", "1");
+
+  // Ada and Bela are on one side, the other three and the server on the other.
+  const here = [await ada.node(), await bela.node()];
+  await click(ada, ada.page.getByTestId("fault-choose"));
+  for (const side of await ada.page.getByTestId("side").all()) {
+    const node = await side.getAttribute("data-node");
+    await side.getByTestId(here.some((own) => own === node) ? "side-1" : "side-2").check();
+  }
+  await click(ada, ada.page.getByTestId("fault-split"));
+  for (const tab of cluster.tabs) {
+    await expect(tab.page.getByTestId("status-cuts")).toBeVisible();
+    const reachable = tab === ada || tab === bela ? 2 : 3;
+    await expect(tab.page.getByTestId("status-nodes")).toHaveAttribute("data-reachable", String(reachable));
+  }
+
+  await add(ada, second);
+  await kept(ada, "confirmed");
+  await add(chidi, third);
+  await click(chidi, inCart(chidi, first).getByTestId("cart-remove"));
+  await expect(inCart(chidi, first)).toHaveCount(0);
+  await kept(chidi, "confirmed");
+  await expect.poll(() => shownCart(bela)).toEqual({ [first]: "1", [second]: "1" });
+  for (const tab of [dora, emil]) await expect.poll(() => shownCart(tab)).toEqual({ [third]: "1" });
+
+  await click(dora, dora.page.getByTestId("fault-heal"));
+  for (const tab of cluster.tabs) {
+    await expect(tab.page.getByTestId("status-cuts")).toHaveCount(0);
+    await expect(tab.page.getByTestId("siblings")).toHaveAttribute("data-count", "2", { timeout: 30_000 });
+  }
+  const { operations } = await ada.get(KEY);
+  expect(operations).toHaveLength(2);
+  for (const tab of cluster.tabs) {
+    expect((await tab.get(KEY)).operations).toEqual(operations);
+    const shown = await tab.page
+      .getByTestId("sibling")
+      .evaluateAll((siblings: HTMLElement[]) => siblings.map((sibling) => sibling.dataset["operation"]));
+    expect(shown.sort()).toEqual(operations);
+  }
+
+  await emil.page.bringToFront();
+  await demandAccessible(emil.page, "[data-testid=siblings]");
+
+  // The paper's union brings the removed book back; the default does not.
+  const outcome = (strategy: string): Locator =>
+    emil.page.locator(`[data-testid=outcome][data-strategy=${strategy}] .items`);
+  await expect(outcome("union").locator(`[data-book="${first}"]`)).toHaveCount(1);
+  await expect(outcome("observed-remove").locator(`[data-book="${first}"]`)).toHaveCount(0);
+  await expect(outcome("yjs").locator(`[data-book="${second}"]`)).toHaveCount(1);
+
+  await click(emil, emil.page.getByTestId("reconcile-observed-remove"));
+  const merged = { [second]: "1", [third]: "1" };
+  for (const tab of cluster.tabs) {
+    await expect(tab.page.getByTestId("siblings")).toHaveCount(0);
+    await expect.poll(() => shownCart(tab)).toEqual(merged);
+  }
+  const after = await ada.get(KEY);
+  expect(after.operations).toHaveLength(1);
+  for (const tab of cluster.tabs) expect((await tab.get(KEY)).operations).toEqual(after.operations);
+  await waitUntil(async () => (await cluster.hints()) === 0, { what: "no hint is left" });
+  for (const tab of cluster.tabs) expect(tab.uncaught).toEqual([]);
+});
+
+test("a cut-off tab keeps its cart with w = 1 and spreads it later, and a closed node opens again", async () => {
+  const [ada, bela] = cluster.tabs as [Tab, Tab, ...Tab[]];
+  const books = await ada.page
+    .getByTestId("book")
+    .evaluateAll((shown: HTMLElement[]) => shown.map((each) => each.dataset["book"] ?? ""));
+  const [book, other] = books.slice(-2) as [string, string];
+  for (const each of [book, other]) await expect(inCart(ada, each)).toHaveCount(0);
+
+  await click(ada, ada.page.getByTestId("fault-cut-off"));
+  await add(ada, book);
+  await kept(ada, "one");
+  await expect(ada.page.getByTestId("cart-error")).toHaveCount(0);
+  await click(ada, ada.page.getByTestId("fault-heal"));
+  await kept(ada, "confirmed");
+  for (const tab of cluster.tabs) await expect(inCart(tab, book)).toBeVisible();
+
+  const node = await bela.node();
+  await click(bela, bela.page.getByTestId("fault-close"));
+  await expect(bela.page.getByTestId("node-closed")).toBeVisible();
+  await add(ada, other);
+  await expect(ada.page.getByTestId("cart-error")).toHaveCount(0);
+  await click(bela, bela.page.getByTestId("node-reopen"));
+  await expect(inCart(bela, other)).toBeVisible();
+  expect(await bela.node()).toBe(node);
+  await waitUntil(async () => (await cluster.hints()) === 0, { what: "no hint is left" });
+});
+
+const addFirstBook = (tab: Tab): Promise<void> => click(tab, tab.page.getByTestId("add-to-cart").first());
+
+async function openCart(tab: Tab, id: string): Promise<void> {
+  await tab.page.bringToFront();
+  await tab.page.getByTestId("cart-id-input").fill(id);
+  await tab.page.getByTestId("cart-id-open").click();
+  await expect(tab.page.getByTestId("cart-id")).toHaveText(id);
+  await expect(tab.page.getByTestId("cart")).toHaveAttribute("data-opened", "true");
+}
+
+/** Whether the tab owns the key. With three copies among five tabs, two do not. */
+async function owns(tab: Tab, key: string): Promise<boolean> {
+  const self = await tab.node();
+  return (await tab.preferenceList(key)).some(({ node, role }) => role === "owner" && node === self);
+}
+
+async function cartThatIs(owned: boolean, tab: Tab): Promise<string> {
+  for (let i = 0; i < 200; i++) if ((await owns(tab, `carts/c${i}`)) === owned) return `c${i}`;
+  throw new Error("No cart is like that.");
+}
+
+test("with one of five tabs open no cart looks empty or free, and all is there when others return @full", async () => {
+  // A former owner keeps its copy, and answers for it, until the new owners have everything.
+  const haveLetGo = async (): Promise<boolean> => {
+    const all = await Promise.all(cluster.tabs.map((tab) => tab.status()));
+    return all.every((status) => status?.partitionsHeld === status?.partitionsOwned);
+  };
+  await waitUntil(haveLetGo, { what: "each tab holds only what it owns" });
+  // The tab that does not have the list of shelves.
+  const left = (await Promise.all(cluster.tabs.map((tab) => owns(tab, "catalogue/edition-1")))).indexOf(false);
+  const tab = cluster.tabs[left]!;
+  const { page } = tab;
+  // It drops the records of a partition only after it has given it up. Until then it would show the books.
+  const hasDropped = (): Promise<boolean> =>
+    page.evaluate(async () => {
+      const { record, hints } = await window.tabring!.store.inspector.recordsOf("catalogue/edition-1");
+      return record === undefined && hints.length === 0;
+    });
+  await waitUntil(hasDropped, { what: "the tab has dropped its list of shelves" });
+  const knowsSales = await owns(tab, "sales/index");
+  const [mine, theirs] = [await cartThatIs(true, tab), await cartThatIs(false, tab)];
+  for (const id of [mine, theirs]) {
+    await openCart(tab, id);
+    await addFirstBook(tab);
+    await expect(page.getByTestId("cart")).toHaveAttribute("data-kept", "confirmed");
+    await expect(page.getByTestId("check-out")).toBeEnabled();
+  }
+  const total = await page.getByTestId("cart-total").textContent();
+  for (const other of cluster.tabs.filter((each) => each !== tab)) await cluster.closeTab(other);
+  // As on a device that has never seen these carts or the books.
+  await page.evaluate(async () => {
+    for (const name of ["tabring-device", `tabring/${window.tabring!.store.status.cluster}/device`])
+      await new Promise((done) => (indexedDB.deleteDatabase(name).onsuccess = () => done(true)));
+  });
+  await tab.reload();
+
+  await expect(page.getByTestId("cart-id")).toHaveText(theirs);
+  await expect(page.getByTestId("cart-unread")).toContainText("no tab that has this data answers");
+  await expect(page.getByTestId("cart-empty")).toHaveCount(0);
+  // This tab may keep a hint for the cart. It shows the hint, but not as the whole cart.
+  await expect(page.getByTestId("cart")).not.toContainText("€");
+  await expect(page.locator("[data-testid=check-out]:enabled")).toHaveCount(0);
+  await expect(page.getByTestId("catalogue-unread")).toBeVisible();
+  await expect(page.getByTestId(knowsSales ? "nothing-sold" : "bestsellers-unread")).toBeVisible();
+  await demandAccessible(page, "[data-testid=cart]");
+  await portray(tab, "unread");
+
+  await openCart(tab, mine);
+  await expect(page.getByTestId("cart-item")).toHaveCount(1);
+  await expect(page.getByTestId("cart-total")).toHaveText("not known yet");
+  await expect(page.getByTestId("check-out")).toBeDisabled();
+  await expect(page.getByTestId("check-out-waits")).toContainText("has not been read yet");
+
+  for (let i = 0; i < 4; i++) await cluster.openTab();
+  await tab.page.bringToFront();
+  await expect(page.getByTestId("cart-total")).toHaveText(total!, { timeout: 60_000 });
+  await expect(page.getByTestId("check-out")).toBeEnabled();
+  await openCart(tab, theirs);
+  await expect(page.getByTestId("cart-item")).toHaveCount(1);
+  await expect(page.getByTestId("cart-unread")).toHaveCount(0);
+});
+
+test("with all disks full the page says so, keeps what was added, and stores it when there is room @full", async () => {
+  const tab = cluster.tabs[0]!;
+  const { page } = tab;
+  const fill = (full: boolean): Promise<unknown> =>
+    Promise.all(
+      cluster.tabs.map((each) => each.page.evaluate((isFull) => window.tabring!.store.faults.fillDisk(isFull), full)),
+    );
+  // A tab that does not own the cart would notice only with its next write that its disk has room again.
+  await openCart(tab, await cartThatIs(true, tab));
+  await fill(true);
+  await addFirstBook(tab);
+  await expect(page.getByTestId("cart")).toHaveAttribute("data-kept", "device");
+  await expect(page.getByTestId("cart-error")).toContainText("full or failing");
+  await expect(page.getByTestId("status-state")).toContainText("Disk refuses data");
+  await expect(page.getByTestId("status-reason")).toContainText("The disk is full");
+  await page.getByText("What is going on underneath").click();
+  await expect(page.getByTestId("node-row")).toHaveCount(6);
+  await portray(tab, "disks-full");
+  await fill(false);
+  await expect(page.getByTestId("cart")).toHaveAttribute("data-kept", "confirmed");
+  await expect(page.getByTestId("status-state")).toContainText("Online");
+  await expect(page.getByTestId("cart-error")).toHaveCount(0);
+});
+
+test("a cart that cannot be decoded does not look empty, and only the shopper's choice replaces it", async () => {
+  const tab = cluster.tabs[0]!;
+  const { page } = tab;
+  await openCart(tab, "strange");
+  await expect(page.getByTestId("cart-empty")).toBeVisible();
+  await tab.put("carts/strange", "no cart of this page");
+  await expect(page.getByTestId("siblings-unreadable")).toContainText("1 version cannot be read by this page");
+  await expect(page.getByTestId("cart-empty")).toHaveCount(0);
+  await addFirstBook(tab);
+  await expect(page.getByTestId("cart-error")).toHaveAttribute("data-code", "malformed-cart");
+  expect((await tab.get("carts/strange")).values).toEqual(["no cart of this page"]);
+  await click(tab, page.getByTestId("reconcile-observed-remove"));
+  await expect(page.getByTestId("cart-empty")).toBeVisible();
+  await expect(page.getByTestId("cart-error")).toHaveCount(0);
+});
+
+test("a tab whose database was deleted says that its copies are gone, and starts as a new node @full", async () => {
+  const nodes = await Promise.all(cluster.tabs.map((tab) => tab.node()));
+  await cluster.tabs[0]!.page.evaluate(async () => {
+    const names = (await indexedDB.databases()).map(({ name }) => name ?? "");
+    indexedDB.deleteDatabase(names.find((name) => name.endsWith("/4"))!);
+  });
+  const states = (): Promise<(string | undefined)[]> =>
+    Promise.all(cluster.tabs.map(async (tab) => (await tab.status())?.state));
+  await waitUntil(async () => (await states()).includes("closed"), { what: "one of the nodes has stopped" });
+  const wiped = (await states()).indexOf("closed");
+  const tab = cluster.tabs[wiped]!;
+  await expect(tab.page.getByTestId("node-closed-why")).toContainText("Its own copies of the data are gone");
+  await portray(tab, "stopped");
+  await click(tab, tab.page.getByTestId("node-reopen"));
+  await expect(tab.page.getByTestId("node-closed-why")).toHaveCount(0);
+  await expect(tab.page.getByTestId("status-state")).toHaveAttribute("data-ready", "true");
+  expect(nodes).not.toContain(await tab.node());
+});
+
+test("the next day a lone tab names the missing ones and continues without them @full", async () => {
+  const knowsAll = async (tab: Tab): Promise<boolean> => (await tab.status())?.members === members;
+  const members = Math.max(...(await Promise.all(cluster.tabs.map(async (tab) => (await tab.status())!.members))));
+  for (const tab of cluster.tabs) await waitUntil(() => knowsAll(tab), { what: "all know the same members" });
+  const [first] = cluster.tabs as [Tab];
+  await openCart(first, "overnight");
+  await addFirstBook(first);
+  await kept(first, "confirmed");
+  for (const tab of [...cluster.tabs]) await cluster.closeTab(tab);
+
+  const tab = await cluster.openTab();
+  const { page } = tab;
+  await page.getByTestId("missing-tabs").waitFor();
+  const missing = (await tab.nodes()).filter(({ self, capacity }) => !self && capacity > 0).map(({ node }) => node);
+  expect(missing).toHaveLength(members - 1);
+  await expect(page.getByTestId("missing-tabs")).toHaveAttribute("data-nodes", missing.join(" "), PATIENT);
+  await expect(page.getByTestId("missing-tabs")).toContainText("refills its shelves", PATIENT);
+  await portray(tab, "missing");
+  await click(tab, "Continue with what is here");
+  await expect(page.getByTestId("status-nodes")).toHaveAttribute("data-members", "1", PATIENT);
+  await tab.stocked();
+  await expect(page.getByTestId("check-out")).toBeEnabled(PATIENT);
+  await expect(page.getByTestId("missing-tabs")).toHaveCount(0);
+
+  expect(tab.uncaught).toEqual([]);
+  if (!FULL) return;
+
+  const back = await cluster.openTab();
+  await expect(page.getByTestId("status-nodes")).toHaveAttribute("data-members", "2", PATIENT);
+  await expect(back.page.getByTestId("cart-item")).toHaveAttribute("data-quantity", "1", PATIENT);
+  await expect(back.page.getByTestId("node-closed")).toHaveCount(0);
+
+  await cluster.closeTab(back);
+  await click(tab, "Start over");
+  await expect(page.getByTestId("cart-empty")).toBeVisible(PATIENT);
+  expect(inviteParts(page.url()).cluster).not.toBe(inviteParts(cluster.invite).cluster);
+  expect([...tab.uncaught, ...back.uncaught]).toEqual([]);
+});

@@ -1,0 +1,135 @@
+/** A server that phones reach by another name, over plain http and under a path; and the devices of a class. */
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Browser, type Page, type WebSocketRoute, chromium, expect, test } from "@playwright/test";
+import { generate } from "lean-qr";
+import { type TabringServer, startServer } from "../../signaling/store-server.ts";
+import { briefLaunch } from "../support/browser.ts";
+import { FULL } from "../support/full.ts";
+import { demandNoViolations, demandWidth } from "../support/lab-page.ts";
+import { TEST_PAGES } from "../support/store-page/build.ts";
+
+const HOST = "laptop.test";
+export const PHONE = { width: 390, height: 844 };
+export const WALL = { width: 1280, height: 720 };
+
+export class Classroom {
+  readonly #browser: Browser;
+  readonly #folder: string;
+  readonly #port: number;
+  readonly #uncaught: string[] = [];
+  server: TabringServer;
+
+  private constructor(browser: Browser, folder: string, server: TabringServer) {
+    this.#browser = browser;
+    this.#folder = folder;
+    this.#port = Number(server.address.port);
+    this.server = server;
+  }
+
+  static async open(): Promise<Classroom> {
+    const folder = await mkdtemp(join(tmpdir(), "tabring-class-"));
+    const browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${HOST} 127.0.0.1`));
+    const room = new Classroom(browser, folder, await startServer({ port: 0, capacity: 1, dataFolder: folder }));
+    // Only now is its port known, which is part of its address.
+    await room.restartServer();
+    return room;
+  }
+
+  get here(): string {
+    return `http://localhost:${this.#port}/school/`;
+  }
+
+  get forPhones(): string {
+    return this.here.replace("localhost", HOST);
+  }
+
+  async restartServer(): Promise<void> {
+    await this.server.close();
+    const folders = { dataFolder: this.#folder, staticFolder: TEST_PAGES };
+    this.server = await startServer({ port: this.#port, address: this.forPhones, capacity: 1, ...folders });
+  }
+
+  async device(viewport: typeof PHONE): Promise<Page> {
+    const context = await this.#browser.newContext({ viewport, reducedMotion: "reduce", serviceWorkers: "block" });
+    context.on("weberror", (error) => this.#uncaught.push(error.error().stack ?? String(error.error())));
+    return context.newPage();
+  }
+
+  async dismiss(): Promise<void> {
+    for (const context of this.#browser.contexts()) await context.close();
+    expect(this.#uncaught.splice(0)).toEqual([]);
+  }
+
+  async close(): Promise<void> {
+    await this.#browser.close();
+    await this.server.close();
+    await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+/** Takes WebRTC from a device, so that the server is its only way. Returns the switch for that way. */
+export async function weakWifi(page: Page): Promise<(isOn: boolean) => Promise<void>> {
+  const sockets: WebSocketRoute[] = [];
+  let works = true;
+  await page.context().addInitScript("delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection");
+  await page.context().routeWebSocket(/signal$/, (socket) => {
+    if (works) sockets.push(socket, socket.connectToServer());
+    else void socket.close();
+  });
+  return async (isOn) => {
+    works = isOn;
+    for (const socket of sockets.splice(0)) await socket.close();
+  };
+}
+
+/** Runs the script, and stops all scripts of the page in the same turn. Returns what lets them go on. */
+export async function freezeAfter(page: Page, script: string): Promise<() => Promise<unknown>> {
+  const session = await page.context().newCDPSession(page);
+  await session.send("Debugger.enable");
+  const frozen = new Promise((resolve) => session.once("Debugger.paused", resolve));
+  const done = session.send("Runtime.evaluate", { expression: `${script}; debugger` }).catch(() => undefined);
+  await frozen;
+  return () => Promise.all([session.send("Debugger.disable"), done]);
+}
+
+/** Lets axe check the page. At full size it does so at both widths, and saves pictures in both themes. */
+export async function inspect(page: Page, name: string): Promise<void> {
+  const own = page.viewportSize()!;
+  for (const size of FULL ? [PHONE, WALL] : [own]) {
+    await page.setViewportSize(size);
+    await demandNoViolations(page, name);
+    await demandWidth(page, size.width, name);
+    for (const colorScheme of FULL ? (["dark", "light"] as const) : []) {
+      await page.emulateMedia({ colorScheme });
+      await page.screenshot({ path: test.info().outputPath(`${name}-${size.width}-${colorScheme}.png`) });
+    }
+  }
+  await page.setViewportSize(own);
+}
+
+/** Which squares of the drawn QR code are dark. */
+async function drawnCode(page: Page): Promise<{ readonly size: number; readonly dark: ReadonlySet<string> }> {
+  const qr = page.getByTestId("qr");
+  const size = Number(await qr.getAttribute("data-size"));
+  const path = (await qr.locator("path").getAttribute("d"))!;
+  const dark = new Set<string>();
+  for (const [, x, y, width] of path.matchAll(/M(\d+) (\d+)h(\d+)v1h-\d+z/g))
+    for (let i = 0; i < Number(width); i++) dark.add(`${Number(x) - 4 + i} ${Number(y) - 4}`);
+  return { size, dark };
+}
+
+/** Checks that the QR code shows the link beside it, and returns the link. */
+export async function linkOfCode(page: Page): Promise<string> {
+  const link = (await page.getByTestId("qr-link").getAttribute("href"))!;
+  const code = generate(link);
+  const { size, dark } = await drawnCode(page);
+  expect(size).toBe(code.size);
+  const wrong: string[] = [];
+  for (let y = 0; y < size; y++)
+    for (let x = 0; x < size; x++) if (dark.has(`${x} ${y}`) !== code.get(x, y)) wrong.push(`${x} ${y}`);
+  expect(wrong).toEqual([]);
+  return link;
+}

@@ -1,0 +1,216 @@
+/**
+ * The lab on real tabs: it shows what the tabs report, its actions happen in the tabs, and one scenario ends
+ * the same in both of its worlds.
+ */
+
+import { type Locator, type Page, expect, test } from "@playwright/test";
+import type { Key } from "../../src/core/protocol/identifiers.ts";
+import { type Cluster, type Tab, inviteParts, openCluster, waitUntil } from "../support/cluster.ts";
+import { PAUSED_LAB, chooseNode, look as lookAt, demandAccessible } from "../support/lab-page.ts";
+import { TabsLab, act, held } from "./tabs-lab.ts";
+
+// The tests share a cluster. Each has a lab and a key of its own, and leaves three open tabs.
+let cluster: Cluster;
+let tabsLab: TabsLab;
+let lab: Page;
+let cart: string;
+
+test.beforeAll(async () => {
+  cluster = await openCluster({ tabs: 3, shop: true });
+});
+test.afterAll(() => cluster.close());
+test.beforeEach(async () => {
+  tabsLab = await TabsLab.open(cluster);
+  ({ lab, cart } = tabsLab);
+});
+test.afterEach(() => tabsLab.close());
+
+async function namesOfTabs(): Promise<[string, string, string]> {
+  return (await tabsLab.names()) as [string, string, string];
+}
+
+function look(panel: string): Promise<void> {
+  return tabsLab.look(panel);
+}
+
+test("the lab shows the owners that the tabs see, draws every message of a put, and shows the past", async () => {
+  const [first] = await namesOfTabs();
+  for (const key of [cart, "carts/ada", "anything at all"]) {
+    const lists = await Promise.all(cluster.tabs.map((tab) => tab.preferenceList(key)));
+    const ids = await Promise.all(cluster.tabs.map((tab) => tab.node()));
+    const seen = await lab.evaluate(
+      ({ ids, key }) => ids.map((id) => window.tabringLab!.scene.world.preferenceListAt(id, key as Key)?.owners ?? []),
+      { ids, key },
+    );
+    expect(seen).toEqual(lists.map((list) => list.filter(({ role }) => role === "owner").map(({ node }) => node)));
+  }
+
+  // Remembers every message that is drawn from now on.
+  await lab.evaluate(() => {
+    const drawn = new Set<number>();
+    (window as unknown as { drawn: Set<number> }).drawn = drawn;
+    const watch = (): void => {
+      for (const each of document.querySelectorAll("[data-flight]"))
+        drawn.add(Number(each.getAttribute("data-flight")));
+      requestAnimationFrame(watch);
+    };
+    watch();
+  });
+  const before = await lab.evaluate(() => window.tabringLab!.scene.now);
+  await lab.getByTestId("lab-key").fill(cart);
+  await lab.getByTestId("lab-value").fill("from the lab");
+  await chooseNode(lab, first);
+  await lab.getByTestId("lab-put").click();
+  await look("Request");
+  await expect(lab.getByTestId("lab-outcome")).toHaveAttribute("data-outcome", "ok");
+  await expect(lab.getByTestId("lab-outcome")).toContainText(`put ${cart}`);
+  await waitUntil(async () => (await cluster.tabs[2]!.get(cart)).values.join() === "from the lab", {
+    what: "a tab reads what the lab has put",
+  });
+  await waitUntil(async () => (await held(lab, await namesOfTabs(), cart)).every((values) => values?.length === 1), {
+    what: "the lab sees the record on all three disks",
+  });
+  const drawn = await lab.evaluate((key) => {
+    const { drawn } = window as unknown as { drawn: Set<number> };
+    const { trace } = window.tabringLab!.scene.world;
+    const sent = trace.flatMap(({ event, key: of }) =>
+      of === key && event.what === "sent" && event.kind === "replica-put" ? [event.flight] : [],
+    );
+    return { sent: sent.length, all: sent.every((flight) => drawn.has(flight)) };
+  }, cart);
+  expect(drawn.sent).toBeGreaterThan(0);
+  expect(drawn.all).toBe(true);
+
+  // Pauses the recording, goes back to before the put, and returns to the present.
+  await lab.getByTestId("lab-scrub").evaluate((range: HTMLInputElement, to) => {
+    range.value = String(to);
+    range.dispatchEvent(new Event("change", { bubbles: true }));
+  }, Math.floor(before));
+  await expect(lab.getByTestId("lab-behind")).toHaveAttribute("data-present", "false");
+  expect(await held(lab, await namesOfTabs(), cart)).toEqual([undefined, undefined, undefined]);
+  const heldAt = await lab.getByTestId("lab-clock").innerText();
+  await cluster.tabs[1]!.put("carts/meanwhile", "x");
+  await expect(lab.getByTestId("lab-clock")).toHaveText(heldAt);
+  await lab.getByTestId("lab-present").click();
+  await expect(lab.getByTestId("lab-behind")).toHaveAttribute("data-present", "true");
+  await waitUntil(async () => (await held(lab, await namesOfTabs(), cart)).every((values) => values?.length === 1), {
+    what: "the present is shown again",
+  });
+});
+
+test("writes on both sides of a cut leave the same siblings in real tabs and in the simulation", async () => {
+  const real = await namesOfTabs();
+  const simulated = await cluster.context.newPage();
+  await simulated.goto(`${cluster.server.address}${PAUSED_LAB}`);
+  await expect(simulated.getByTestId("lab-clock")).toBeVisible();
+  // Three nodes, all of them owners, like the three tabs.
+  await lookAt(simulated, "World");
+  await simulated.getByTestId("lab-size").fill("3");
+  await simulated.getByTestId("lab-begin").click();
+  await expect(simulated.locator("[data-node]")).toHaveCount(3);
+
+  /** Plays the same actions in either world. `pass` waits for what the next action needs. */
+  const play = async (
+    page: Page,
+    names: readonly string[],
+    pass: (until: () => Promise<boolean>, what: string) => Promise<void>,
+  ) => {
+    const [a, b, c] = names as [string, string, string];
+    const all = await page.evaluate(() => window.tabringLab!.scene.nodes.map(({ name }) => name));
+    const rest = all.filter((name) => name !== c);
+    const everywhere = async (count: number): Promise<boolean> =>
+      (await held(page, names, cart)).every((values) => values?.length === count);
+    const answered = (count: number) => (): Promise<boolean> =>
+      page.evaluate(
+        ({ key, count }) =>
+          window.tabringLab!.scene.world.trace.filter(
+            ({ event, key: of }) => of === key && event.what === "answered" && event.outcome === "ok",
+          ).length >= count,
+        { key: cart, count },
+      );
+    await act(page, { do: "put", node: a, key: cart, value: "before", context: "none", w: 3 });
+    await pass(() => everywhere(1), "the first write is everywhere");
+    await act(page, { do: "get", node: a, key: cart });
+    await act(page, { do: "get", node: c, key: cart });
+    await pass(answered(3), "both have read it");
+    await act(page, { do: "cut", side: [c], other: rest });
+    await pass(() => page.evaluate(() => window.tabringLab!.scene.cuts.length > 0), "the cut is there");
+    await act(page, { do: "put", node: a, key: cart, value: "left", context: "seen", w: 1 });
+    await act(page, { do: "put", node: c, key: cart, value: "right", context: "seen", w: 1 });
+    await pass(answered(5), "both sides have written");
+    const apart = async (): Promise<boolean> => (await held(page, [a, b, c], cart)).join("|") === "left|left|right";
+    await pass(apart, "each side has its own");
+    await act(page, { do: "heal" });
+    await pass(() => everywhere(2), "both writes are everywhere");
+    return { values: await held(page, [a, b, c], cart) };
+  };
+
+  const inTabs = await play(lab, real, (until, what) => waitUntil(until, { what, timeoutMs: 90_000 }));
+  const inSimulation = await play(simulated, ["a", "b", "c"], async (until, what) => {
+    for (let seconds = 0; seconds < 300 && !(await until()); seconds++) await simulated.getByTestId("lab-skip").click();
+    expect(await until(), what).toBe(true);
+  });
+  expect(inTabs).toEqual(inSimulation);
+  expect(inTabs.values).toEqual(Array.from({ length: 3 }, () => ["left", "right"]));
+  await look("Versions");
+  await look("Key");
+  await lab.getByTestId("lab-key").fill(cart);
+  await look("Versions");
+  await expect(lab.getByTestId("lab-siblings")).toHaveAttribute("data-count", "2");
+});
+
+test("axe finds nothing on the page, and nothing is wider than it", async () => {
+  await lab.getByTestId("lab-put").click();
+  for (const panel of ["Key", "Node", "Messages", "World"]) {
+    await look(panel);
+    await demandAccessible(lab, panel === "Key" ? undefined : "#panel");
+  }
+  await lab.goto(`${cluster.server.address}#/lab/tabs`);
+  await expect(lab.getByTestId("lab-tabs-chooser")).toBeVisible();
+  await demandAccessible(lab);
+});
+
+test("links lead from the shop to both worlds, and the lab notices tabs that open and close", async () => {
+  const { cluster: name } = inviteParts(cluster.server.invite);
+  const shop = cluster.tabs[0] as Tab;
+  const [opened] = await Promise.all([
+    cluster.context.waitForEvent("page"),
+    shop.page.getByTestId("to-tabs-lab").click(),
+  ]);
+  await expect(opened.getByTestId("lab-tabs-status")).toContainText(name);
+  await opened.getByTestId("lab-worlds").getByRole("link", { name: "Simulated" }).click();
+  await expect(opened.getByTestId("lab-share")).toHaveCount(0);
+  await expect(opened.getByTestId("lab-skip")).toBeVisible();
+  await opened.getByTestId("lab-worlds").getByRole("link", { name: "Tabs" }).click();
+  await opened.locator(`[data-cluster="${name}"]`).click();
+  await expect(opened.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "3");
+  await opened.close();
+
+  const [more] = await Promise.all([cluster.context.waitForEvent("page"), lab.getByTestId("lab-open-tab").click()]);
+  cluster.adopt(more);
+  await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "4", { timeout: 30_000 });
+  // Each tab has the letter and the colour that its own shop shows, also the one that came later.
+  for (const tab of cluster.tabs) {
+    const inLab = lab.getByTestId("lab-walk").locator(`[data-name="${await tabsLab.nameOf(tab)}"]`);
+    const inShop = tab.page.getByTestId("node-id").locator("[data-name]");
+    const markOf = (name: Locator) => name.evaluate(({ dataset }) => `${dataset["name"]} ${dataset["colour"]}`);
+    await waitUntil(async () => (await markOf(inLab)) === (await markOf(inShop)), { what: "the marks are equal" });
+  }
+  await cluster.closeTab(cluster.tabs[3]!);
+  await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "3", { timeout: 30_000 });
+});
+
+test("the seats and the messages of the tables are those of the tabs", async () => {
+  await look("Side by side");
+  await cluster.tabs[0]!.page.evaluate(() => window.tabring!.store.setTable("lab", { partition: "key" }));
+  // The tabs of one browser get no votes beside a server. One of them keeps a copy, and the lab sees its entries.
+  const seats = (await namesOfTabs()).map((name) => `[data-seat="${name}"][data-votes="0"] [data-term]`);
+  await expect(lab.locator(seats.join()).first()).toBeVisible();
+  await expect(lab.locator('[data-seat][data-votes="1"]')).toHaveCount(1);
+  await expect(lab.getByTestId("lab-sides-story")).toHaveCount(0);
+  await look("Messages");
+  await lab.getByTestId("lab-wire-fate").selectOption("any");
+  await lab.getByText("By kind and node").click();
+  await lab.getByRole("button", { name: "table", exact: true }).click();
+  await expect(lab.getByTestId("lab-flights")).toContainText("tells the leader how much of the log is stored");
+});

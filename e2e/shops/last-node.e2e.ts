@@ -1,0 +1,57 @@
+/**
+ * The tabs of a browser reuse the nodes that they find there. A node with data comes before a new one, and if
+ * storing data is not allowed, the page says so.
+ */
+
+import { mkdir, mkdtemp, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { chromium, expect, test } from "@playwright/test";
+import { chromiumLaunch } from "../support/browser.ts";
+import { openTabs, Tabs, waitUntil } from "../support/cluster.ts";
+import { serveStaticFiles, type StaticFiles } from "../support/static-files.ts";
+
+let files: StaticFiles;
+test.beforeEach(async () => {
+  files = await serveStaticFiles();
+});
+test.afterEach(() => files.close());
+
+test("after its own node has left, a tab reopens the cluster with the data of a closed tab", async () => {
+  const browser = await openTabs();
+  try {
+    const first = await browser.openTab(files.address);
+    await first.page.getByTestId("start-same-browser").click();
+    await waitUntil(async () => (await first.status())?.state === "online", { what: "the cluster is founded" });
+    await first.stocked();
+    const second = await browser.openTab(await first.page.getByTestId("invite-link").inputValue());
+    await browser.settled();
+    await first.put("carts/last", "kept");
+    const heir = await second.node();
+
+    await first.page.evaluate(() => window.tabring!.store.leave());
+    await browser.closeTab(second);
+    await first.reload();
+    expect(await first.node()).toBe(heir);
+    await first.page.evaluate(() => window.tabring!.store.ready());
+    await waitUntil(async () => (await first.status())?.state === "online", { what: "it is a cluster of one" });
+    expect((await first.get("carts/last")).values).toEqual(["kept"]);
+  } finally {
+    await browser.close();
+  }
+});
+
+test("if the browser forbids the site to store data, the page says so", async () => {
+  const profile = await mkdtemp(join(tmpdir(), "tabring-profile-"));
+  await mkdir(join(profile, "Default"));
+  const blocked = { profile: { default_content_setting_values: { cookies: 2 } } };
+  await writeFile(join(profile, "Default", "Preferences"), JSON.stringify(blocked));
+  const browser = new Tabs(await chromium.launchPersistentContext(profile, chromiumLaunch("whole")), [profile]);
+  try {
+    const tab = await browser.openTab(`${files.address}#/shop?cluster=blocked&secret=${"s".repeat(43)}`);
+    await expect(tab.page.getByText("the browser does not let this site store data")).toBeVisible();
+    expect(await tab.status()).toBeUndefined();
+  } finally {
+    await browser.close();
+  }
+});

@@ -1,0 +1,166 @@
+/** The shop's rare book in three browsers and a phone on plain http. Each test continues the last. */
+
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Browser, type Locator, chromium, expect, test } from "@playwright/test";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { briefLaunch } from "../support/browser.ts";
+import { Cluster, ServerProcess, type Tab, Tabs, idsOf } from "../support/cluster.ts";
+import { FULL } from "../support/full.ts";
+import { PATIENT, click, portray } from "./shop-page.ts";
+import { seated } from "../support/table-seats.ts";
+
+const CUTS_WITH_SERVER = FULL ? 10 : 1;
+const CUTS_WITHOUT = FULL ? 10 : 2;
+/** Leads to this computer, but is no secure origin. */
+const PLAIN_HOST = "laptop.test";
+
+let browser: Browser;
+let cluster: Cluster;
+let phone: Tab;
+let server: NodeId;
+/** The copy that is for sale next. */
+let number = 1;
+
+test.describe.configure({ mode: "serial" });
+test.beforeAll(async () => {
+  const folder = await mkdtemp(join(tmpdir(), "tabring-rare-"));
+  browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`));
+  const process = await ServerProcess.start(0, folder, undefined, ["--keep", "--table-votes", "shared"]);
+  cluster = new Cluster(process, await browser.newContext(), [folder]);
+});
+test.afterEach(() => expect(everybody().flatMap(({ uncaught }) => uncaught)).toEqual([]));
+test.afterAll(async () => {
+  await cluster.close();
+  await browser.close();
+});
+
+const everybody = (): Tab[] => [...cluster.tabs, phone];
+const card = ({ page }: Tab): Locator => page.getByTestId("rare-book");
+const nameOf = ({ page }: Tab): Promise<string> => page.getByTestId("shopper-name").innerText();
+const heal = (): Promise<unknown> => Promise.all(everybody().map((tab) => tab.heal()));
+const purchaseOf = (tab: Tab): Promise<string | null> => card(tab).getAttribute("data-purchase");
+
+async function allSay(text: (tab: Tab) => string, tabs = everybody()): Promise<void> {
+  for (const tab of tabs) await expect(tab.page.getByTestId("rare-state")).toContainText(text(tab), PATIENT);
+}
+
+async function restock(by: Tab): Promise<void> {
+  await click(by, "Put a new copy on the shelf");
+  number += 1;
+  await allSay(() => `Copy ${number} is on the shelf.`);
+}
+
+/** The server goes on introducing tabs to each other. Without that they could not link again after a cut. */
+async function cutOnlyServer(): Promise<void> {
+  await Promise.all(everybody().map((tab) => tab.cut([server])));
+}
+
+/** Cuts `few`, which have too few votes, off from the other tabs. Then everybody buys at once. */
+async function sellAcrossCut(title: string, few: readonly Tab[], serverIs: "few" | "many" | "away"): Promise<void> {
+  const many = everybody().filter((tab) => !few.includes(tab));
+  const [hiddenFromMany, hiddenFromFew] = [await idsOf(few), await idsOf(many)];
+  if (serverIs !== "many") hiddenFromMany.push(server);
+  if (serverIs !== "few") hiddenFromFew.push(server);
+  await Promise.all(everybody().map((tab) => tab.cut(few.includes(tab) ? hiddenFromFew : hiddenFromMany)));
+  await Promise.all(everybody().map(({ page }) => page.getByTestId("rare-buy").dispatchEvent("click")));
+
+  const soldHere = async (): Promise<boolean> =>
+    (await Promise.all(many.map((tab) => card(tab).getAttribute("data-buyer")))).every((buyer) => buyer !== null);
+  await expect.poll(soldHere, PATIENT).toBe(true);
+  const voters = await idsOf(many.filter((tab) => tab !== phone));
+  for (const tab of few) {
+    const missing = new RegExp(voters.join(".*"));
+    await expect(tab.page.getByTestId("rare-votes")).toHaveAttribute("data-missing", missing, PATIENT);
+    await expect(card(tab)).toContainText(/may have gone through|Nothing was bought/);
+    await expect(tab.page.getByTestId("rare-plan")).toHaveCount(0);
+  }
+  if (number === 2) await portray(few[0]!, "rare-cut-off", "rare-book");
+
+  await (serverIs === "away" ? cutOnlyServer() : heal());
+  for (const tab of everybody()) await expect(card(tab)).not.toHaveAttribute("data-purchase", /open/, PATIENT);
+  const outcomes = await Promise.all(everybody().map(purchaseOf));
+  const winners = everybody().filter((_, i) => outcomes[i] === `${number} won`);
+  expect(winners, outcomes.join(", ")).toHaveLength(1);
+  expect(many).toContain(winners[0]);
+  const buyer = await nameOf(winners[0]!);
+  await allSay((tab) => `Copy ${number} is ${tab === winners[0] ? "yours" : `sold to ${buyer}`}.`);
+  console.log(`${title}: copy ${number} went to ${buyer}; ${outcomes.join(", ")}`);
+}
+
+test("the case opens in all tabs, and a phone's double click and reload buy one copy @full", async () => {
+  // Each has its own disk. A tab would bring back the votes of closed tabs of its own browser.
+  for (let i = 0; i < 3; i++) {
+    const tab = cluster.adopt(await (await browser.newContext({ serviceWorkers: "block" })).newPage());
+    await tab.page.goto(cluster.invite);
+    await tab.stocked();
+  }
+  await cluster.settled({ members: 4 });
+  const [first] = cluster.tabs as [Tab];
+  server = (await first.nodes()).find(({ zone }) => zone.startsWith("keeper:"))!.node;
+  expect((await first.status())?.tables, "nobody has used the table").toBeUndefined();
+  await portray(first, "rare-closed", "rare-book");
+  await first.page.bringToFront();
+  await first.page.getByTestId("rare-open").dblclick();
+  await allSay(() => "Copy 1 is on the shelf.", cluster.tabs);
+
+  const device = new Tabs(await browser.newContext({ viewport: { width: 390, height: 800 } }), []);
+  phone = await device.openTab(cluster.invite.replace("localhost", PLAIN_HOST));
+  await allSay(() => "Copy 1 is on the shelf.");
+  expect((await phone.status())?.role).toBe("light");
+  const reloaded = phone.page.waitForEvent("load");
+  await phone.page.locator("[data-testid=rare-buy][aria-disabled=false]").evaluate((button: HTMLElement) => {
+    button.click();
+    button.click();
+    location.reload();
+  });
+  await reloaded;
+  const buyer = await nameOf(phone);
+  await allSay((tab) => (tab === phone ? "Copy 1 is yours." : `Copy 1 is sold to ${buyer}.`));
+  await portray(phone, "rare-mine", "rare-book");
+});
+
+test("beside the server, each copy is sold once although all buy during a cut @full", async () => {
+  for (let cut = 0; cut < CUTS_WITH_SERVER; cut++) {
+    const [one, two] = [cluster.tabs[cut % 3]!, cluster.tabs[(cut + 1) % 3]!];
+    await restock(one);
+    await seated(cluster.tabs, { votes: 5, leader: server });
+    if (cut % 4 === 0) await sellAcrossCut("the leading server and the phone", [phone], "few");
+    else if (cut % 4 === 1) await sellAcrossCut("one tab", [one], "many");
+    else if (cut % 4 === 2) await sellAcrossCut("two tabs", [one, two], "many");
+    else await sellAcrossCut("one tab and the phone", [one, phone], "many");
+  }
+});
+
+test("without the server, each copy is sold once although all buy during a cut @full", async () => {
+  // After a cut the server may lead before it reaches all three tabs. It then has the only vote for a moment.
+  await seated(cluster.tabs, { votes: 5, leader: server });
+  await cutOnlyServer();
+  for (let cut = 0; cut < CUTS_WITHOUT; cut++) {
+    await restock(cluster.tabs[cut % 3]!);
+    const leader = await cluster.tabOf(await seated(cluster.tabs, { votes: 3 }));
+    const follower = cluster.tabs.find((tab) => tab !== leader)!;
+    if (cut % 3 === 0) await sellAcrossCut("the leading tab", [leader], "away");
+    else if (cut % 3 === 1) await sellAcrossCut("a following tab", [follower], "away");
+    else await sellAcrossCut("the leading tab and the phone", [leader, phone], "away");
+  }
+});
+
+test("when the tabs with most votes are gone for good, a phone is told the price and buys again @full", async () => {
+  await heal();
+  await seated(cluster.tabs, { votes: 5, leader: server });
+  // Cut first, so that the seats cannot move while the tabs close one after the other.
+  await Promise.all(cluster.tabs.map((tab) => tab.cutOff()));
+  await Promise.all([...cluster.tabs].map((tab) => cluster.closeTab(tab)));
+
+  await expect(phone.page.getByTestId("rare-votes")).toContainText("A sale needs 3 votes of 5", PATIENT);
+  await click(phone, "They are gone for good…");
+  await expect(phone.page.getByTestId("rare-price")).toContainText("No sale is lost, unless", PATIENT);
+  await portray(phone, "rare-recovery", "rare-book");
+  await click(phone, "Go on without them");
+  await allSay(() => `Copy ${number} is `);
+  await restock(phone);
+  await click(phone, "Buy the last copy");
+  await allSay(() => `Copy ${number} is yours.`);
+});

@@ -1,0 +1,125 @@
+/**
+ * A cluster without a server: the pages come from plain files, and the tabs of one browser find each other by
+ * themselves.
+ */
+
+import { expect, test } from "@playwright/test";
+import { idsOf, inviteParts, openBrowser, openTabs, type Tab, type Tabs, waitUntil } from "../support/cluster.ts";
+import { serveStaticFiles, type StaticFiles } from "../support/static-files.ts";
+
+let files: StaticFiles;
+let browser: Tabs;
+test.beforeEach(async () => {
+  files = await serveStaticFiles();
+  browser = await openTabs();
+});
+test.afterEach(async () => {
+  await browser.close();
+  await files.close();
+});
+
+/** Starts a cluster by the button on the start page, and resolves with its first tab when that is online. */
+async function founded(): Promise<Tab> {
+  const founder = await browser.openTab(files.address);
+  await expect(founder.page.getByTestId("no-server")).toBeVisible();
+  await expect(founder.page.getByTestId("start-cluster")).toHaveCount(0);
+  await founder.page.getByTestId("start-same-browser").click();
+  await waitUntil(async () => (await founder.status())?.state === "online", { what: "the cluster is founded" });
+  await founder.stocked();
+  return founder;
+}
+
+test("four tabs without a server share their data, through a conflict, a killed tab and a restart of all", async () => {
+  const founder = await founded();
+  await expect(founder.page.getByTestId("same-browser")).toHaveText("This browser only: no server");
+  const invite = await founder.page.getByTestId("invite-link").inputValue();
+  expect(invite).toContain("&same-browser");
+  await expect(founder.page.getByTestId("invite-reach")).toContainText("In another browser it finds nobody");
+  await expect(founder.page.getByTestId("invite-code")).toHaveCount(0);
+  // Opened at the same moment.
+  await Promise.all([browser.openTab(invite), browser.openTab(invite), browser.openTab(invite)]);
+  await browser.settled();
+  for (const tab of browser.tabs) {
+    expect((await tab.status())?.seed).toBe("same-browser");
+    await expect(tab.page.getByTestId("same-browser")).toBeVisible();
+    for (const { self, link } of await tab.nodes()) expect(link).toBe(self ? undefined : "webrtc");
+  }
+
+  const [ada, bela, chidi, dora] = browser.tabs as [Tab, Tab, Tab, Tab];
+  await ada.put("carts/story", "tea");
+  for (const tab of browser.tabs) expect((await tab.get("carts/story")).values).toEqual(["tea"]);
+
+  const { context } = await ada.get("carts/story");
+  await browser.partition([ada, bela], [chidi, dora]);
+  await ada.put("carts/story", "tea and milk", { context, w: 1 });
+  await dora.put("carts/story", "tea and lemon", { context, w: 1 });
+  await browser.heal();
+  // Until all links are back, two quorums need not overlap.
+  await browser.settled();
+  for (const tab of browser.tabs)
+    await waitUntil(async () => (await tab.get("carts/story")).values.length === 2, {
+      what: "both versions are everywhere",
+      timeoutMs: 60_000,
+    });
+  const both = await bela.get("carts/story");
+  await bela.put("carts/story", "tea with either", { context: both.context });
+  for (const tab of browser.tabs) expect((await tab.get("carts/story")).values).toEqual(["tea with either"]);
+
+  // The killed tab could not say goodbye. The others continue to write, and the next tab at the link takes
+  // over its node.
+  const lost = await chidi.node();
+  const ids = await idsOf(browser.tabs);
+  await browser.killTab(chidi);
+  await waitUntil(
+    async () => (await ada.nodes()).some(({ node, reachability }) => node === lost && reachability === "down"),
+    { what: "the killed tab is missed", timeoutMs: 60_000 },
+  );
+  await ada.put("carts/meanwhile", "kept");
+  const back = await browser.openTab(invite);
+  await browser.settled({ members: 4 });
+  expect(await back.node()).toBe(lost);
+  expect((await back.get("carts/meanwhile")).values).toEqual(["kept"]);
+
+  for (const tab of [...browser.tabs]) await browser.closeTab(tab);
+  const start = await browser.openTab(files.address);
+  await expect(start.page.locator("[data-cluster]")).toContainText("this browser only");
+  await start.page.getByRole("button", { name: /^Open / }).click();
+  for (let i = 0; i < 3; i++) await browser.openTab(invite);
+  await browser.settled({ members: 4 });
+  expect(await idsOf(browser.tabs)).toEqual(ids);
+  for (const tab of browser.tabs) {
+    expect((await tab.get("carts/story")).values).toEqual(["tea with either"]);
+    expect((await tab.get("carts/meanwhile")).values).toEqual(["kept"]);
+    expect(tab.uncaught).toEqual([]);
+  }
+});
+
+test("two tabs that found a cluster at once form one, and a tab without a cluster says why it waits", async () => {
+  const secret = "s".repeat(43);
+  const link = `${files.address}#/shop?cluster=twins&secret=${secret}&same-browser`;
+  const waiting = await browser.openTab(link);
+  await expect(waiting.page.getByTestId("cluster-waiting")).toContainText("the one browser where it was started");
+  expect((await waiting.status())?.state).toBe("waiting");
+
+  const twins = await Promise.all([browser.openTab(files.address), browser.openTab(files.address)]);
+  for (const { page } of twins) await page.evaluate(() => sessionStorage.setItem("tabring-founding-twins", "yes"));
+  await Promise.all(twins.map(({ page }) => page.evaluate((address) => void location.assign(address), link)));
+  await browser.settled();
+  await twins[0].put("carts/twins", "one cluster");
+  for (const tab of browser.tabs) expect((await tab.get("carts/twins")).values).toEqual(["one cluster"]);
+});
+
+test("if there is a server it is the default, and a cluster without one can still be started", async () => {
+  const cluster = await openBrowser();
+  try {
+    const tab = await cluster.openTab(cluster.server.address);
+    await expect(tab.page.getByTestId("start-cluster")).toBeVisible();
+    await expect(tab.page.getByTestId("no-server")).toHaveCount(0);
+    await tab.page.getByTestId("start-same-browser").click();
+    await waitUntil(async () => (await tab.status())?.state === "online", { what: "the cluster is founded" });
+    await expect(tab.page.getByTestId("same-browser")).toBeVisible();
+    expect(inviteParts(tab.page.url()).cluster).toMatch(/^shop-/);
+  } finally {
+    await cluster.close();
+  }
+});

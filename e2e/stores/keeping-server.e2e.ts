@@ -1,0 +1,121 @@
+/** Servers that keep data, with real tabs. Each browser context is a device with an empty disk. */
+
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type Browser, type BrowserContext, chromium, expect, test } from "@playwright/test";
+import { build } from "vite";
+import { inviteLines } from "../../signaling/cli/invite-lines.ts";
+import { type ServerOptions, type TabringServer, startServer } from "../../signaling/store-server.ts";
+import { inviteLink } from "../../src/open/invite.ts";
+import { chromiumLaunch } from "../support/browser.ts";
+import { Tab } from "../support/cluster.ts";
+
+/** Leads to this computer, but is no secure origin, like an address in a home network. */
+const PLAIN_HOST = "laptop.test";
+const KEYS = Array.from({ length: 40 }, (_, i) => `${100 + i}`);
+const PATIENT = { timeout: 90_000, intervals: [100] };
+
+let folder: string;
+let browser: Browser;
+const servers: TabringServer[] = [];
+const tabs: Tab[] = [];
+
+test.beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "tabring-keeping-"));
+  const root = fileURLToPath(new URL("../support/invited-page", import.meta.url));
+  await build({ root, configFile: false, logLevel: "error", build: { outDir: join(folder, "pages") } });
+  const { args = [], ...launch } = chromiumLaunch();
+  browser = await chromium.launch({ ...launch, args: [...args, `--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`] });
+});
+test.afterEach(async () => {
+  for (const device of browser.contexts()) await device.close();
+  for (const server of servers.splice(0)) await server.close();
+  expect(tabs.splice(0).flatMap(({ uncaught }) => uncaught)).toEqual([]);
+});
+test.afterAll(async () => {
+  await browser.close();
+  await rm(folder, { recursive: true });
+});
+
+async function start(name: string, options: ServerOptions = {}): Promise<TabringServer> {
+  const folders = { dataFolder: join(folder, name), staticFolder: join(folder, "pages") };
+  servers.push(await startServer({ port: 0, capacity: 1, ...folders, ...options }));
+  return servers.at(-1)!;
+}
+
+async function open(link: string, device?: BrowserContext): Promise<Tab> {
+  const tab = new Tab(await (device ?? (await browser.newContext())).newPage());
+  tabs.push(tab);
+  await tab.page.goto(link);
+  await tab.opened();
+  await tab.page.evaluate(() => window.tabring!.store.ready());
+  return tab;
+}
+
+/** Names this server alone. */
+const linkTo = ({ invite, address }: TabringServer) =>
+  inviteLink({ ...invite, seeds: invite.seeds.slice(0, 1) }, address).href;
+const write = ({ page }: Tab, keys: string[]) =>
+  page.evaluate(async (all) => {
+    for (const key of all) await window.tabring!.store.bucket("notes").put(key, key);
+  }, keys);
+const listed = ({ page }: Tab) =>
+  page.evaluate(async () => (await window.tabring!.store.bucket("notes").list()).map(({ value }) => value));
+
+test("after four tabs have closed and the server has restarted, a new browser and a phone find all", async () => {
+  let server = await start("overnight");
+  const device = await browser.newContext();
+  for (let i = 0; i < 4; i++) await open(linkTo(server), device);
+  await expect.poll(() => server.store.status.reachable, PATIENT).toBe(5);
+  await write(tabs[3]!, KEYS);
+  // Two tabs can acknowledge a write before a slow server has it.
+  for (const key of KEYS)
+    await expect
+      .poll(async () => (await server.store.inspector.recordsOf(`notes/${key}`)).record, PATIENT)
+      .toBeDefined();
+  await device.close();
+  expect(server.store.nodes()).toHaveLength(5);
+  expect(server.store.status.partitionsHeld).toBe(server.store.status.parameters?.partitions);
+  await server.close();
+
+  server = await start("overnight");
+  const network = [new URL(`http://${PLAIN_HOST}:${server.address.port}`)];
+  const [link, forPhones] = inviteLines({ ...server, network }, "/").map((line) => line.split(" ").at(-1)!);
+  expect(forPhones).toMatch(/&light&/);
+  const phone = await open(forPhones!);
+  expect(await phone.page.evaluate(() => [isSecureContext, window.tabring!.store.status.role])).toEqual([
+    false,
+    "light",
+  ]);
+  await write(phone, ["phone"]);
+  for (const tab of [phone, await open(link!)])
+    await expect.poll(() => listed(tab), PATIENT).toEqual([...KEYS, "phone"]);
+});
+
+test("tabs at two servers link directly, use the STUN server that they are told, and outlive one server", async () => {
+  const stun = createSocket("udp4").bind(0, "127.0.0.1").unref();
+  await once(stun, "listening");
+  const iceServers = [{ urls: [`stun:127.0.0.1:${stun.address().port}`] }];
+  const first = await start("first", { iceServers });
+  const second = await start("second", { iceServers, invite: first.invite });
+  const device = await browser.newContext();
+  const used: unknown[] = [];
+  await device.exposeFunction("connects", (list: unknown) => used.push(list));
+  await device.addInitScript(`window.RTCPeerConnection = class extends RTCPeerConnection {
+    constructor(config) { super(config); connects(this.getConfiguration().iceServers); }
+  };`);
+  const ada = await open(linkTo(first), device);
+  const bob = await open(linkTo(second), device);
+  await expect.poll(async () => ada.linkTo(await bob.node()), PATIENT).toBe("webrtc");
+  await expect.poll(() => used, PATIENT).toContainEqual([expect.objectContaining(iceServers[0]!)]);
+  await expect.poll(() => ada.linkTo(second.store.status.node), PATIENT).toBe("websocket");
+  await first.close();
+  const late = await open(linkTo(second), device);
+  await expect.poll(async () => ada.linkTo(await late.node()), PATIENT).toBe("webrtc");
+  expect(await ada.status()).toMatchObject({ seed: "connected" });
+  stun.close();
+});

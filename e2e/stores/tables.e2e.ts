@@ -1,0 +1,151 @@
+/** Tables in real tabs: a leader whose page was frozen, and the morning after all tabs have closed. */
+
+import { expect, test } from "@playwright/test";
+import type { Got } from "../../src/api.ts";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { type Cluster, type Tab, type Tabs, openCluster, openTabs } from "../support/cluster.ts";
+import { seated } from "../support/table-seats.ts";
+
+const ITEMS = 200;
+
+interface Note {
+  readonly day: string;
+  readonly number: number;
+  readonly text: string;
+}
+
+let cluster: Cluster;
+let other: Tabs | undefined;
+test.afterEach(async () => {
+  await other?.close();
+  other = undefined;
+  await cluster.close();
+});
+
+/** Opens tabs that count as separate devices, because the tabs of one browser get no votes beside a server. */
+async function openDevices(count: number): Promise<void> {
+  while (cluster.tabs.length < count) await (await cluster.openTab(cluster.invite.replace("#", "?own-zone#"))).opened();
+  await cluster.settled();
+}
+
+/** Returns the node of the server, which leads. */
+async function openWithTable(tabs: number): Promise<NodeId> {
+  cluster = await openCluster({ tabs: 0 });
+  await openDevices(tabs);
+  await cluster.tabs[0]!.page.evaluate(() =>
+    window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }),
+  );
+  return seated(cluster.tabs, { votes: 5 });
+}
+
+/** Waits long enough for a new leader. */
+async function write({ page }: Tab, notes: readonly Note[]): Promise<void> {
+  await page.evaluate(async (all) => {
+    const table = window.tabring!.store.table<Note>("notes");
+    await Promise.all(all.map((note) => table.put(note, { timeoutMs: 30_000 })));
+  }, notes);
+}
+
+/**
+ * Reads by the lease, and stops the page by a dialog in the same task. The next read begins as the very first thing
+ * after the dialog, before any timer or message can tell the node what has happened.
+ */
+function readAroundFreeze({ page }: Tab, clockStops: boolean): Promise<{ before: Got<Note>; after: Got<Note> }> {
+  return page.evaluate(async (clockStops) => {
+    const table = window.tabring!.store.table<Note>("notes");
+    // A tab that wakes has lost its links, and refuses until it has new ones. Its first answer counts.
+    const read = (): Promise<Got<Note>> =>
+      table.get({ day: "today", number: 0 }, { timeoutMs: 30_000 }).catch((error: Error & { code?: string }) => {
+        if (error.code !== "no-majority") throw error;
+        return read();
+      });
+    let before = await read();
+    while (before.report.proof !== "lease") before = await read();
+    const now = performance.now.bind(performance);
+    const frozenAt = now();
+    alert("Nothing runs in this page.");
+    const frozenMs = now() - frozenAt;
+    if (clockStops) performance.now = () => now() - frozenMs;
+    return { before, after: await read() };
+  }, clockStops);
+}
+
+test("a leader that wakes from a freeze reads what its successor wrote, also if its clock stood still", async () => {
+  const server = await openWithTable(3);
+  // The server goes on introducing tabs to each other, so that a tab that wakes can link again.
+  for (const tab of cluster.tabs) await tab.cut([server]);
+  await write(cluster.tabs[0]!, [{ day: "today", number: 0, text: "0" }]);
+
+  // The monotonic clock of a page stands still while a Mac or a Linux computer sleeps.
+  for (const [freeze, clockStops] of [false, true].entries()) {
+    const node = await seated(cluster.tabs, { votes: 3 });
+    const leader = await cluster.tabOf(node);
+    const frozen = leader.page.waitForEvent("dialog");
+    const reads = readAroundFreeze(leader, clockStops);
+    const dialog = await frozen;
+    const note = { day: "today", number: 0, text: `${freeze + 1}` };
+    await write(
+      cluster.tabs.find((tab) => tab !== leader)!,
+      [note],
+    );
+    await dialog.dismiss();
+
+    const { before, after } = await reads;
+    expect(before).toMatchObject({ item: { text: `${freeze}` }, report: { by: node } });
+    expect(after.item).toEqual(note);
+    expect(after.report.term).toBeGreaterThan(before.report.term);
+  }
+  expect(cluster.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]);
+});
+
+test("after all tabs have closed, at once or in turn, and the server has restarted, a new tab reads all", async () => {
+  await openWithTable(3);
+  const notesOf = (day: string): Note[] =>
+    Array.from({ length: ITEMS }, (_, number) => ({ day, number, text: `${day} ${number}` }));
+  const demandAll = async (tab: Tab, day: string): Promise<void> => {
+    await tab.opened();
+    const { items } = await tab.page.evaluate(async (day) => {
+      await window.tabring!.store.ready();
+      return window.tabring!.store.table<Note>("notes").query(day, { timeoutMs: 30_000 });
+    }, day);
+    expect(items).toEqual(notesOf(day));
+  };
+  const restartServer = async (): Promise<void> => {
+    await cluster.server.kill();
+    cluster.server = await cluster.server.restart();
+  };
+
+  // At once: the votes stay on the disks of this browser.
+  await write(cluster.tabs[1]!, notesOf("monday"));
+  await Promise.all([...cluster.tabs].map((tab) => cluster.closeTab(tab)));
+  await restartServer();
+  await demandAll(await cluster.openTab(), "monday");
+
+  // In turn: the votes move to the server, so that even another browser finds everything.
+  await openDevices(3);
+  await seated(cluster.tabs, { votes: 5 });
+  await write(cluster.tabs[2]!, notesOf("tuesday"));
+  while (cluster.tabs.length > 1) {
+    await cluster.closeTab(cluster.tabs.at(-1)!);
+    await seated(cluster.tabs, { votes: 1 });
+  }
+  await cluster.closeTab(cluster.tabs[0]!);
+  await restartServer();
+  other = await openTabs();
+  const stranger = await other.openTab(cluster.invite);
+  for (const day of ["monday", "tuesday"]) await demandAll(stranger, day);
+});
+
+test("after a browser with three tabs has quit without a goodbye, another device writes at once", async () => {
+  cluster = await openCluster({ tabs: 3 });
+  const [first] = cluster.tabs as [Tab];
+  await first.page.evaluate(() => window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }));
+  await seated(cluster.tabs, { votes: 1 });
+  await Promise.all([...cluster.tabs].map((tab) => cluster.killTab(tab)));
+  other = await openTabs();
+  const device = await other.openTab(cluster.invite);
+  await device.opened();
+  await device.page.evaluate(() => window.tabring!.store.ready());
+  await write(device, [{ day: "today", number: 0, text: "written" }]);
+  expect((await device.status())?.tables).toMatchObject({ available: true, missing: [] });
+});

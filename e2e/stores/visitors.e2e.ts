@@ -1,0 +1,159 @@
+/** One-time visitors, each in a browser context of its own, with the default options. */
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type Browser, type Page, chromium, expect, test } from "@playwright/test";
+import { build } from "vite";
+import { type TabringServer, startServer } from "../../signaling/store-server.ts";
+import type { Store } from "../../src/api.ts";
+import { inviteLink } from "../../src/open/invite.ts";
+import { chromiumLaunch } from "../support/browser.ts";
+import { Tab } from "../support/cluster.ts";
+import { FULL } from "../support/full.ts";
+
+const VISITORS = FULL ? 40 : 8;
+const PATIENT = { timeout: 120_000, intervals: [100] };
+
+let folder: string;
+let browser: Browser;
+let server: TabringServer;
+
+test.beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "tabring-visitors-"));
+  const root = fileURLToPath(new URL("../support/invited-page", import.meta.url));
+  await build({ root, configFile: false, logLevel: "error", build: { outDir: join(folder, "pages") } });
+  browser = await chromium.launch(chromiumLaunch());
+});
+test.afterEach(async () => {
+  for (const device of browser.contexts()) await device.close();
+  await server.close();
+});
+test.afterAll(async () => {
+  await browser.close();
+  await rm(folder, { recursive: true });
+});
+
+async function start(name: string, capacity: number): Promise<void> {
+  server = await startServer({
+    port: 0,
+    capacity,
+    dataFolder: join(folder, name),
+    staticFolder: join(folder, "pages"),
+  });
+}
+
+async function arrive(): Promise<Page> {
+  const tab = new Tab(await (await browser.newContext()).newPage());
+  await tab.page.goto(inviteLink(server.invite, server.address).href);
+  await tab.opened();
+  await tab.page.evaluate(() => window.tabring!.store.ready());
+  return tab.page;
+}
+
+/** Each visitor reads, writes one key and closes its window. Returns the keys that another node has acknowledged. */
+async function visitAll(): Promise<string[]> {
+  const keys: string[] = [];
+  for (let i = 0; i < VISITORS; i++) {
+    const page = await arrive();
+    const key = `visitor-${100 + i}`;
+    const isSpread = await page.evaluate(async (own) => {
+      const { store } = window.tabring!;
+      const notes = store.bucket("notes");
+      await notes.get("welcome").catch(() => undefined);
+      const { report } = await notes.put(own, own);
+      return report.answered.some((node) => node !== store.status.node);
+    }, key);
+    if (isSpread) keys.push(key);
+    await page.context().close();
+  }
+  return keys;
+}
+
+const stateOf = (page: Page) => page.evaluate(() => window.tabring!.store.status.state);
+const keysAt = (page: Page) =>
+  page.evaluate(async () => (await window.tabring!.store.bucket("notes").list()).map(({ key }) => key));
+
+/** Makes 100 puts in a row, which must all succeed. Returns the median time. */
+const hundredPuts = (page: Page) =>
+  page.evaluate(async () => {
+    const times: number[] = [];
+    for (let i = 0; i < 100; i++) {
+      const before = performance.now();
+      await window.tabring!.store.put(`raw/${crypto.randomUUID()}`, new Uint8Array(100));
+      times.push(performance.now() - before);
+    }
+    return times.sort((a, b) => a - b)[50]!;
+  });
+
+async function exportedRecords(store: Store): Promise<number> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of store.export({ bucket: "notes" })) chunks.push(chunk);
+  return (await store.verifyArchive(new Uint8Array(Buffer.concat(chunks)))).records;
+}
+
+test("after many visitors beside a keeping server, the next one is online, writes and exports @full", async () => {
+  test.setTimeout(600_000);
+  await start("kept", 1);
+  const keys = await visitAll();
+  expect(keys).toHaveLength(VISITORS);
+
+  const arrivedAt = Date.now();
+  const page = await arrive();
+  await expect.poll(() => stateOf(page), PATIENT).toBe("online");
+  expect(await keysAt(page)).toEqual(expect.arrayContaining(keys));
+  console.log(`The next visitor was online with its list after ${Date.now() - arrivedAt} ms.`);
+  expect(await page.evaluate(() => window.tabring!.store.status)).toMatchObject({ members: 2, dormant: VISITORS });
+  await hundredPuts(page);
+
+  await page.context().close();
+  expect(await exportedRecords(server.store)).toBeGreaterThanOrEqual(keys.length);
+});
+
+test("without a keeping server, the tab that stays is online again once the visitors are dormant @full", async () => {
+  test.setTimeout(600_000);
+  await start("unkept", 0);
+  const stayer = await arrive();
+  await expect.poll(() => stateOf(stayer), PATIENT).toBe("online");
+  const medianAtFirst = await hundredPuts(stayer);
+  const keys = await visitAll();
+
+  await expect.poll(() => stayer.evaluate(() => window.tabring!.store.status.dormant), PATIENT).toBe(VISITORS);
+  await expect.poll(() => stateOf(stayer), PATIENT).toBe("online");
+  console.log(`Puts take ${((await hundredPuts(stayer)) / medianAtFirst).toFixed(2)} times as long as at first.`);
+  expect(await keysAt(stayer)).toEqual(expect.arrayContaining(keys));
+});
+
+test("`forgetCluster` at a logout hands the data over and leaves no member behind", async () => {
+  await start("logout", 1);
+  const page = await arrive();
+  await expect.poll(() => stateOf(page), PATIENT).toBe("online");
+  const forgotten = await page.evaluate(async () => {
+    const { store } = window.tabring!;
+    store.faults.cutOff();
+    await store.put("raw/offline", new Uint8Array([7]), { w: 1 });
+    // The page has opened the store twice, and each user has to close it.
+    await window.closeAll!();
+    return window.forgetCluster!(store.status.cluster);
+  });
+  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: true });
+  expect(server.store.nodes()).toHaveLength(1);
+  expect((await server.store.inspector.recordsOf("raw/offline")).record).toBeDefined();
+  expect(await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual([
+    "tabring/profile",
+  ]);
+});
+
+test("`forgetCluster` says when no member was there to take the data", async () => {
+  await start("no-taker", 0);
+  const page = await arrive();
+  await expect.poll(() => stateOf(page), PATIENT).toBe("online");
+  const forgotten = await page.evaluate(async () => {
+    const { store } = window.tabring!;
+    await store.put("raw/only-here", new Uint8Array([7]));
+    await window.closeAll!();
+    return window.forgetCluster!(store.status.cluster);
+  });
+  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: false });
+});

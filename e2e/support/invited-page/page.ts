@@ -1,0 +1,16 @@
+/** A page that opens its store with the line from the documentation, twice. */
+
+import { forgetCluster, openStore, parseInvite } from "../../../src/index.ts";
+
+declare global {
+  interface Window {
+    forgetCluster?: typeof forgetCluster;
+    closeAll?: () => Promise<unknown>;
+  }
+}
+window.forgetCluster = forgetCluster;
+
+const open = () => openStore(parseInvite(location.href) ?? { cluster: "mine" });
+const [store, again] = await Promise.all([open(), open()]);
+window.closeAll = () => Promise.all([store.close(), again.close()]);
+window.tabring = { store };

@@ -1,0 +1,57 @@
+/** A reverse proxy as schools have them: it ends HTTPS, answers below one path only, and removes that path. */
+
+import { once } from "node:events";
+import { request as forward } from "node:http";
+import { createServer } from "node:https";
+import { type AddressInfo, connect } from "node:net";
+import type { Duplex } from "node:stream";
+import { newCertificate } from "../../signaling/http/certificate.ts";
+
+export interface ReverseProxy {
+  readonly port: number;
+  /** Requests outside its path. */
+  readonly strays: readonly string[];
+  /** How many WebSockets it has passed on. */
+  sockets(): number;
+  /** The present WebSockets stay open and carry nothing, as after a device has slept. */
+  silence(): void;
+  close(): void;
+}
+
+export async function startProxy(path: string, port: number): Promise<ReverseProxy> {
+  const host = "127.0.0.1";
+  const strays: string[] = [];
+  const streams: Duplex[] = [];
+  const inner = (url = ""): string | undefined =>
+    url.startsWith(path) ? url.slice(path.length - 1) : void strays.push(url);
+  const proxy = createServer(await newCertificate(["localhost"]), ({ url, method, headers }, response) => {
+    const target = inner(url);
+    if (target === undefined) response.writeHead(404).end();
+    else
+      forward({ host, port, method, headers, path: target, agent: false }, (answer) =>
+        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+      )
+        .on("error", () => response.destroy())
+        .end();
+  });
+  proxy.on("upgrade", ({ url, headers }, client) => {
+    const server = connect(port, host);
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+    server.write(`GET ${inner(url) ?? "/"} HTTP/1.1\r\n${lines.join("")}\r\n`);
+    for (const stream of [client, server]) streams.push(stream.on("error", () => {}));
+    client.pipe(server).pipe(client);
+  });
+  await once(proxy.listen(0, host), "listening");
+  return {
+    port: (proxy.address() as AddressInfo).port,
+    strays,
+    sockets: () => streams.length / 2,
+    silence: () => {
+      for (const stream of streams) stream.unpipe();
+    },
+    close: () => {
+      for (const stream of streams) stream.destroy();
+      proxy.close().closeAllConnections();
+    },
+  };
+}

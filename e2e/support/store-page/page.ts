@@ -1,0 +1,31 @@
+/**
+ * A tab that opens a store by an invite link, and does nothing else. Most tests of clusters use it: tabs with a shop
+ * read their carts all the time, and copying data to new members gives way to that.
+ */
+
+import { parseInvite } from "../../../app/shared/invite.ts";
+import { seedAddress } from "../../../app/shared/server.ts";
+import { rowsOf } from "../../../src/browser/indexeddb-storage.ts";
+import { type Entry, decodeRow } from "../../../src/driver/journal-row.ts";
+import { JOURNAL_LIMITS } from "../../../src/driver/journal.ts";
+import { forgetCluster, openStore } from "../../../src/index.ts";
+
+declare global {
+  interface Window {
+    /** For tests that read databases themselves, or that need folds sooner. */
+    journal?: { readonly entriesOf: typeof entriesOf; readonly limits: typeof JOURNAL_LIMITS };
+    forgetCluster?: typeof forgetCluster;
+  }
+}
+const entriesOf = (keys: readonly number[], pieces: readonly Uint8Array[]): Entry[] =>
+  rowsOf(keys, pieces).flatMap(([number, head]) => decodeRow(number, head).entries);
+window.journal = { entriesOf, limits: JOURNAL_LIMITS };
+window.forgetCluster = forgetCluster;
+
+const invite = parseInvite(location.href);
+if (invite === undefined) throw new Error(`This is no invite link: ${location.href}`);
+const { cluster, secret, light = false } = invite;
+const place = invite.sameBrowser === true ? { seeds: ["same-browser"], found: true } : { seeds: [seedAddress()] };
+// A tab with a zone of its own stands for another device.
+const zone = location.search === "?own-zone" ? { zone: crypto.randomUUID() } : {};
+window.tabring = { store: await openStore({ cluster, secret, light, cache: true, ...place, ...zone }) };

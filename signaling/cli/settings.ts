@@ -1,0 +1,169 @@
+/**
+ * The server's settings, from its flags and from `PORT`. `HOST` is not read, because some shells and tools set it
+ * to something other than an address.
+ */
+
+import { parseArgs } from "node:util";
+import type { IceServers, Invite } from "../../src/api.ts";
+import { TabringError } from "../../src/base/errors.ts";
+import { parseInvite } from "../../src/open/invite.ts";
+import { type Certificate, tidyPem } from "../http/certificate.ts";
+import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
+import { DEFAULT_HOST } from "../http/listening.ts";
+import { LIST_FLAGS, NODE_FLAGS, type NodeOptions, nodeOptionsOf } from "./node-flags.ts";
+import { DEFAULT_DATA_FOLDER, isFolder, publicAddressOf } from "../server-options.ts";
+import { readUserFile } from "./user-files.ts";
+
+/** A flag or its value cannot be used. Nothing was started. */
+export class UsageError extends TabringError {
+  constructor(fault: string, advice: string) {
+    super("usage", `${fault}. Nothing was started. ${advice}.`);
+  }
+}
+
+export interface Settings {
+  readonly port: number;
+  readonly host: string;
+  readonly data: string;
+  /** Undefined if the flag was not given. */
+  readonly staticFolder: string | undefined;
+  /** Whether `index.html` answers for routes that have no file. */
+  readonly spa: true | undefined;
+  /** Whether the server's node holds data. */
+  readonly keep: boolean;
+  readonly node: NodeOptions;
+  readonly invite: Invite | undefined;
+  readonly address: string | undefined;
+  /** With `true` the server makes a certificate. */
+  readonly https: Certificate | true | undefined;
+  readonly iceServers: IceServers | undefined;
+}
+
+/** The value that each flag takes, and its meaning. */
+const FLAGS = {
+  port: ["N", "8787, or the variable PORT; 0 takes any that is free"],
+  host: ["ADDRESS", "127.0.0.1, for this computer alone; 0.0.0.0, as with npm start, for everyone on its network"],
+  data: ["FOLDER", `where the cluster's secret and the data are kept; ${DEFAULT_DATA_FOLDER}`],
+  static: ["FOLDER", "the pages to serve"],
+  spa: ["", "answer routes that have no file with index.html, for a single-page application"],
+  keep: ["", "keep the data on this disk, also while no tab is open"],
+  invite: ["LINK", "serve the cluster of this link, for example as its second server; put it in quotes"],
+  address: ["URL", "where others reach this server, such as https://example.org/shop/ behind a proxy"],
+  https: ["", "also take HTTPS, so that phones are full members; makes a certificate unless one is given"],
+  cert: ["FILE", "the certificate for HTTPS, as PEM"],
+  key: ["FILE", "its private key, as PEM"],
+  ice: ["SERVERS", "STUN and TURN servers for all tabs: stun:HOST,stun:HOST or a JSON file with a list"],
+  ...NODE_FLAGS,
+  help: ["", "print this text"],
+  version: ["", "print the version"],
+} as const;
+const ROWS = Object.entries(FLAGS).map(([name, [value, meaning]]) => ({ flag: `--${name} ${value}`.trim(), meaning }));
+const USE = `Use ${ROWS.map(({ flag }) => flag).join(", ")}`;
+
+export const HELP = [
+  "Usage: tabring [flags]",
+  "",
+  "Introduces the tabs and phones of a cluster to each other, and prints the invite link.",
+  "",
+  ...ROWS.map(({ flag, meaning }) => `  ${flag.padEnd(21)}${meaning}`),
+].join("\n");
+
+/** @throws UsageError */
+export function settingsFrom(args: readonly string[], environment: NodeJS.ProcessEnv = process.env): Settings {
+  const given = valuesOf(args);
+  const port = given.port ?? environment["PORT"] ?? "8787";
+  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
+    throw new UsageError(
+      `The port is ${JSON.stringify(port)}, but must be a number from 0 to 65535`,
+      "Choose one; 0 takes any that is free",
+    );
+  if (given.static !== undefined && !isFolder(given.static))
+    throw new UsageError(
+      `--static names ${JSON.stringify(given.static)}, which is no folder`,
+      "Name the folder of your built pages, or leave the flag out",
+    );
+  const invite = given.invite === undefined ? undefined : inviteOf(given.invite);
+  if (given.address !== undefined && publicAddressOf(given.address) === undefined)
+    throw new UsageError(
+      `--address is ${JSON.stringify(given.address)}`,
+      "Write it like https://example.org or https://example.org/shop/",
+    );
+  return {
+    port: Number(port),
+    host: given.host ?? DEFAULT_HOST,
+    data: given.data ?? DEFAULT_DATA_FOLDER,
+    staticFolder: given.static,
+    spa: given.spa === undefined ? undefined : true,
+    keep: given.keep === "",
+    node: nodeOptionsOf(given, (fault, advice) => new UsageError(fault, advice)),
+    invite,
+    address: given.address,
+    https: certificateOf(given.cert, given.key) ?? (given.https === undefined ? undefined : true),
+    iceServers: given.ice === undefined ? undefined : iceServersOf(given.ice),
+  };
+}
+
+function certificateOf(cert: string | undefined, key: string | undefined): Certificate | undefined {
+  if (cert === undefined && key === undefined) return undefined;
+  if (cert === undefined || key === undefined)
+    throw new UsageError("--cert and --key belong together", "Give both, or --https alone to have a certificate made");
+  return { cert: pemOf("--cert", cert), key: pemOf("--key", key) };
+}
+
+function pemOf(flag: string, path: string): string {
+  try {
+    return tidyPem(readUserFile(path));
+  } catch (error) {
+    throw new UsageError(`${flag} names ${JSON.stringify(path)}, but ${(error as Error).message}`, "Name a PEM file");
+  }
+}
+
+function iceServersOf(value: string): IceServers {
+  try {
+    return iceServersOfFlag(value);
+  } catch (error) {
+    throw new UsageError((error as Error).message, ICE_FLAG_ADVICE);
+  }
+}
+
+function inviteOf(link: string): Invite {
+  try {
+    const invite = parseInvite(link);
+    if (invite !== undefined) return invite;
+  } catch (error) {
+    if (!(error instanceof TabringError)) throw error;
+  }
+  throw new UsageError("--invite has no whole invite link", 'Put the link in quotes, because a shell cuts it at "&"');
+}
+
+function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, string>> {
+  const options = Object.fromEntries(
+    Object.entries(FLAGS).map(([name, [value]]) => [name, { type: value === "" ? "boolean" : "string" } as const]),
+  );
+  // Not strict, because the error messages of strict parsing are written for programmers.
+  const { tokens } = parseArgs({ args: [...args], options, strict: false, tokens: true });
+  const values: Partial<Record<keyof typeof FLAGS, string>> = {};
+  for (const token of tokens) {
+    if (token.kind === "option-terminator") continue;
+    if (token.kind === "positional")
+      // Without a "--" before them, npm keeps the flags for itself and passes only their values on.
+      throw new UsageError(`${JSON.stringify(token.value)} has no flag before it`, `${USE}; with npm, after "--"`);
+    const { name, rawName, value = "", inlineValue } = token;
+    if (!isFlag(name)) throw new UsageError(`There is no flag ${rawName}`, USE);
+    const [wanted] = FLAGS[name];
+    if (wanted === "" && inlineValue === true)
+      throw new UsageError(`${rawName} takes no value`, `Write ${rawName} alone`);
+    const isMissing = value === "" || (inlineValue === false && value.startsWith("--"));
+    if (wanted !== "" && isMissing)
+      throw new UsageError(
+        `${rawName} has no value`,
+        `Write ${rawName} ${name === "host" ? "0.0.0.0 to let in everyone on this network" : wanted}`,
+      );
+    values[name] = LIST_FLAGS.includes(name) && name in values ? `${values[name]},${value}` : value;
+  }
+  return values;
+}
+
+function isFlag(name: string): name is keyof typeof FLAGS {
+  return Object.hasOwn(FLAGS, name);
+}

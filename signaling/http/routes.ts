@@ -1,0 +1,70 @@
+/**
+ * Answers the requests that are no WebSockets. `health` and `addresses` answer in every folder that has no such file,
+ * because a page looks for its server beside itself. No answer contains the secret.
+ */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { isLoopback } from "../../src/wire/signaling-news.ts";
+import { HEALTH_TEXTS, type Health } from "./health.ts";
+import { type Site, answerText, requestedPath, serveFallback, serveStatic } from "./static-files.ts";
+
+export interface Routes {
+  readonly site: Site | undefined;
+  /** The path of the public address, such as "/school/". A proxy may or may not remove it from requests. */
+  readonly base: string;
+  /** Where other devices reach the server now. */
+  readonly network: () => readonly string[];
+  readonly health?: (() => Health) | undefined;
+}
+
+const FRESH = { "Cache-Control": "no-store" };
+
+/** Rejects if a file cannot be read or sent. */
+export async function answer(routes: Routes, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { site, base, network } = routes;
+  const { url = "/", method } = request;
+  const path = requestedPath(url);
+  if (path === "/health") return answerHealth(routes, response);
+  if (method !== "GET" && method !== "HEAD")
+    return answerText(response, 405, "Only GET and HEAD are answered here.", { Allow: "GET, HEAD" });
+  if (path === undefined) return answerText(response, 400, "This address does not parse.");
+  const within = `${path}/`.startsWith(base) ? path.slice(base.length - 1) : path;
+  if (site !== undefined)
+    for (const each of new Set([path, within])) if (await serveStatic(site, each, request, response)) return;
+  if (path.endsWith("/health")) return answerHealth(routes, response);
+  if (path.endsWith("/addresses")) {
+    const folder = within
+      .split("/")
+      .slice(1, -1)
+      .map((name) => `${encodeURIComponent(name)}/`)
+      .join("");
+    const addresses = isFromHere(request) ? network().map((address) => address + folder) : [];
+    return answerText(response, 200, addresses.join("\n"), FRESH);
+  }
+  const repaired = withFragment(url);
+  if (repaired !== undefined) return answerText(response, 302, "This link was escaped.", { Location: repaired });
+  if (site !== undefined && (await serveFallback(site, path, request, response))) return;
+  answerText(response, 404, site === undefined ? "Only /health and /signal answer here." : "There is no such file.");
+}
+
+function answerHealth({ health }: Routes, response: ServerResponse): void {
+  const state = health?.() ?? "ok";
+  answerText(response, state === "ok" ? 200 : 503, HEALTH_TEXTS[state], FRESH);
+}
+
+/** The addresses in this computer's networks are nobody else's business. Others know one that works already. */
+function isFromHere({ socket, headers }: IncomingMessage): boolean {
+  const isForwarded = "forwarded" in headers || "x-forwarded-for" in headers;
+  return (
+    /^(::1$|(::ffff:)?127\.)/.test(socket.remoteAddress ?? "") && isLoopback(`http://${headers.host}`) && !isForwarded
+  );
+}
+
+/** For an invite link whose "#" a mail program has escaped: the true link, relative to the damaged one. */
+function withFragment(target: string): string | undefined {
+  const at = target.indexOf("%23");
+  const [before, fragment] = [target.slice(0, at), target.slice(at + 3)];
+  if (at < 0 || !/cluster(=|%3D)/i.test(fragment) || before.includes("?")) return undefined;
+  const depth = fragment.split("?")[0]!.split("/").length - 1;
+  return `./${"../".repeat(depth)}${before.slice(before.lastIndexOf("/") + 1)}#${fragment}`;
+}

@@ -1,0 +1,108 @@
+/**
+ * The server's identity: its node's key pair, and its cluster's id and secret. It has a file of its own, so that damage
+ * to the data cannot take the cluster with it. The log holds a second copy, which says whose data it is, replaces a
+ * lost file, and is where earlier releases look.
+ */
+
+import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";
+import { readFile, rename } from "node:fs/promises";
+import { join } from "node:path";
+import * as v from "valibot";
+import type { Invite } from "../../src/api.ts";
+import { crc32 } from "../../src/base/crc32.ts";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { StorageWrite } from "../../src/driver/ports.ts";
+import { IDENTITY_FILE, copyPathOf, unlessMissing, writePrivate } from "../storage/private-files.ts";
+
+/** Keys in the store `meta`. */
+export const IDENTITY_KEY = "seed";
+export const SERVERS_KEY = "seed-servers";
+
+const identitySchema = v.strictObject({
+  cluster: v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{1,64}$/)),
+  /** 32 bytes in base64url. */
+  secret: v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{43}$/)),
+  /** Ed25519, PKCS #8 and SPKI, base64. */
+  privateKey: v.pipe(v.string(), v.base64()),
+  publicKey: v.pipe(v.string(), v.base64()),
+});
+const fileSchema = v.object({ identity: identitySchema, checksum: v.number() });
+
+export type SeedIdentity = v.InferOutput<typeof identitySchema>;
+type Cluster = Pick<Invite, "cluster" | "secret">;
+
+/** A new node of this cluster, or of a new one. */
+export function newIdentity(of?: Cluster): SeedIdentity {
+  const pair = generateKeyPairSync("ed25519");
+  return {
+    cluster: of?.cluster ?? randomBytes(8).toString("hex"),
+    secret: of?.secret ?? randomBytes(32).toString("base64url"),
+    privateKey: pair.privateKey.export({ type: "pkcs8", format: "der" }).toString("base64"),
+    publicKey: pair.publicKey.export({ type: "spki", format: "der" }).toString("base64"),
+  };
+}
+
+/** The first 128 bits of the SHA-256 of the raw public key, as in a tab. SPKI puts a fixed header before that key. */
+export function nodeOf({ publicKey }: SeedIdentity): NodeId {
+  const raw = Buffer.from(publicKey, "base64").subarray(-32);
+  return createHash("sha256").update(raw).digest("hex").slice(0, 32) as NodeId;
+}
+
+export function isSameCluster(a: Cluster, b: Cluster): boolean {
+  return a.cluster === b.cluster && a.secret === b.secret;
+}
+
+export function metaWrite(key: typeof IDENTITY_KEY | typeof SERVERS_KEY, value: unknown): StorageWrite {
+  return { store: "meta", key, value: new TextEncoder().encode(JSON.stringify(value)) };
+}
+
+/** The identity in a value of the log. Undefined if it does not parse. */
+export function parseIdentity(bytes: Uint8Array | undefined): SeedIdentity | undefined {
+  return parse(bytes, identitySchema);
+}
+
+/** Whether the public key, and with it the node's id, belongs to the private key. */
+export function hasKeyPair(identity: SeedIdentity): boolean {
+  try {
+    const key = createPrivateKey({ key: Buffer.from(identity.privateKey, "base64"), type: "pkcs8", format: "der" });
+    const publicKey = createPublicKey(key).export({ type: "spki", format: "der" }).toString("base64");
+    return publicKey === identity.publicKey;
+  } catch {
+    return false;
+  }
+}
+
+export function parseServers(bytes: Uint8Array | undefined): readonly string[] | undefined {
+  return parse(bytes, v.array(v.string()));
+}
+
+export async function readIdentityFile(folder: string): Promise<SeedIdentity | "missing" | "corrupt"> {
+  const bytes = await unlessMissing(readFile(join(folder, IDENTITY_FILE)));
+  if (bytes === undefined) return "missing";
+  const file = parse(bytes, fileSchema);
+  return file !== undefined && file.checksum === checksumOf(file.identity) ? file.identity : "corrupt";
+}
+
+/** Makes the file hold this identity. Returns the path to which a corrupt file was moved, if there was one. */
+export async function writeIdentityFile(folder: string, identity: SeedIdentity): Promise<string | undefined> {
+  const path = join(folder, IDENTITY_FILE);
+  const found = await readIdentityFile(folder);
+  if (typeof found === "object" && found.publicKey === identity.publicKey) return undefined;
+  const copy = found === "corrupt" ? await copyPathOf(path, "damaged") : undefined;
+  if (copy !== undefined) await rename(path, copy);
+  await writePrivate(path, Buffer.from(`${JSON.stringify({ identity, checksum: checksumOf(identity) }, null, 2)}\n`));
+  return copy;
+}
+
+function checksumOf({ cluster, secret, privateKey, publicKey }: SeedIdentity): number {
+  return crc32(Buffer.from([cluster, secret, privateKey, publicKey].join()));
+}
+
+/** The decoder drops a byte order mark, which an editor may have added. */
+function parse<Value>(bytes: Uint8Array | undefined, schema: v.GenericSchema<Value>): Value | undefined {
+  try {
+    return bytes === undefined ? undefined : v.parse(schema, JSON.parse(new TextDecoder().decode(bytes)));
+  } catch {
+    return undefined;
+  }
+}

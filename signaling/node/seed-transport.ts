@@ -1,0 +1,336 @@
+/**
+ * The links of the server's own node. Every tab in its cluster's room can open one over its WebSocket to the
+ * server. Frames travel as relay envelopes to and from the seed's id, and every link is sealed: the protocol is the
+ * same as for two tabs that the server relays.
+ *
+ * A tab dials; `connect` asks it to. The server dials only as a guest in the room of another server. States of a link,
+ * in order: opened (handshake in progress), up, gone. A node that opens a new link, after a reload for example,
+ * replaces its old one. Limits: for each node in the room one opened link and one that is up.
+ */
+
+import { unreachable } from "../../src/base/assert.ts";
+import type { Lane } from "../../src/core/protocol/effect.ts";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { ProtocolRange } from "../../src/core/protocol/protocol-versions.ts";
+import { type FrameChannel, LinkRunner, TurnFlusher } from "../../src/driver/link-runner.ts";
+import type { Clock, TransportHandlers } from "../../src/driver/ports.ts";
+import type { StoreTransport } from "../../src/store/parts.ts";
+import { NONCE_BYTES, type Role } from "../../src/wire/handshake.ts";
+import {
+  decodeLinkPayload,
+  decodeRelayPayload,
+  encodeRelayPayload,
+  NO_FRAME,
+  RELAYED_FRAME_BYTES_MAX,
+  type RelayPayload,
+  type Session,
+  wrapNodeMessage,
+} from "../../src/wire/link-payload.ts";
+import {
+  type IceServer,
+  NEWS_SINCE_PROTOCOL,
+  SERVERS_MAX,
+  type ServerNews,
+  decodeServerNews,
+  encodeServerNews,
+} from "../../src/wire/signaling-news.ts";
+import { OversizedError, TabringError } from "../../src/base/errors.ts";
+import type { SeedRoom } from "../server.ts";
+
+export interface SeedTransportOptions {
+  readonly self: NodeId;
+  readonly cluster: string;
+  /** 32 bytes, from the invite link. */
+  readonly secret: Uint8Array;
+  /** From `attachSeed(cluster, self)`. */
+  readonly room: SeedRoom;
+  readonly clock: Clock;
+  /** Returns this many bytes that nobody can guess. */
+  readonly random: (count: number) => Uint8Array;
+  /** The WebSocket address at which others reach this server. */
+  readonly address?: string;
+  /** A linked server has told of itself or of another one. */
+  readonly onServer?: (node: NodeId, address: string) => void;
+}
+
+/** After an attempt to link to another server has failed. */
+const DIAL_AGAIN_MS = 5_000;
+
+interface SeedLink {
+  readonly role: Role;
+  /** The news that the peer has got; undefined if it reads none. */
+  told?: string;
+  /** Of a peer that is a server. */
+  address?: string | undefined;
+  readonly session: Session;
+  readonly runner: LinkRunner;
+}
+
+export class SeedTransport implements StoreTransport {
+  readonly borrowsBytes = true;
+  readonly #options: SeedTransportOptions;
+  readonly #flusher = new TurnFlusher(queueMicrotask);
+  readonly #up = new Map<NodeId, SeedLink>();
+  readonly #opened = new Map<NodeId, SeedLink>();
+  #handlers: TransportHandlers | undefined;
+  #cut: Parameters<StoreTransport["setCut"]>[0] = "none";
+  #iceServers: readonly IceServer[] = [];
+  #lastSession = 0;
+  readonly #redials = new Map<NodeId, () => void>();
+
+  constructor(options: SeedTransportOptions) {
+    this.#options = options;
+  }
+
+  /** The connection to the cluster's other servers. */
+  get seedState(): StoreTransport["seedState"] {
+    return this.#options.room.otherServers ?? "none";
+  }
+
+  /** Tells this list to all nodes that have a link or get one. */
+  handOut(iceServers: readonly IceServer[]): void {
+    this.#iceServers = iceServers;
+    this.#tellNews();
+  }
+
+  open(handlers: TransportHandlers): Promise<void> {
+    this.#handlers = handlers;
+    this.#options.room.listen({
+      absent: (node) => this.#onAbsent(node),
+      relay: (from, payload) => this.#onRelay(from, payload),
+      dial: (node) => this.#dial(node),
+      drained: (node) => {
+        this.#up.get(node)?.runner.drained();
+        this.#opened.get(node)?.runner.drained();
+      },
+    });
+    return Promise.resolve();
+  }
+
+  /** Cuts the links to these nodes until they are set free again. */
+  setCut(cut: "all" | "none" | readonly NodeId[]): void {
+    this.#cut = cut;
+    for (const peer of [...this.#up.keys(), ...this.#opened.keys()]) if (this.#isCut(peer)) this.disconnect(peer);
+  }
+
+  /** The server cannot be away from itself. */
+  setServerCut(): void {}
+
+  #isCut(peer: NodeId): boolean {
+    return this.#cut === "all" || (this.#cut !== "none" && this.#cut.includes(peer));
+  }
+
+  connect(peer: NodeId): void {
+    if (this.#isCut(peer)) return;
+    if (this.#handlers === undefined || this.#up.has(peer) || this.#opened.has(peer)) return;
+    if (this.#isVisited(peer)) this.#dial(peer);
+    else this.#tell(peer, { kind: "ask", session: 0, frame: NO_FRAME });
+  }
+
+  #isVisited(peer: NodeId): boolean {
+    return this.#options.room.isVisited?.(peer) === true;
+  }
+
+  #dial(peer: NodeId): void {
+    const { self, clock } = this.#options;
+    this.#redials.get(peer)?.();
+    this.#redials.delete(peer);
+    if (this.#handlers === undefined) return;
+    // A node that does not know its cluster yet asks for no links, so this repeats by itself.
+    if (this.#isVisited(peer))
+      this.#redials.set(
+        peer,
+        clock.after(DIAL_AGAIN_MS, () => this.#dial(peer)),
+      );
+    // A tab takes a guest for another tab at first, and of two tabs the one with the lower id dials.
+    else if (peer < self) return;
+    if (this.#isCut(peer) || this.#up.has(peer) || this.#opened.has(peer)) return;
+    this.#lastSession = Math.max(this.#lastSession + 1, Math.floor(clock.wall()) * 1_000);
+    this.#begin(peer, this.#lastSession, "initiator");
+  }
+
+  disconnect(peer: NodeId): void {
+    this.#drop(this.#opened, peer);
+    const link = this.#drop(this.#up, peer);
+    // Not within the caller's own turn, which may be in the middle of a step.
+    if (link !== undefined) queueMicrotask(() => this.#handlers?.lost(peer, "disconnected"));
+  }
+
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+    const link = this.#up.get(peer);
+    if (link === undefined) return;
+    try {
+      if (link.runner.send(wrapNodeMessage(bytes), lane)) return;
+      this.#drop(this.#up, peer);
+      queueMicrotask(() => this.#handlers?.lost(peer, "the other side takes nothing more"));
+    } catch (error) {
+      if (!(error instanceof OversizedError)) throw error;
+      queueMicrotask(() => this.#handlers?.refused(error, peer));
+    }
+  }
+
+  close(): Promise<void> {
+    const handlers = this.#handlers;
+    this.#handlers = undefined;
+    for (const cancel of this.#redials.values()) cancel();
+    const peers = [...this.#up.keys()];
+    for (const links of [this.#opened, this.#up]) for (const { runner } of links.values()) runner.close("closed");
+    this.#opened.clear();
+    this.#up.clear();
+    this.#options.room.detach();
+    for (const peer of peers) handlers?.lost(peer, "closed");
+    return Promise.resolve();
+  }
+
+  #onAbsent(node: NodeId): void {
+    this.#abandon(this.#opened, node);
+    if (this.#abandon(this.#up, node)) this.#handlers?.lost(node, "left the server");
+  }
+
+  #onRelay(from: NodeId, bytes: Uint8Array): void {
+    if (this.#handlers === undefined || this.#isCut(from)) return;
+    let payload: RelayPayload;
+    try {
+      payload = decodeRelayPayload(bytes);
+    } catch (error) {
+      if (!(error instanceof TabringError)) throw error;
+      this.#handlers.refused(error, from);
+      return;
+    }
+    const { kind, session, frame } = payload;
+    switch (kind) {
+      case "open":
+        // If two servers dial each other at once, the attempt of the lower id goes on.
+        if (this.#opened.get(from)?.role === "initiator" && this.#isVisited(from) && this.#options.self < from) return;
+        this.#begin(from, session, "responder");
+        this.#opened.get(from)?.runner.receive(frame);
+        return;
+      case "frame": {
+        const link = this.#linkOf(from, session);
+        if (link !== undefined) link.runner.receive(frame);
+        else this.#tell(from, { kind: "closed", session, frame: NO_FRAME });
+        return;
+      }
+      case "closed":
+        if (this.#opened.get(from)?.session === session) this.#abandon(this.#opened, from);
+        if (this.#up.get(from)?.session === session && this.#abandon(this.#up, from))
+          this.#handlers.lost(from, "closed by the other side");
+        return;
+      case "ask":
+        this.#dial(from);
+        return;
+      default:
+        unreachable(kind);
+    }
+  }
+
+  #begin(peer: NodeId, session: Session, role: Role): void {
+    this.#abandon(this.#opened, peer);
+    const { self, cluster, secret, random, clock, room } = this.#options;
+    let isFirst = role === "initiator";
+    const channel: FrameChannel = {
+      put: (frame) => {
+        this.#tell(peer, { kind: isFirst ? "open" : "frame", session, frame });
+        isFirst = false;
+      },
+      get bufferedBytes() {
+        return room.bufferedBytes(peer);
+      },
+      close: () => this.#tell(peer, { kind: "closed", session, frame: NO_FRAME }),
+    };
+    const runner = new LinkRunner(
+      {
+        self,
+        peer,
+        cluster,
+        secret,
+        role,
+        nonce: random(NONCE_BYTES),
+        binding: undefined,
+        frameBytesMax: RELAYED_FRAME_BYTES_MAX,
+      },
+      channel,
+      clock,
+      this.#flusher,
+      {
+        up: (_, protocol) => this.#onUp(peer, link, protocol),
+        message: (bytes) => this.#onMessage(peer, link, bytes),
+        closed: (reason, error) => this.#onClosed(peer, link, reason, error),
+      },
+    );
+    const link: SeedLink = { role, session, runner };
+    this.#opened.set(peer, link);
+  }
+
+  #onUp(peer: NodeId, link: SeedLink, protocol: ProtocolRange): void {
+    this.#opened.delete(peer);
+    if (this.#abandon(this.#up, peer)) this.#handlers?.lost(peer, "replaced");
+    this.#up.set(peer, link);
+    if (protocol.max >= NEWS_SINCE_PROTOCOL) link.told = "";
+    this.#tellNews();
+    this.#handlers?.connected(peer, { kind: "websocket", protocol });
+  }
+
+  #tellNews(): void {
+    const servers = [[this.#options.self, this.#options] as const, ...this.#up].flatMap(([node, { address }]) =>
+      address === undefined ? [] : [{ node, address }],
+    );
+    const news = { iceServers: this.#iceServers, servers: servers.slice(0, SERVERS_MAX) };
+    const text = JSON.stringify(news);
+    for (const link of this.#up.values())
+      if ((link.told ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground")) link.told = text;
+  }
+
+  #onNews(peer: NodeId, link: SeedLink, { servers }: ServerNews): void {
+    link.address = servers.find(({ node }) => node === peer)?.address;
+    for (const { node, address } of servers) if (node !== this.#options.self) this.#options.onServer?.(node, address);
+    this.#tellNews();
+  }
+
+  #onMessage(peer: NodeId, link: SeedLink, bytes: Uint8Array): void {
+    try {
+      const news = decodeServerNews(bytes);
+      if (news !== undefined) return this.#onNews(peer, link, news);
+      const payload = decodeLinkPayload(bytes);
+      // Tabs connect to each other through the server itself while it is there, so the seed forwards no signals.
+      if (payload.kind === "node") this.#handlers?.received(peer, payload.bytes);
+    } catch (error) {
+      if (!(error instanceof TabringError)) throw error;
+      this.#drop(this.#up, peer);
+      this.#handlers?.refused(error, peer);
+      this.#handlers?.lost(peer, error.code);
+    }
+  }
+
+  #onClosed(peer: NodeId, link: SeedLink, reason: string, error: TabringError | undefined): void {
+    if (this.#opened.get(peer) === link) this.#opened.delete(peer);
+    if (error !== undefined) this.#handlers?.refused(error, peer);
+    if (this.#up.get(peer) !== link) return;
+    this.#up.delete(peer);
+    this.#handlers?.lost(peer, reason);
+  }
+
+  #linkOf(peer: NodeId, session: Session): SeedLink | undefined {
+    return [this.#opened.get(peer), this.#up.get(peer)].find((link) => link?.session === session);
+  }
+
+  /** Ends the link with a goodbye. */
+  #drop(links: Map<NodeId, SeedLink>, peer: NodeId): SeedLink | undefined {
+    const link = links.get(peer);
+    links.delete(peer);
+    link?.runner.close("disconnected");
+    return link;
+  }
+
+  /** Ends the link without telling the other side. */
+  #abandon(links: Map<NodeId, SeedLink>, peer: NodeId): boolean {
+    const link = links.get(peer);
+    links.delete(peer);
+    link?.runner.abandon();
+    return link !== undefined;
+  }
+
+  #tell(peer: NodeId, payload: RelayPayload): void {
+    this.#options.room.send(peer, encodeRelayPayload(payload));
+  }
+}

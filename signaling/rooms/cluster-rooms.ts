@@ -1,0 +1,186 @@
+/**
+ * The rooms in which a server's node is: its own, and as a guest those of the cluster's other servers. So the servers
+ * reach each other, and a tab that reaches one server reaches the nodes of all.
+ *
+ * States of a visit: connecting, joined, waiting for the next try (250 ms, doubled up to 10 s).
+ */
+
+import { WebSocket } from "ws";
+import { TabringError } from "../../src/base/errors.ts";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { SERVERS_MAX } from "../../src/wire/signaling-news.ts";
+import {
+  SIGNALING_PROTOCOL,
+  decodeRelay,
+  encodeRelay,
+  formatMessage,
+  parseServerMessage,
+} from "../../src/wire/signaling.ts";
+import { FRAME_BYTES_MAX, type SeedListeners, type SeedRoom } from "../server.ts";
+
+const RETRY_MS_MIN = 250;
+const RETRY_MS_MAX = 10_000;
+const JOIN_WITHIN_MS = 10_000;
+/** A server pings every 15 seconds. */
+const SILENT_MS_MAX = 45_000;
+
+interface Visit {
+  readonly address: string;
+  socket?: WebSocket;
+  /** The nodes there, with the server's own. Undefined unless it is joined. */
+  nodes?: Set<NodeId> | undefined;
+  /** The node of that server when it was last met. */
+  seed?: NodeId | undefined;
+  timer?: NodeJS.Timeout;
+  retryMs: number;
+}
+
+export class ClusterRooms implements SeedRoom {
+  readonly #own: SeedRoom;
+  readonly #join: string;
+  readonly #visits = new Map<string, Visit>();
+  /** Where each node is reached. It stays while the node is there, because frames must stay in order. */
+  readonly #routes = new Map<NodeId, Visit | "own">();
+  #listeners: SeedListeners | undefined;
+
+  constructor(own: SeedRoom, cluster: string, node: NodeId) {
+    this.#own = own;
+    this.#join = formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node });
+  }
+
+  /** Of the other servers. */
+  get addresses(): string[] {
+    return [...this.#visits.keys()];
+  }
+
+  get otherServers(): "none" | "connecting" | "connected" {
+    if (this.#visits.size === 0) return "none";
+    return [...this.#visits.values()].some(({ nodes }) => nodes !== undefined) ? "connected" : "connecting";
+  }
+
+  listen(listeners: SeedListeners): void {
+    this.#listeners = listeners;
+    this.#own.listen({ ...listeners, absent: (node) => this.#onAbsent("own", node) });
+  }
+
+  /** Stays in the room at `address` from now on. False if that server is known already, or if there are too many. */
+  visit(address: string, seed?: NodeId): boolean {
+    if (this.#listeners === undefined || this.#visits.has(address) || this.isVisited(seed)) return false;
+    const silent = [...this.#visits.values()].filter(({ nodes }) => nodes === undefined);
+    if (this.#visits.size >= SERVERS_MAX) {
+      if (silent[0] === undefined) return false;
+      this.#end(silent[0]);
+    }
+    const visit: Visit = { address, seed, retryMs: RETRY_MS_MIN };
+    this.#visits.set(address, visit);
+    this.#connect(visit);
+    return true;
+  }
+
+  isVisited(seed: NodeId | undefined): boolean {
+    return (
+      seed !== undefined && [...this.#visits.values()].some((visit) => visit.seed === seed && visit.nodes !== undefined)
+    );
+  }
+
+  send(to: NodeId, payload: Uint8Array): boolean {
+    const known = this.#routes.get(to);
+    if (typeof known !== "object" && this.#own.send(to, payload)) {
+      this.#routes.set(to, "own");
+      return true;
+    }
+    const visit = typeof known === "object" ? known : [...this.#visits.values()].find(({ nodes }) => nodes?.has(to));
+    if (visit === undefined) return false;
+    this.#routes.set(to, visit);
+    visit.socket?.send(encodeRelay(to, payload), (error) => {
+      if (error instanceof Error) return;
+      // All nodes of that room share the socket's buffer.
+      for (const node of visit.nodes ?? []) this.#listeners?.drained(node);
+    });
+    return true;
+  }
+
+  bufferedBytes(to: NodeId): number {
+    const route = this.#routes.get(to);
+    return typeof route === "object" ? (route.socket?.bufferedAmount ?? 0) : this.#own.bufferedBytes(to);
+  }
+
+  detach(): void {
+    this.#listeners = undefined;
+    for (const visit of this.#visits.values()) this.#end(visit);
+    this.#own.detach();
+  }
+
+  #connect(visit: Visit): void {
+    // Two addresses may lead to one server, where two connections would replace each other for ever.
+    if (this.isVisited(visit.seed)) return this.#after(visit, RETRY_MS_MAX, () => this.#connect(visit));
+    const socket = new WebSocket(visit.address, { maxPayload: FRAME_BYTES_MAX, perMessageDeflate: false });
+    const isWanted = (): boolean => this.#visits.get(visit.address) === visit;
+    const heard = (): void => this.#after(visit, SILENT_MS_MAX, () => socket.terminate());
+    visit.socket = socket;
+    this.#after(visit, JOIN_WITHIN_MS, () => socket.terminate());
+    socket.on("open", () => socket.send(this.#join));
+    socket.on("ping", heard);
+    socket.on("message", (data: Buffer, isBinary) => {
+      if (!isWanted()) return;
+      heard();
+      try {
+        if (!isBinary) return this.#onText(visit, data.toString());
+        const { node, bytes } = decodeRelay(data);
+        if (visit.nodes?.has(node) === true) this.#listeners?.relay(node, bytes);
+      } catch (error) {
+        if (!(error instanceof TabringError)) throw error;
+        socket.terminate();
+      }
+    });
+    // "close" follows each error.
+    socket.on("error", () => {});
+    socket.on("close", () => {
+      clearTimeout(visit.timer);
+      if (!isWanted()) return;
+      this.#setNodes(visit, undefined);
+      this.#after(visit, visit.retryMs, () => this.#connect(visit));
+      visit.retryMs = Math.min(RETRY_MS_MAX, 2 * visit.retryMs);
+    });
+  }
+
+  #onText(visit: Visit, text: string): void {
+    const message = parseServerMessage(text);
+    if (message.type === "joined") {
+      const { members, seed } = message;
+      visit.retryMs = RETRY_MS_MIN;
+      visit.seed = seed ?? undefined;
+      this.#setNodes(visit, new Set(seed === null ? members : [seed, ...members]));
+      // If that server has no node of this cluster, its tabs introduce this one.
+      for (const node of seed === null ? members : [seed]) this.#listeners?.dial?.(node);
+    } else if (message.type === "present") visit.nodes?.add(message.node);
+    else if (message.type === "absent") {
+      visit.nodes?.delete(message.node);
+      this.#onAbsent(visit, message.node);
+    } else if (message.type === "signal") this.#listeners?.dial?.(message.from);
+    else if (message.type === "error") visit.retryMs = RETRY_MS_MAX;
+  }
+
+  #setNodes(visit: Visit, nodes: Visit["nodes"]): void {
+    const before = visit.nodes ?? [];
+    visit.nodes = nodes;
+    for (const node of before) if (nodes?.has(node) !== true) this.#onAbsent(visit, node);
+  }
+
+  #onAbsent(from: Visit | "own", node: NodeId): void {
+    if ((this.#routes.get(node) ?? from) !== from) return;
+    this.#routes.delete(node);
+    this.#listeners?.absent(node);
+  }
+
+  #after(visit: Visit, delayMs: number, callback: () => void): void {
+    clearTimeout(visit.timer);
+    visit.timer = setTimeout(callback, delayMs);
+  }
+
+  #end(visit: Visit): void {
+    this.#visits.delete(visit.address);
+    clearTimeout(visit.timer);
+    visit.socket?.terminate();
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Opens a server's data folder: its log and its identity. A new cluster is created only in a folder that has no trace
+ * of an earlier one.
+ */
+
+import { readdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Invite } from "../../src/api.ts";
+import { StorageError } from "../../src/base/errors.ts";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
+import { META_KEY } from "../../src/driver/node-disk.ts";
+import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
+import { FileStorage } from "./file-storage.ts";
+import { SALVAGE_ADVICE } from "./log-opening.ts";
+import type { Replay } from "./log-replay.ts";
+import type { WriteCheck } from "./log-salvage.ts";
+import { checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
+import { IDENTITY_FILE, LOG_FILE, causeOf } from "./private-files.ts";
+import {
+  IDENTITY_KEY,
+  SERVERS_KEY,
+  type SeedIdentity,
+  hasKeyPair,
+  isSameCluster,
+  metaWrite,
+  newIdentity,
+  nodeOf,
+  parseIdentity,
+  parseServers,
+  readIdentityFile,
+  writeIdentityFile,
+} from "../node/seed-identity.ts";
+
+export interface DataFolderOptions {
+  readonly dataFolder: string;
+  readonly invite?: Invite | undefined;
+  readonly salvage?: boolean | undefined;
+  readonly dataBytesMax?: number | undefined;
+  readonly onNotice?: (text: string) => void;
+}
+
+export interface DataFolder {
+  readonly storage: FileStorage;
+  readonly node: NodeId;
+  readonly cluster: string;
+  readonly secret: string;
+  /** The addresses of the cluster's other servers. Undefined if this server may found the cluster. */
+  readonly servers: readonly string[] | undefined;
+}
+
+/** Rejects with a StorageError if the folder is in use, is damaged, or belongs to another cluster than `invite`. */
+export async function openDataFolder(options: DataFolderOptions): Promise<DataFolder> {
+  const { dataFolder: folder, invite, dataBytesMax, onNotice = () => {} } = options;
+  const storage = new FileStorage({
+    folder,
+    dataBytesMax,
+    onNotice,
+    salvage: options.salvage === true ? await salvageCheck(options) : undefined,
+    prepare: (replay, isNew) => prepare(options, replay, isNew),
+  });
+  await storage.open();
+  const [identityBytes, serverBytes] = await storage.read(
+    [IDENTITY_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
+  );
+  const identity = parseIdentity(identityBytes)!;
+  await saveIdentity(folder, identity, onNotice);
+  await hideFromGit(folder);
+  const servers = parseServers(serverBytes);
+  // A link always names a server, so with the command only a salvage can found the cluster again.
+  const isAlone = invite?.seeds.length === 0 || options.salvage === true;
+  const founds = invite?.found === true && isAlone && servers?.length === 0;
+  const { cluster, secret } = identity;
+  return { storage, node: nodeOf(identity), cluster, secret, servers: founds ? undefined : servers };
+}
+
+export function rememberServers(storage: Storage, addresses: readonly string[]): Promise<void> {
+  return storage.commit([metaWrite(SERVERS_KEY, addresses)], "strict");
+}
+
+/** Turns the closed folder of a node that has departed into that of a newcomer to the same cluster, in one commit. */
+export async function renewIdentity(dataFolder: string, onNotice: (text: string) => void = () => {}): Promise<void> {
+  const { storage, servers = [], ...cluster } = await openDataFolder({ dataFolder, onNotice });
+  try {
+    const writes: StorageWrite[] = [];
+    for (const store of STORE_NAMES) {
+      const all = await storage.scan(store, { after: "", before: "\uffff", countMax: Infinity, bytesMax: Infinity });
+      for (const [key] of all.entries) writes.push({ store, key, value: null });
+    }
+    // Opening may have started a compaction, which would copy what is about to be removed.
+    await storage.compact();
+    const identity = newIdentity(cluster);
+    await storage.commit([...writes, metaWrite(IDENTITY_KEY, identity), metaWrite(SERVERS_KEY, servers)], "strict");
+    await saveIdentity(dataFolder, identity, onNotice);
+    await storage.compact();
+  } finally {
+    await storage.close();
+  }
+}
+
+/** Decides whose folder this is. Returns the writes that create the log, or that make up for what it has lost. */
+async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolean): Promise<StorageWrite[]> {
+  const { dataFolder: folder, invite, salvage = false } = options;
+  if (isNew) return [metaWrite(IDENTITY_KEY, newIdentity(invite)), ...(invite ? [metaWrite(SERVERS_KEY, [])] : [])];
+  const { contents, watermark } = replay;
+  const file = await readIdentityFile(folder);
+  const inFile = typeof file === "object" ? file : undefined;
+  const inLog = parseIdentity(contents.stores.meta.get(IDENTITY_KEY));
+  if (inFile !== undefined && inLog !== undefined && !isSameCluster(inFile, inLog))
+    throw new StorageError(
+      `${join(folder, IDENTITY_FILE)} belongs to the cluster ${inFile.cluster}, but ${LOG_FILE} has another id or ` +
+        `secret (cluster ${inLog.cluster}). Nothing was changed. Restore both files from the same backup, or move ` +
+        "the one that does not belong here out of the folder.",
+    );
+  // The log says whose data it holds. The file names another node only if a renewal has not reached it.
+  const known = inLog ?? inFile;
+  if (known !== undefined && invite !== undefined && !isSameCluster(known, invite))
+    throw new StorageError(
+      `The data folder belongs to the cluster ${known.cluster}, and the invite has another id or secret. Nothing was ` +
+        "changed. Choose another data folder, or leave the invite out.",
+    );
+  if (known === undefined && !(salvage && invite !== undefined))
+    throw new StorageError(
+      `The data folder ${folder} has been used, but the cluster's identity is neither in ${LOG_FILE} nor in ` +
+        `${IDENTITY_FILE}. Nothing was changed. Restore the folder from a backup, or start the server once with ` +
+        "--salvage and --invite with a link of the cluster (the options `salvage` and `invite`). To start a new " +
+        "cluster, choose another folder.",
+    );
+  if (inLog === undefined) {
+    replay.fault ||= "lacks the identity that every log begins with";
+    replay.hasLost = true;
+    if (!salvage) throw new StorageError(`${join(folder, LOG_FILE)} ${replay.fault}. ${SALVAGE_ADVICE}`);
+  }
+  if (!replay.hasLost) return [];
+  const writes = writesAfterLoss(contents, contents.hasTables || watermark?.hasTables !== false);
+  writes.push(metaWrite(IDENTITY_KEY, known ?? newIdentity(invite)));
+  // A new node must not take the state of the lost one for its own.
+  if (known === undefined) writes.push({ store: "meta", key: META_KEY, value: null });
+  // A node that has forgotten its cluster waits for a member instead of founding the cluster a second time.
+  if ((known === undefined || nodeStateOf(contents)?.view === undefined) && !contents.stores.meta.get(SERVERS_KEY))
+    writes.push(metaWrite(SERVERS_KEY, []));
+  return writes;
+}
+
+/** The identity in the log has no checksum of its own. Taking it from a corrupt entry is a last resort. */
+async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<WriteCheck> {
+  const hasFile = typeof (await readIdentityFile(dataFolder).catch(() => "missing")) === "object";
+  return (write) => {
+    if (write.store !== "meta" || (write.key !== IDENTITY_KEY && write.key !== SERVERS_KEY)) return checkWrite(write);
+    if (write.key === SERVERS_KEY) return parseServers(write.value ?? undefined) ? "unverifiable" : "unsound";
+    const identity = parseIdentity(write.value ?? undefined);
+    if (identity === undefined) return "unsound";
+    if (hasFile || (invite !== undefined && !isSameCluster(identity, invite))) return "unverifiable";
+    return hasKeyPair(identity) ? "sound" : "unsound";
+  };
+}
+
+/** A failure does not stop the server, because the log has the identity too. */
+async function saveIdentity(folder: string, identity: SeedIdentity, notice: (text: string) => void): Promise<void> {
+  const path = join(folder, IDENTITY_FILE);
+  try {
+    const copy = await writeIdentityFile(folder, identity);
+    if (copy !== undefined) notice(`${path} was corrupt and has been restored from the log. It is kept as ${copy}.`);
+  } catch (error) {
+    notice(`${path} could not be written: ${causeOf(error)}. Until the next start, only the log has the identity.`);
+  }
+}
+
+/** Keeps the secret out of the project's repository. Leaves a folder alone that has other files too. */
+async function hideFromGit(folder: string): Promise<void> {
+  try {
+    if ((await readdir(folder)).every((name) => name.startsWith("tabring.")))
+      await writeFile(join(folder, ".gitignore"), "tabring.*\n.gitignore\n");
+  } catch {
+    // A server must also start on a full disk.
+  }
+}

@@ -1,0 +1,415 @@
+/**
+ * The disk of a node in Node.js: one append-only log in a folder, and all values in memory.
+ *
+ * A group of commits is written as one entry, flushed once (strict and relaxed commits alike), applied to the
+ * memory and then acknowledged. One group is written at a time, so a crash can damage only the end of the log.
+ * `open` locks the folder and replays the log (`log-opening.ts`). Compaction runs beside the commits
+ * (`log-rewrite.ts`), which pause only while the new log replaces the old one.
+ *
+ * After a failed write the log is cut back to the last whole group, and the next write is tried normally. If that
+ * is impossible, if a flush fails, or if another program has changed the log, every call is refused until the
+ * folder is opened again. Limits: the constants below, and `data-limit.ts`.
+ */
+
+import { mkdir, rename, type FileHandle } from "node:fs/promises";
+import { join } from "node:path";
+import { StorageError } from "../../src/base/errors.ts";
+import type { KeyRange } from "../../src/core/ring/key-range.ts";
+import type { Durability, ScanPage, ScanRange, Storage, StorageWrite, StoreName } from "../../src/driver/ports.ts";
+import { DataLimit } from "./data-limit.ts";
+import { lockFolder } from "./folder-lock.ts";
+import { LogContents, bytesOfWrite } from "./log-contents.ts";
+import { copyOfWrite, encodeEntry } from "./log-format.ts";
+import { type LogOwner, openLog } from "./log-opening.ts";
+import { LogRewrite } from "./log-rewrite.ts";
+import { WatermarkFile } from "./log-watermark.ts";
+import { LOG_FILE, causeOf, messageOf, restrictFiles, syncFolder, writeAll } from "./private-files.ts";
+
+const WAITING_BYTES_MAX = 64 * 1_048_576;
+const WAITING_COMMITS_MAX = 65_536;
+const GROUP_BYTES_MAX = 16 * 1_048_576;
+/** Compaction starts at this multiple of the data, which leaves room below twice the data for the commits meanwhile. */
+const COMPACT_FACTOR = 1.5;
+const GARBAGE_BYTES_MIN = 65_536;
+/** Replaced data is purged after this delay for each MiB of the log, which keeps the extra disk writes low. */
+const PURGE_MS_PER_MIB = 5_000;
+const PURGE_MS_MAX = 3_600_000;
+const COMPACT_AGAIN_MS = 30_000;
+/** Peers keep offering what a full server lacks, so its notice is repeated at most this often. */
+const FULL_NOTICE_MS = 600_000;
+
+export interface FileStorageOptions extends LogOwner {
+  /** Created if it does not exist. Only one server at a time can use it. */
+  readonly folder: string;
+  /** See `data-limit.ts`. */
+  readonly dataBytesMax?: number | undefined;
+  /** Called with what `open` had to repair, and when writing or compacting begins to fail. */
+  readonly onNotice?: (text: string) => void;
+}
+
+interface WaitingCommit {
+  readonly writes: readonly StorageWrite[];
+  readonly bytes: number;
+  readonly resolve: () => void;
+  readonly reject: (error: StorageError) => void;
+}
+
+export class FileStorage implements Storage {
+  readonly takesViews = true;
+  readonly #options: FileStorageOptions;
+  readonly #logPath: string;
+  readonly #limit: DataLimit;
+  readonly #notice: (text: string) => void;
+  #state: "new" | "opening" | "open" | "broken" | "closed" = "new";
+  #refusal = new StorageError("The storage is not open yet. Nothing was written. Wait for open().");
+  #unlock: (() => Promise<void>) | undefined;
+  #log: FileHandle | undefined;
+  #watermark: WatermarkFile | undefined;
+  #disk = new LogContents();
+  #hasTables = false;
+  /** The offset of the next entry, and its number. */
+  #end = 0;
+  #number = 0;
+  /** The last group could not be written, and `onNotice` was told. */
+  #fails = false;
+  #reportedFullAt = -Infinity;
+  #waiting: WaitingCommit[] = [];
+  #waitingBytes = 0;
+  #writing: Promise<void> | undefined;
+  /** The last task that needs the log for itself: a group of commits, or the end of a compaction. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #rewrite: LogRewrite | undefined;
+  #compacting: Promise<void> | undefined;
+  #compactionFails = false;
+  #compactionTimer: NodeJS.Timeout | undefined;
+  #closing: Promise<void> | undefined;
+  readonly counts = { commits: 0, flushes: 0, compactions: 0 };
+
+  constructor(options: FileStorageOptions) {
+    this.#options = options;
+    this.#logPath = join(options.folder, LOG_FILE);
+    this.#limit = new DataLimit(options.dataBytesMax);
+    this.#notice = options.onNotice ?? (() => {});
+  }
+
+  /** Bytes of the log, and of the current keys and values in it. */
+  get sizes(): { readonly logBytes: number; readonly liveBytes: number } {
+    return { logBytes: this.#end, liveBytes: this.#disk.bytes };
+  }
+
+  /** Why new data is refused; undefined if it is accepted. */
+  get trouble(): "failing" | "full" | undefined {
+    if (this.#state === "broken" || this.#fails) return "failing";
+    return this.#limit.isFull(this.#disk) ? "full" : undefined;
+  }
+
+  async open(): Promise<void> {
+    if (this.#state === "open") return;
+    if (this.#state !== "new") throw this.#refusal;
+    this.#state = "opening";
+    const { folder } = this.#options;
+    let isLegacy: boolean;
+    try {
+      // The folder holds the cluster's secret.
+      await mkdir(folder, { recursive: true, mode: 0o700 });
+      this.#unlock = await lockFolder(folder);
+      await restrictFiles(folder, this.#notice);
+      const log = await openLog(folder, this.#options, this.#notice);
+      ({ file: this.#log, contents: this.#disk, end: this.#end, number: this.#number, isLegacy } = log);
+      this.#hasTables = this.#disk.hasTables;
+      this.#watermark = await WatermarkFile.open(`${this.#logPath}.end`);
+      await this.#watermark.set({ lastStart: log.lastStart, end: log.end, hasTables: this.#hasTables });
+      await syncFolder(folder);
+      this.#state = "open";
+    } catch (error) {
+      await this.#letGo();
+      this.#disk = new LogContents();
+      this.#state = "new";
+      throw openingErrorOf(error, folder);
+    }
+    if (this.trouble === "full") this.#reportFull();
+    // The watermark protects only a log that this release has written.
+    if (isLegacy) await this.compact();
+    // A server that is restarted often might never reach the timer.
+    else if (this.#disk.hasReplacedData) void this.compact();
+    else this.#planCompaction();
+  }
+
+  async read(
+    reads: readonly { readonly store: StoreName; readonly key: string }[],
+  ): Promise<(Uint8Array | undefined)[]> {
+    if (this.#state !== "open") throw this.#refusal;
+    return reads.map(({ store, key }) => this.#disk.stores[store].get(key)?.slice());
+  }
+
+  commit(writes: readonly StorageWrite[], _durability: Durability): Promise<void> {
+    if (this.#state !== "open") return Promise.reject(this.#refusal);
+    let bytes = 0;
+    for (const write of writes) bytes += bytesOfWrite(write);
+    if (
+      this.#waiting.length >= WAITING_COMMITS_MAX ||
+      (this.#waitingBytes > 0 && this.#waitingBytes + bytes > WAITING_BYTES_MAX)
+    )
+      return Promise.reject(
+        new StorageError(
+          `The disk is behind: ${this.#waiting.length} commits wait for it. This one was not written; what was ` +
+            "acknowledged before is safe. Write more slowly.",
+        ),
+      );
+    const copies = writes.map(copyOfWrite);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ writes: copies, bytes, resolve, reject });
+      this.#waitingBytes += bytes;
+      this.#writing ??= this.#writeGroups();
+    });
+  }
+
+  async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
+    if (this.#state !== "open") throw this.#refusal;
+    const page = this.#disk.stores[store].scan(range);
+    return { entries: page.entries.map(([key, value]) => [key, value.slice()] as const), done: page.done };
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[]> {
+    if (this.#state !== "open") throw this.#refusal;
+    return this.#disk.recordKeys.list(range);
+  }
+
+  refusals(commits: readonly (readonly StorageWrite[])[]): readonly (StorageError | undefined)[] {
+    const refusals = this.#limit.refusals(this.#disk, commits);
+    if (refusals.some((refusal) => refusal !== undefined)) this.#reportFull();
+    return refusals;
+  }
+
+  /**
+   * Rewrites the log without replaced values, or waits for the compaction in progress. Never rejects: a failure is
+   * reported, and the compaction is tried again later.
+   */
+  compact(): Promise<void> {
+    return (this.#compacting ??= this.#compact().finally(() => {
+      this.#compacting = undefined;
+      this.#planCompaction();
+    }));
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= (async () => {
+      this.#state = "closed";
+      this.#refusal = new StorageError(
+        "The storage is closed. Nothing was written; what was acknowledged before is safe. Open the folder again.",
+      );
+      clearTimeout(this.#compactionTimer);
+      await this.#writing;
+      await this.#compacting;
+      await this.#letGo();
+      this.#disk = new LogContents();
+    })();
+    return this.#closing;
+  }
+
+  async #letGo(): Promise<void> {
+    await this.#log?.close().catch(() => {});
+    await this.#watermark?.close().catch(() => {});
+    this.#log = this.#watermark = undefined;
+    await this.#unlock?.();
+    this.#unlock = undefined;
+  }
+
+  #reportFull(): void {
+    if (performance.now() - this.#reportedFullAt < FULL_NOTICE_MS) return;
+    this.#reportedFullAt = performance.now();
+    this.#notice(this.#limit.advice);
+  }
+
+  #inTurn<Result>(task: () => Promise<Result>): Promise<Result> {
+    const result = this.#turn.then(task);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+
+  /** Writes until no commit waits. It never throws: a failure rejects the commits of its group. */
+  async #writeGroups(): Promise<void> {
+    // Include what the rest of this turn commits.
+    await Promise.resolve();
+    while (this.#waiting.length > 0) {
+      const group = this.#takeGroup();
+      try {
+        await this.#inTurn(() => this.#writeGroup(group.flatMap(({ writes }) => writes)));
+        this.counts.commits += group.length;
+        for (const { resolve } of group) resolve();
+      } catch (error) {
+        const failure = writingErrorOf(error, this.#logPath);
+        for (const { reject } of group) reject(failure);
+        if (!this.#fails) this.#notice(failure.message);
+        this.#fails = true;
+      }
+    }
+    this.#writing = undefined;
+  }
+
+  /** Takes the next commits, and rejects those that exceed the data limit. */
+  #takeGroup(): readonly WaitingCommit[] {
+    let count = 0;
+    let bytes = 0;
+    for (const commit of this.#waiting) {
+      if (count > 0 && bytes + commit.bytes > GROUP_BYTES_MAX) break;
+      count++;
+      bytes += commit.bytes;
+    }
+    this.#waitingBytes -= bytes;
+    const group = this.#waiting.splice(0, count);
+    const refusals = this.refusals(group.map(({ writes }) => writes));
+    for (const [i, refusal] of refusals.entries()) if (refusal !== undefined) group[i]!.reject(refusal);
+    return group.filter((_, i) => refusals[i] === undefined);
+  }
+
+  async #writeGroup(writes: readonly StorageWrite[]): Promise<void> {
+    if (this.#state === "broken") throw this.#refusal;
+    if (writes.length === 0) return;
+    const log = this.#log!;
+    await this.#demandOwnLog(log);
+    const entry = encodeEntry(this.#number, writes);
+    try {
+      await writeAll(log, entry, this.#end);
+    } catch (error) {
+      // Nothing was flushed, so the log is as before once its end is cut off.
+      if (await this.#cutEnd(log)) throw error;
+      throw this.#break(error);
+    }
+    try {
+      await log.datasync();
+    } catch (error) {
+      throw this.#break(error);
+    }
+    this.counts.flushes++;
+    this.#number++;
+    const lastStart = this.#end;
+    this.#end += entry.length;
+    this.#disk.apply(writes);
+    this.#hasTables ||= this.#disk.hasTables;
+    this.#watermark!.raise({ lastStart, end: this.#end, hasTables: this.#hasTables });
+    this.#rewrite?.onCommitted(writes);
+    if (this.#fails) this.#notice(`${this.#logPath} can be written again.`);
+    this.#fails = false;
+    this.#planCompaction();
+  }
+
+  /**
+   * Locks do not notice everything: a server in another container may use the same folder, and anyone may delete a
+   * file.
+   */
+  async #demandOwnLog(log: FileHandle): Promise<void> {
+    const { size, nlink } = await log.stat();
+    if (size === this.#end && nlink > 0) return;
+    throw this.#refuse(
+      `${this.#logPath} was ${nlink > 0 ? "written by another program" : "deleted or replaced"} while this ` +
+        "server had it, so nothing more is written to it. What other nodes have is safe. Make sure that no other " +
+        "server uses the folder, then start this one again.",
+    );
+  }
+
+  /**
+   * False if the log still ends with an unfinished entry. A disk that became read-only cannot cut, but has not
+   * written anything either.
+   */
+  async #cutEnd(log: FileHandle): Promise<boolean> {
+    try {
+      if ((await log.stat()).size !== this.#end) await log.truncate(this.#end);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #break(error: unknown): StorageError {
+    return this.#refuse(
+      `The disk under ${this.#logPath} failed (${messageOf(error)}), so nothing more is written to it. Whether ` +
+        "the last write was stored is not known; what was acknowledged before is safe. Look at the disk, then " +
+        "start the server again.",
+    );
+  }
+
+  /** Refuses every call from now on, until the folder is opened again. */
+  #refuse(why: string): StorageError {
+    const refusal = new StorageError(why);
+    if (this.#state !== "closed") {
+      this.#state = "broken";
+      this.#refusal = refusal;
+    }
+    return refusal;
+  }
+
+  #planCompaction(): void {
+    if (this.#state !== "open" || this.#compacting !== undefined) return;
+    const needed = this.#disk.compactedBytes;
+    const isLarge = this.#end > Math.max(COMPACT_FACTOR * needed, needed + GARBAGE_BYTES_MIN);
+    if (isLarge && !this.#compactionFails) return void this.compact();
+    if (!this.#compactionFails && !this.#disk.hasReplacedData) return;
+    const purgeMs = Math.min(PURGE_MS_MAX, PURGE_MS_PER_MIB * Math.ceil(this.#end / 1_048_576));
+    const delayMs = this.#compactionFails ? COMPACT_AGAIN_MS : purgeMs;
+    this.#compactionTimer ??= setTimeout(() => void this.compact(), delayMs).unref();
+  }
+
+  async #compact(): Promise<void> {
+    clearTimeout(this.#compactionTimer);
+    this.#compactionTimer = undefined;
+    const isCancelled = () => this.#state !== "open";
+    if (isCancelled()) return;
+    try {
+      const rewrite = (this.#rewrite = await LogRewrite.create(`${this.#logPath}.next`, this.#disk, isCancelled));
+      // A value that is replaced from now on may already have been copied.
+      this.#disk.hasReplacedData = false;
+      await rewrite.copy();
+      const old = await this.#inTurn(() => this.#switchTo(rewrite));
+      // Closing frees the old file's blocks, which takes long enough that commits should not wait for it.
+      await old.close().catch(() => {});
+      this.#compactionFails = false;
+    } catch (error) {
+      await this.#rewrite?.discard();
+      this.#rewrite = undefined;
+      if (this.#state !== "closed" && !this.#compactionFails)
+        this.#notice(
+          `Compacting ${this.#logPath} failed: ${causeOf(error)}. No data was lost, but the file keeps growing ` +
+            "until a later attempt succeeds.",
+        );
+      this.#compactionFails = true;
+    }
+  }
+
+  /** Returns the replaced file. */
+  async #switchTo(rewrite: LogRewrite): Promise<FileHandle> {
+    const [old, watermark, hasTables] = [this.#log!, this.#watermark!, this.#hasTables];
+    await rewrite.finish();
+    await this.#demandOwnLog(old);
+    // A crash can leave either file in place, so the watermark must first be valid for both.
+    await watermark.set({ lastStart: 0, end: 0, hasTables });
+    await rename(rewrite.path, this.#logPath);
+    ({ file: this.#log, end: this.#end, number: this.#number } = rewrite);
+    this.#rewrite = undefined;
+    this.counts.compactions++;
+    try {
+      // Until the folder is flushed, a power failure may bring the old log back, which would lack later commits.
+      await syncFolder(this.#options.folder);
+      watermark.raise({ lastStart: rewrite.lastStart, end: rewrite.end, hasTables });
+    } catch (error) {
+      this.#notice(this.#break(error).message);
+    }
+    return old;
+  }
+}
+
+function openingErrorOf(error: unknown, folder: string): StorageError {
+  if (error instanceof StorageError) return error;
+  return new StorageError(
+    `The data folder ${folder} cannot be used: ${causeOf(error)}. No data was lost. Fix that, or ` +
+      "choose another folder.",
+  );
+}
+
+function writingErrorOf(error: unknown, log: string): StorageError {
+  if (error instanceof StorageError) return error;
+  return new StorageError(
+    `${log} cannot be written: ${causeOf(error)}. This was not stored; what was acknowledged before is safe, and ` +
+      "reading goes on. Fix that, and writing goes on by itself.",
+  );
+}

@@ -1,0 +1,140 @@
+/**
+ * Reads a log into memory and judges its condition. Nothing here changes a file.
+ *
+ *   intact   all entries are intact, and they reach the watermark
+ *   torn     a write beyond the watermark was interrupted. It was never acknowledged
+ *   cut      the last write is incomplete, and it was or may have been acknowledged
+ *   corrupt  anything else: a wrong checksum, entries out of sequence, or a log that ends far before its watermark
+ *
+ * The replay of a corrupt log stops at the first fault, unless it is a salvage.
+ */
+
+import { crc32 } from "../../src/base/crc32.ts";
+import { StorageError } from "../../src/base/errors.ts";
+import { LogContents } from "./log-contents.ts";
+import { HEADER_BYTES, LOG_START, type LogReader, decodeBody, decodeHeader } from "./log-format.ts";
+import { type WriteCheck, salvageAt } from "./log-salvage.ts";
+import type { Watermark } from "./log-watermark.ts";
+
+/** After a power failure, sectors that were allocated but not written read as zeros. */
+const UNWRITTEN = Buffer.alloc(16);
+
+export interface Replay {
+  readonly contents: LogContents;
+  condition: "intact" | "torn" | "cut" | "corrupt";
+  /** What is wrong, as the predicate of a sentence about the file. */
+  fault: string;
+  /** Whether `contents` may lack acknowledged writes. */
+  hasLost: boolean;
+  /** The offsets of the last replayed entry and of the next entry, and the next entry's number. */
+  lastStart: number;
+  end: number;
+  number: number;
+  /** Whether a release without watermarks created this file. */
+  isLegacy: boolean;
+  /** Undefined if there is none that applies to this file. */
+  watermark: Watermark | undefined;
+}
+
+/** With `salvage`, everything that can be verified is loaded from a corrupt log. */
+export async function replayLog(
+  path: string,
+  reader: LogReader,
+  stored: Watermark | undefined,
+  salvage: WriteCheck | undefined,
+): Promise<Replay> {
+  const start = await reader.bytes(0, LOG_START.length);
+  const first = reader.size < LOG_START.length ? undefined : await reader.entryAt(LOG_START.length);
+  // Logs with a watermark begin with an empty entry. An earlier release that compacts the log drops that entry, and
+  // leaves behind the watermark of the previous file.
+  const isLegacy = first !== undefined && first.body.length > 0;
+  const watermark = isLegacy ? undefined : stored;
+  const replay = { ...emptyReplay(watermark), isLegacy };
+  const found = (fault: string): void => {
+    if (replay.condition !== "corrupt") Object.assign(replay, { condition: "corrupt", fault });
+  };
+  if (reader.size <= LOG_START.length) {
+    found(`has no entries (${reader.size} bytes)`);
+    return { ...replay, hasLost: true };
+  }
+  if (!start.equals(LOG_START)) {
+    if (first === undefined && /^TABRING[2-9]/.test(start.toString("latin1")))
+      throw new StorageError(
+        `${path} is not a log that this version can read. It was left as it is. Use the version that wrote it, or ` +
+          "another folder.",
+      );
+    found("is corrupt in its first 8 bytes");
+    if (salvage === undefined) return replay;
+  }
+  while (replay.end < reader.size) {
+    const { end: offset, number } = replay;
+    const entry = await reader.entryAt(offset);
+    if (entry?.number === number >>> 0) {
+      const writes = decodeBody(entry.body);
+      if (writes === undefined)
+        throw new StorageError(
+          `${path} has an entry at byte ${offset} that is intact but not understood. It was left as it is. Use the ` +
+            "version that wrote it.",
+        );
+      replay.contents.apply(writes);
+      replay.lastStart = offset;
+      replay.end += HEADER_BYTES + entry.body.length;
+      replay.number++;
+      continue;
+    }
+    const tail = entry === undefined ? await judgeTail(reader, offset, number, watermark) : "corrupt";
+    if (tail === "torn") return replay.condition === "corrupt" ? replay : { ...replay, condition: "torn" };
+    if (tail === "cut" && salvage === undefined) return cut(replay, reader.size);
+    const isShort = watermark !== undefined && reader.size < watermark.end;
+    found(`is corrupt at byte ${offset} of ${reader.size}${isShort ? `, and had ${watermark.end} bytes` : ""}`);
+    if (salvage === undefined) return replay;
+    const salvaged = await salvageAt(reader, offset, number, salvage);
+    replay.contents.apply(salvaged.writes);
+    replay.hasLost ||= !salvaged.isComplete;
+    replay.end = salvaged.end;
+    replay.number = salvaged.number;
+  }
+  if (watermark === undefined || reader.size >= watermark.end) return replay;
+  if (replay.condition === "intact" && reader.size === watermark.lastStart) return cut(replay, reader.size);
+  found(`is truncated: it has ${reader.size} of the ${watermark.end} bytes that were written`);
+  return { ...replay, hasLost: true };
+}
+
+export function emptyReplay(watermark: Watermark | undefined): Replay {
+  const position = { lastStart: LOG_START.length, end: LOG_START.length, number: 0 };
+  const verdict = { condition: "intact", fault: "", hasLost: false } as const;
+  return { contents: new LogContents(), ...verdict, ...position, isLegacy: false, watermark };
+}
+
+function cut(replay: Replay, size: number): Replay {
+  return { ...replay, condition: "cut", fault: `ends at byte ${size}, before its last write does`, hasLost: true };
+}
+
+/** Judges the bytes from `offset` on, where no intact entry begins. */
+async function judgeTail(
+  reader: LogReader,
+  offset: number,
+  number: number,
+  watermark: Watermark | undefined,
+): Promise<"torn" | "cut" | "corrupt"> {
+  const left = reader.size - offset;
+  const header = decodeHeader(await reader.bytes(offset, HEADER_BYTES));
+  const entryBytes = HEADER_BYTES + (header?.length ?? 0);
+  // One entry is written at a time, so a crash cannot leave an intact entry after an incomplete one. The search skips
+  // the body, whose values may contain anything.
+  if ((await reader.intactEntryFrom(offset + entryBytes, number)) !== undefined) return "corrupt";
+  const isIncomplete = left < entryBytes;
+  if (watermark !== undefined && offset < watermark.end)
+    return isIncomplete && offset === watermark.lastStart ? "cut" : "corrupt";
+  const tail = await reader.bytes(offset, left);
+  if (watermark === undefined)
+    return number > 0 && (isIncomplete || tail.every((byte) => byte === 0)) ? "cut" : "corrupt";
+  if (isIncomplete) return "torn";
+  // The watermark may be behind. An entry that has its full length and no unwritten part was probably acknowledged.
+  const isWritten =
+    header === undefined
+      ? left > HEADER_BYTES &&
+        (tail.readUInt32LE(8) === left - HEADER_BYTES || tail.readUInt32LE(12) === crc32(tail, 0, HEADER_BYTES))
+      : !tail.includes(UNWRITTEN);
+  return isWritten ? "corrupt" : "torn";
+}

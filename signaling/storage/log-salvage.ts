@@ -1,0 +1,85 @@
+/**
+ * Recovers writes from a corrupt part of a log. A single flipped bit is located by the entry's checksum and corrected.
+ * With more damage, each write that can be verified by itself is kept, because one entry of a compacted log may hold
+ * thousands of records.
+ */
+
+import { crc32 } from "../../src/base/crc32.ts";
+import type { StorageWrite } from "../../src/driver/ports.ts";
+import { HEADER_BYTES, type LogReader, copyOfWrite, decodeBody, decodeHeader, decodeWrite } from "./log-format.ts";
+
+/** Verifies a write without the checksum of its entry. */
+export type WriteCheck = (write: StorageWrite) => "sound" | "unsound" | "unverifiable";
+
+export interface Salvaged {
+  readonly writes: readonly StorageWrite[];
+  /** Whether these are exactly the writes that were stored there. */
+  readonly isComplete: boolean;
+  /** The offset and the number with which the replay continues. */
+  readonly end: number;
+  readonly number: number;
+}
+
+const CRC_POLYNOMIAL = 0xedb88320;
+
+/** Salvages the entry that should begin at `offset` and have this number. */
+export async function salvageAt(
+  reader: LogReader,
+  offset: number,
+  number: number,
+  check: WriteCheck,
+): Promise<Salvaged> {
+  const header = correctedHeader(await reader.bytes(offset, HEADER_BYTES));
+  if (header === undefined) {
+    const end = (await reader.intactEntryFrom(offset + 1, number)) ?? reader.size;
+    return { writes: soundWrites(await reader.bytes(offset, end - offset), check), isComplete: false, end, number };
+  }
+  const body = await reader.bytes(offset + HEADER_BYTES, header.length);
+  const end = offset + HEADER_BYTES + body.length;
+  // A repeated entry would replace newer values.
+  if (header.number < number) return { writes: [], isComplete: false, end, number };
+  const corrected = body.length === header.length ? correctedBytes(body, header.sum) : undefined;
+  const writes = corrected && decodeBody(corrected);
+  // Wider damage can have the checksum of a single flipped bit by chance, so the correction is verified.
+  if (writes !== undefined && writes.every((write) => check(write) !== "unsound"))
+    return { writes, isComplete: header.number === number, end, number: header.number + 1 };
+  return { writes: soundWrites(body, check), isComplete: false, end, number: header.number + 1 };
+}
+
+function correctedHeader(bytes: Buffer): ReturnType<typeof decodeHeader> {
+  let header = decodeHeader(bytes);
+  for (let bit = 0; header === undefined && bit < 8 * bytes.length; bit++) header = decodeHeader(flipped(bytes, bit));
+  return header;
+}
+
+/** The bytes with this CRC-32 that differ from `bytes` in at most one bit, if there are any. */
+function correctedBytes(bytes: Buffer, sum: number): Buffer | undefined {
+  const syndrome = crc32(bytes) ^ sum;
+  if (syndrome === 0) return bytes;
+  // A CRC is linear: the change that a flipped bit causes depends only on that bit's distance from the end.
+  for (let bit = 8 * bytes.length - 1, change = 1; bit >= 0; bit--) {
+    change = change & 1 ? CRC_POLYNOMIAL ^ (change >>> 1) : change >>> 1;
+    if (change === syndrome) return flipped(bytes, bit);
+  }
+  return undefined;
+}
+
+function flipped(bytes: Buffer, bit: number): Buffer {
+  const copy = Buffer.from(bytes);
+  copy[Math.floor(bit / 8)]! ^= 1 << (bit % 8);
+  return copy;
+}
+
+/** The lengths of an unsound write cannot be trusted, so the search for the next write advances byte by byte. */
+function soundWrites(bytes: Buffer, check: WriteCheck): StorageWrite[] {
+  const writes: StorageWrite[] = [];
+  for (let at = 0; at < bytes.length;) {
+    const found = decodeWrite(bytes, at);
+    if (found === undefined || found.write.key === "" || check(found.write) !== "sound") at++;
+    else {
+      writes.push(copyOfWrite(found.write));
+      at = found.end;
+    }
+  }
+  return writes;
+}

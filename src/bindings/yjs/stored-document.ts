@@ -1,0 +1,212 @@
+/**
+ * A Yjs document in a store, as pieces. A piece is one update with a random id and one writer, so that saving needs no
+ * read and meets no conflict. Its writer adds to it until it has PIECE_BYTES, and then begins another. An update larger
+ * than PART_BYTES is cut into parts, and counts when all are there. Keys: `$yjs/"name"/id/part/parts`.
+ *
+ * Compaction writes many pieces as one, without deleted content. Only when a quorum has that piece does it delete the
+ * others, each with the context of its read: what their writers have added since then stays.
+ */
+
+import * as Y from "yjs";
+import type { Bucket, BucketPutResult, Context, Entry, Store } from "../../api.ts";
+import { bytesEqual } from "../../base/bytes.ts";
+import { TabringError } from "../../base/errors.ts";
+import { pause } from "../../store/buckets/kept-requests.ts";
+import { type Millis, SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import type { ExtensionHost } from "../../store/extension-host.ts";
+import { reportAside } from "../../store/live.ts";
+
+const PIECE_BYTES = 8_192;
+const PART_BYTES = 262_144;
+const COMPACT_FROM_PIECES = 32;
+const AGAIN_MS: Millis = 1_000;
+
+type Part = Pick<Entry<Uint8Array>, "key" | "value">;
+
+export class StoredDocument {
+  readonly #store: Store;
+  readonly #host: ExtensionHost;
+  readonly #bucket: Bucket<Uint8Array>;
+  readonly #prefix: string;
+  readonly #ended: AbortSignal;
+  readonly #onUpdate: (update: Uint8Array) => void;
+  /** What the store is known to have. */
+  readonly #stored: Y.Doc;
+  readonly #applied = new WeakSet<Part>();
+  #pieces: readonly (readonly Part[])[] = [];
+  #open: { readonly id: string; readonly update: Uint8Array; readonly context: Context } | undefined;
+  #isCompacting = false;
+
+  /** `onUpdate` gets what is stored, and what others store later, until `ended` aborts. */
+  constructor(
+    store: Store,
+    host: ExtensionHost,
+    { name, gc, ended }: { readonly name: string; readonly gc: boolean; readonly ended: AbortSignal },
+    onUpdate: (update: Uint8Array) => void,
+  ) {
+    this.#store = store;
+    this.#host = host;
+    this.#prefix = `${JSON.stringify(name)}/`;
+    this.#ended = ended;
+    this.#onUpdate = onUpdate;
+    this.#stored = new Y.Doc({ gc });
+    this.#bucket = store.bucket<Uint8Array>("$yjs", {
+      codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
+      // A restored archive can leave an earlier version of a piece beside the present one.
+      reconcile: (all) => (all.every((one) => bytesEqual(one, all[0]!)) ? all[0]! : Y.mergeUpdates([...all])),
+      policy: "siblings",
+      offline: "keep",
+    });
+  }
+
+  /** Resolves when all that the reachable nodes have was given to `onUpdate`. */
+  async load(): Promise<void> {
+    const stop = this.#bucket.live({ prefix: this.#prefix }).subscribe((parts) => this.#take(parts));
+    this.#ended.addEventListener("abort", stop);
+    await this.#insist(() => this.#takeAll(), this.#ended);
+  }
+
+  /** Those of the updates that the store is not known to have. */
+  lacking(updates: readonly Uint8Array[]): Uint8Array[] {
+    if (updates.length === 0) return [];
+    const snapshot = Y.snapshot(this.#stored);
+    const vector = Y.encodeStateVector(this.#stored);
+    return updates.filter((one) => !Y.snapshotContainsUpdate(snapshot, one)).map((one) => Y.diffUpdate(one, vector));
+  }
+
+  /** Stores an update, however long it takes. Returns whether a quorum has it. One call at a time. */
+  async add(added: Uint8Array): Promise<boolean> {
+    const open = added.length < PIECE_BYTES ? this.#open : undefined;
+    const id = open?.id ?? this.#host.randomHex(12);
+    const update = open === undefined ? added : Y.mergeUpdates([open.update, added]);
+    const { context, siblings, reached } = await this.#write(id, update, open?.context);
+    this.#open = siblings === 1 && update.length < PIECE_BYTES ? { id, update, context } : undefined;
+    if (!this.#isCompacting && this.#isWorthCompacting() && this.#isSafe(reached)) {
+      this.#isCompacting = true;
+      void this.#compact()
+        .catch(reportUnexpected)
+        .finally(() => (this.#isCompacting = false));
+    }
+    return reached;
+  }
+
+  async #takeAll(): Promise<void> {
+    this.#take(await this.#bucket.list({ prefix: this.#prefix, signal: this.#ended }));
+  }
+
+  #take(parts: readonly Part[]): void {
+    this.#pieces = wholePieces(parts);
+    const fresh = this.#pieces.filter((piece) => !piece.every((part) => this.#applied.has(part)));
+    for (const part of fresh.flat()) this.#applied.add(part);
+    this.#apply(fresh);
+  }
+
+  /** Returns the pieces that could be read. Others are reported, and stay in the store. */
+  #apply<Piece extends readonly Part[]>(pieces: readonly Piece[]): Piece[] {
+    const updates: Uint8Array[] = [];
+    const sound = pieces.filter((piece) => {
+      const update = joined(piece);
+      try {
+        Y.decodeUpdate(update);
+      } catch (cause) {
+        reportAside(new SyntaxError(`$yjs/${piece[0]!.key} is no Yjs update. It is left out, and kept.`, { cause }));
+        return false;
+      }
+      updates.push(update);
+      return true;
+    });
+    if (updates.length === 0) return sound;
+    const update = mergeAll(updates);
+    Y.applyUpdate(this.#stored, update);
+    this.#onUpdate(update);
+    return sound;
+  }
+
+  async #write(id: string, update: Uint8Array, context?: Context): Promise<BucketPutResult> {
+    const parts = Math.ceil(update.length / PART_BYTES);
+    const results: BucketPutResult[] = [];
+    for (let part = 0; part < parts; part++) {
+      const bytes = update.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
+      const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
+      results.push(await this.#insist(() => this.#bucket.put(`${this.#prefix}${id}/${part}/${parts}`, bytes, options)));
+    }
+    return { ...results[0]!, reached: results.every(({ reached }) => reached) };
+  }
+
+  /** A large document is written again only when enough was added to pay for that. */
+  #isWorthCompacting(): boolean {
+    const sizes = this.#pieces.map(bytesOf).sort((a, b) => b - a);
+    const [largest = 0, ...others] = sizes;
+    const rest = others.reduce((sum, size) => sum + size, 0);
+    return rest > (sizes.length >= COMPACT_FROM_PIECES ? largest / 8 : 2 * Math.max(largest, PART_BYTES));
+  }
+
+  /** Whether a new piece has as many copies as those that it replaces were promised. */
+  #isSafe(reached: boolean): boolean {
+    return reached || this.#store.preferenceList("$yjs/").length === 1;
+  }
+
+  async #compact(): Promise<void> {
+    // Writers wait for different times, up to five seconds, so that mostly one of them does it.
+    await pause(this.#host, 20 * Number.parseInt(this.#host.randomHex(1), 16), this.#ended);
+    if (this.#ended.aborted || !this.#isWorthCompacting()) return;
+    const read: (Part & { readonly context: Context })[] = [];
+    for (const { key } of this.#pieces.flat()) {
+      const { value, context } = await this.#bucket.get(key);
+      if (value !== undefined) read.push({ key, value, context });
+    }
+    const replaced = this.#apply(wholePieces(read));
+    if (replaced.length < 2) return;
+    const { reached } = await this.#write(this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
+    if (!this.#isSafe(reached)) return;
+    for (const { key, context } of replaced.flat()) await this.#insist(() => this.#bucket.delete(key, { context }));
+  }
+
+  /** Repeats a request while no node takes it: a light client is offline, the page is away, or the disk is full. */
+  async #insist<Result>(request: () => Promise<Result>, until = this.#host.over): Promise<Result> {
+    for (;;)
+      try {
+        return await request();
+      } catch (error) {
+        if (until.aborted || !(error instanceof TabringError)) throw error;
+        await pause(this.#host, AGAIN_MS, until);
+      }
+  }
+}
+
+/** Work in the background may fail because nodes are away or the store closes. It is done another time. */
+export function reportUnexpected(error: unknown): void {
+  if (!(error instanceof TabringError)) reportAside(error);
+}
+
+/** The pieces of which all parts are there, each with its parts in order. */
+function wholePieces<Found extends Part>(found: readonly Found[]): Found[][] {
+  const byKey = new Map(found.map((part) => [part.key, part]));
+  return found.flatMap(({ key }) => {
+    const [, piece, parts] = /^(.*)\/0\/([1-9]\d{0,3})$/s.exec(key) ?? [];
+    if (piece === undefined) return [];
+    const all = Array.from({ length: Number(parts) }, (_, part) => byKey.get(`${piece}/${part}/${parts}`));
+    return all.every((part) => part !== undefined) ? [all] : [];
+  });
+}
+
+function bytesOf(piece: readonly Part[]): number {
+  return piece.reduce((sum, { value }) => sum + value.length, 0);
+}
+
+function joined(piece: readonly Part[]): Uint8Array {
+  const update = new Uint8Array(bytesOf(piece));
+  let at = 0;
+  for (const { value } of piece) {
+    update.set(value, at);
+    at += value.length;
+  }
+  return update;
+}
+
+/** Merges by halves, because the time of `mergeUpdates` grows with the square of their number. */
+export function mergeAll(updates: readonly Uint8Array[]): Uint8Array {
+  if (updates.length <= 16) return Y.mergeUpdates([...updates]);
+  const half = updates.length >> 1;
+  return Y.mergeUpdates([mergeAll(updates.slice(0, half)), mergeAll(updates.slice(half))]);
+}

@@ -1,0 +1,150 @@
+/**
+ * Invite links. The invite is behind the "#" of an address, which browsers send to no server:
+ *
+ *     #cluster=ID [&seeds=ADDRESS … | &same-browser] [&found] [&light] &secret=BASE64URL
+ *
+ * Without `seeds` the server is the one that the page came from. The secret comes last, so a link that was cut
+ * short is noticed. Other fields and a path, as in `#/shop?cluster=…`, belong to the page.
+ */
+
+import type { Invite } from "../api.ts";
+import { TabringError } from "../base/errors.ts";
+import { SAME_BROWSER } from "../browser/same-browser-room.ts";
+import { type Kind, isPlain, kind, takeArgument } from "../driver/arguments.ts";
+import { findLink } from "./invite-text.ts";
+import { isLoopback, isServerAddress } from "../wire/signaling-news.ts";
+
+const CLUSTER = /^[A-Za-z0-9_-]{1,64}$/;
+const SECRET = /^[A-Za-z0-9_-]{43}$/;
+const FIELDS = ["cluster", "seeds", SAME_BROWSER, "found", "secret", "light"];
+
+const LINK = kind("text or a URL", (given) => typeof given === "string" || given instanceof URL);
+const PAGE: Kind = {
+  wanted: "a whole address, such as `location.href`",
+  own: (given) => {
+    try {
+      return new URL(given as string);
+    } catch {
+      return undefined;
+    }
+  },
+};
+
+export const INVITE: Kind = {
+  wanted: "an invite with `cluster`, `secret` and `seeds`, such as `store.invite`",
+  own: (given) => {
+    if (!isPlain(given) || !Array.isArray(given["seeds"])) return undefined;
+    const { cluster, secret, found, light } = given;
+    const seeds = given["seeds"].map(String);
+    if (typeof cluster !== "string" || typeof secret !== "string") return undefined;
+    return faultOf({ cluster, secret, seeds }) === undefined ? { cluster, secret, seeds, found, light } : undefined;
+  },
+};
+
+/**
+ * An address contains an invite that is incomplete or was changed. Nothing was opened.
+ *
+ * ```ts
+ * try {
+ *   parseInvite(location.href);
+ * } catch (error) {
+ *   if (error instanceof TabringError && error.code === "damaged-invite") document.body.textContent = error.message;
+ * }
+ * ```
+ */
+export class DamagedInviteError extends TabringError {
+  constructor(fault: string) {
+    super("damaged-invite", `The invite link is damaged: ${fault}. Nothing was opened. Ask for the whole link again.`);
+  }
+}
+
+/**
+ * Reads the invite behind the "#" of an address, as options for `openStore`; undefined if there is none. It reads what
+ * `inviteLink` makes and what the server prints. The store is `shared`. It is `light` if the link says so, or if this
+ * page came by plain http, where browsers allow nothing else. A light client gets a `cache`.
+ *
+ * It repairs a link that was passed on: with punctuation or words around it, line breaks, `&amp;`, percent-encoding, or
+ * inside the address of a link scanner.
+ *
+ * Throws a `DamagedInviteError` if the address has a field `cluster` or `secret` behind its "#" but no whole invite.
+ *
+ * ```ts
+ * const store = await openStore(parseInvite(location.href) ?? { cluster: "my-app" });
+ * ```
+ */
+export function parseInvite(link: string | URL): Invite | undefined {
+  const text = String(takeArgument<string | URL>("The link of parseInvite", link, LINK, "Nothing was read.")).trim();
+  const found = findLink(text, FIELDS);
+  if (found === undefined) return undefined;
+  if ("fault" in found) throw new DamagedInviteError(found.fault);
+  const { page, fields } = found;
+  const named = [...fields.getAll("seeds"), ...(fields.has(SAME_BROWSER) ? [SAME_BROWSER] : [])];
+  const seeds = named.length > 0 ? named : [serverOf(page)];
+  const invite = { cluster: fields.get("cluster") ?? "", secret: fields.get("secret") ?? "", seeds, shared: true };
+  const fault = faultOf(invite);
+  if (fault !== undefined) throw new DamagedInviteError(fault);
+  if (fields.has("light") || globalThis.isSecureContext === false) return { ...invite, light: true, cache: true };
+  return fields.has("found") ? { ...invite, found: true } : invite;
+}
+
+/**
+ * Returns the address `page` with the invite behind its "#". It keeps the page's own path and fields there, and
+ * replaces an earlier invite. Whoever has the link can read and change all data. The link of a cluster without a server
+ * works in this browser only.
+ *
+ * Throws an `InvalidArgumentError` if `invite` is incomplete or `page` is no whole address.
+ *
+ * ```ts
+ * const link = inviteLink(store.invite, location.href);
+ * const forPhones = inviteLink({ ...store.invite, light: true }, "http://192.168.1.7:8787/");
+ * ```
+ */
+export function inviteLink(invite: Invite, page: string | URL): URL {
+  const nothing = "No link was made.";
+  const { cluster, secret, seeds, found, light } = takeArgument<Invite>("The invite", invite, INVITE, nothing);
+  const url = takeArgument<URL>("The page of inviteLink", page, PAGE, nothing);
+  const own = serverOf(url.href);
+  const places = [...new Set(seeds.map((seed) => seenFrom(url, seed)))];
+  const { path, query } = fragmentOf(url.href);
+  const fields = [
+    ...query.split("&").filter((field) => field !== "" && !FIELDS.includes(field.split("=")[0]!)),
+    `cluster=${cluster}`,
+    ...(places.every((seed) => seed === own) ? [] : places).map((seed) =>
+      seed === SAME_BROWSER ? seed : `seeds=${encodeURIComponent(seed)}`,
+    ),
+    ...(found === true ? ["found"] : []),
+    ...(light === true ? ["light"] : []),
+    `secret=${secret}`,
+  ];
+  url.hash = (path === "" ? "" : `${path}?`) + fields.join("&");
+  return url;
+}
+
+function faultOf({ cluster, secret, seeds }: Invite): string | undefined {
+  if (!CLUSTER.test(cluster)) return "the cluster's id is missing or not valid";
+  if (!SECRET.test(secret)) return "the secret is missing or not valid";
+  if (seeds.join() === SAME_BROWSER || seeds.every(isServerAddress)) return undefined;
+  return "the server's address is missing or not valid";
+}
+
+/** The parts of `#path?query`, `#path` or `#query`. */
+function fragmentOf(address: string): { path: string; query: string } {
+  const fragment = /#(.*)/s.exec(address)?.[1] ?? "";
+  if (/^[^/?]*=/.test(fragment)) return { path: "", query: fragment };
+  const [path = "", ...rest] = fragment.split("?");
+  return { path, query: rest.join("?") };
+}
+
+/** The WebSocket address of the server that a page came from; empty if it came from none. */
+function serverOf(page: string): string {
+  const [, secure, host] = /^http(s?):\/\/(?:[^/?#]*@)?([^/?#]+)/.exec(page) ?? [];
+  return host === undefined ? "" : `ws${secure}://${host}/signal`;
+}
+
+/** A server at localhost with the port of the page is the page's server. A phone needs the page's name for it. */
+function seenFrom(page: URL, seed: string): string {
+  if (!isLoopback(seed)) return seed;
+  const renamed = new URL(seed);
+  renamed.hostname = page.hostname;
+  return renamed.href === serverOf(page.href) ? renamed.href : seed;
+}

@@ -1,0 +1,60 @@
+/** Opening a store, as far as it needs no browser. */
+
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { expect, expectTypeOf, test } from "vitest";
+import type { OpenStoreOptions } from "../api.ts";
+import { LeapingClock } from "../driver/leaping-clock.ts";
+import { MemoryStorage } from "../driver/memory-storage.ts";
+import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
+import { nodeId } from "../memory-cluster.ts";
+import { newCluster, openStore } from "./open-store.ts";
+import { TabringStore } from "../store.ts";
+
+test("openStore is refused on a server, for members and light clients, and the process can end", async () => {
+  const options = { ...newCluster(), seeds: ["ws://localhost/signal"] };
+  const source = `
+    const { openStore } = await import("./src/open-store.ts");
+    for (const light of [false, true])
+      await openStore({ ...${JSON.stringify(options)}, light })
+        .catch((error) => console.log(error.name, error.message));`;
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    ["--import", "tsx", "--input-type=module", "--eval", source],
+    { cwd: fileURLToPath(new URL("../..", import.meta.url)) },
+  );
+  const refusals = stdout.trim().split("\n");
+  expect(refusals).toHaveLength(2);
+  for (const refusal of refusals)
+    expect(refusal).toMatch(/^InsecureContextError A store opens only in a browser page.* Nothing was stored/);
+});
+
+test("programs that are typed against version 0.1 compile, and a forgotten secret opens no other cluster", async () => {
+  type Released = { readonly secret: string; readonly seeds: readonly string[] };
+  expectTypeOf<OpenStoreOptions>().toExtend<Released>();
+  expectTypeOf<Parameters<typeof openStore>[0]>().toExtend<Released>();
+  expectTypeOf<"open" | "closeBecause" | "setHidden">().toExtend<keyof Awaited<ReturnType<typeof openStore>>>();
+  expectTypeOf<() => Promise<readonly RTCIceServer[]>>().toExtend<OpenStoreOptions["iceServers"]>();
+  await expect(openStore({ cluster: "a", seeds: [] } as never)).rejects.toMatchObject({ code: "wrong-secret" });
+});
+
+test.each([
+  ["connecting", "No server answers"],
+  ["connected", "The server answers, but no node of this cluster is there"],
+  ["same-browser", "No tab of this browser has this cluster open"],
+] as const)("ready() of a member or light client that meets nobody says why (%s)", async (seedState, text) => {
+  for (const light of [false, true]) {
+    const clock = new LeapingClock();
+    const parts = { node: nodeId(1), cluster: "a", clock, random: (count: number) => new Uint8Array(count).fill(1) };
+    const links = new MemoryTransport(new MemoryHub(), { ...parts, self: parts.node, secret: new Uint8Array(32) });
+    const transport = Object.assign(links, { seedState, setCut: () => {}, setServerCut: () => {} });
+    const store = new TabringStore({ ...parts, transport, storage: new MemoryStorage(), zone: "a", light });
+    await store.open(undefined);
+    const ready = clock.during(store.ready());
+    await expect(ready).rejects.toThrow(text);
+    await expect(ready).rejects.toMatchObject({ name: "NobodyThereError" });
+    await store.close();
+    await expect(store.ready()).rejects.toThrow("is closed");
+  }
+});

@@ -1,0 +1,89 @@
+/**
+ * Keeps a page from becoming several members by accident. Frameworks mount a component twice, and a development server
+ * runs a changed file again.
+ *
+ * Each caller of a shared store gets a handle of its own, and the store closes with the last handle. An opening first
+ * waits for stores of the same name that are closing or were given up, so that it continues as the same node.
+ */
+
+import type { Store } from "../api.ts";
+import { asError } from "../driver/request-errors.ts";
+
+interface Entry<Opened> {
+  readonly opening: Promise<Opened>;
+  store?: Opened;
+  users: number;
+}
+
+export class SharedStores<Opened extends Pick<Store, "close" | "status">> {
+  readonly #shared = new Map<string, Entry<Opened>>();
+  readonly #closing = new Map<string, Promise<unknown>>();
+
+  /** `signal` gives up this caller's part in the opening. */
+  async open(name: string, open: () => Promise<Opened>, shared: boolean, signal?: AbortSignal): Promise<Opened> {
+    if (signal?.aborted === true) throw asError(signal.reason);
+    const entry: Entry<Opened> = (shared ? this.#usable(name) : undefined) ?? {
+      opening: Promise.resolve(this.#closing.get(name)).then(open),
+      users: 0,
+    };
+    if (shared) this.#shared.set(name, entry);
+    entry.users++;
+    let left: Promise<void> | undefined;
+    const leave = (): Promise<void> => (left ??= --entry.users > 0 ? Promise.resolve() : this.#close(name, entry));
+    try {
+      entry.store = await untilAborted(entry.opening, signal, leave);
+    } catch (error) {
+      void leave();
+      throw error;
+    }
+    return shared ? handleOf(entry.store, leave) : entry.store;
+  }
+
+  /** A store also closes when it has left its cluster, or when its disk is gone. */
+  #usable(name: string): Entry<Opened> | undefined {
+    const entry = this.#shared.get(name);
+    if (entry?.store?.status.state !== "closed") return entry;
+    void this.#close(name, entry);
+    return undefined;
+  }
+
+  #close(name: string, entry: Entry<Opened>): Promise<void> {
+    if (this.#shared.get(name) === entry) this.#shared.delete(name);
+    const closed = entry.store?.close() ?? entry.opening.then((store) => store.close());
+    const all = Promise.allSettled([this.#closing.get(name), closed]).then(() => {
+      if (this.#closing.get(name) === all) this.#closing.delete(name);
+    });
+    this.#closing.set(name, all);
+    return closed;
+  }
+}
+
+/** Calls `giveUp` within the abort, because the next opening may follow in the same turn. */
+function untilAborted<Value>(
+  work: Promise<Value>,
+  signal: AbortSignal | undefined,
+  giveUp: () => unknown,
+): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => {
+      giveUp();
+      reject(asError(signal?.reason));
+    };
+    signal?.addEventListener("abort", abort);
+    work.finally(() => signal?.removeEventListener("abort", abort)).then(resolve, reject);
+  });
+}
+
+function handleOf<Opened extends object>(store: Opened, close: () => Promise<void>): Opened {
+  const bound = new WeakMap<object, unknown>();
+  return new Proxy(store, {
+    get(target, name) {
+      if (name === "close" || name === Symbol.asyncDispose) return close;
+      const value: unknown = Reflect.get(target, name, target);
+      if (typeof value !== "function") return value;
+      // Methods use private fields, which a proxy does not have.
+      if (!bound.has(value)) bound.set(value, value.bind(target));
+      return bound.get(value);
+    },
+  });
+}

@@ -1,0 +1,57 @@
+/** The calls for export, restore and rewind. They check the arguments; `archive.ts` and `rewind.ts` do the work. */
+
+import type { RewindOptions, Store } from "../../api.ts";
+import { EXPORT, RESTORE, REWIND, STOPPABLE, isNotShared } from "../call-options.ts";
+import { NUMBER, TEXT, takeArgument, takeOptions } from "../../driver/arguments.ts";
+import { onDemand } from "../../driver/on-demand.ts";
+import { checkQuorum } from "../../driver/request.ts";
+import type { StoreHost } from "../parts.ts";
+
+type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "previewRewind" | "rewind">;
+
+const archives = onDemand("archives", () => import("./archive.ts"));
+const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
+
+export function backupCalls(host: StoreHost): BackupCalls {
+  /** Accepts a Date too, because it can be used like a number. */
+  const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
+    const nothing = "Nothing was changed.";
+    const options = takeOptions<RewindOptions>(call, given, REWIND, nothing, isNotShared);
+    checkQuorum("w", options.w, host.n());
+    host.demandOpen();
+    const moment = at instanceof Date ? at.getTime() : at;
+    return [
+      takeArgument<string>("The bucket to rewind", bucket, TEXT, nothing),
+      takeArgument<number>("The moment to rewind to", moment, NUMBER, nothing),
+      options,
+    ] as const;
+  };
+  return {
+    export(given) {
+      const options = takeOptions("export", given, EXPORT, "Nothing was exported.", isNotShared);
+      checkQuorum("w", options.w, host.n());
+      host.demandOpen();
+      return (async function* () {
+        yield* (await archives()).exportArchive(host, options);
+      })();
+    },
+    async verifyArchive(source, given) {
+      const { signal } = takeOptions("verifyArchive", given, STOPPABLE);
+      return (await archives()).verifyArchive(source, signal);
+    },
+    async restore(source, given) {
+      const options = takeOptions("restore", given, RESTORE, "Nothing was restored.", isNotShared);
+      checkQuorum("w", options.w, host.n());
+      host.demandOpen();
+      return (await archives()).restoreArchive(host, source, options);
+    },
+    async previewRewind(bucket, at, given) {
+      const taken = rewindArguments("previewRewind", bucket, at, given);
+      return (await rewinding()).previewRewind(host, ...taken);
+    },
+    async rewind(bucket, at, given) {
+      const taken = rewindArguments("rewind", bucket, at, given);
+      return (await rewinding()).rewind(host, ...taken);
+    },
+  };
+}

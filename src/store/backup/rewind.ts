@@ -1,0 +1,175 @@
+/**
+ * Rewinds a bucket to an earlier moment, for a store. It reads each partition with its history from the members,
+ * works out the value of each key at that moment (`core/backup/point-in-time.ts`), and writes it.
+ *
+ * A first pass only reads. So if the moment is not covered or too few members answer, nothing has been written.
+ * Keys that already have their old values are skipped, so that a second run completes an interrupted one.
+ *
+ * Limits: one partition of the bucket and its history in memory, and WRITES_AT_ONCE keys written at a time.
+ */
+
+import { PART_TIMEOUT_MS, WRITES_AT_ONCE, atOnce } from "./archive.ts";
+import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
+import { compareAge, isExpiry } from "../buckets/versions.ts";
+import { PartitionReader } from "../../core/backup/partition-reader.ts";
+import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
+import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import { toHex } from "../../base/bytes.ts";
+import type { Key, Millis, OperationId, Partition } from "../../core/protocol/identifiers.ts";
+import { stateAt } from "../../core/backup/point-in-time.ts";
+import { callAside } from "../../driver/request-errors.ts";
+import { hasExpired, isLiveAt, readableAt } from "../expiry.ts";
+import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";
+import type { StoreHost } from "../parts.ts";
+
+interface Look {
+  readonly key: Key;
+  readonly then: DvvSet;
+  readonly now: DvvSet;
+}
+
+/** The past and the present state of each key of the bucket in one partition. */
+interface PartitionLook {
+  readonly looks: readonly Look[];
+  readonly coveredFrom: Millis;
+}
+
+export async function previewRewind(
+  host: StoreHost,
+  bucket: string,
+  at: Millis,
+  options: RewindOptions,
+): Promise<RewindPreview> {
+  const counts = { keys: 0, changed: 0, deleted: 0, broughtBack: 0, unchanged: 0, coveredFrom: 0 };
+  let expired = 0;
+  for await (const { looks, coveredFrom } of looksOf(host, bucket, at, options)) {
+    counts.coveredFrom = Math.max(counts.coveredFrom, coveredFrom);
+    for (const look of looks) {
+      counts.keys++;
+      counts[changeOf(host.wall(), look)]++;
+      if (hasExpiredSince(at, host.wall(), look.then)) expired++;
+    }
+  }
+  return expired === 0 ? counts : { ...counts, expired };
+}
+
+export async function rewind(
+  host: StoreHost,
+  bucket: string,
+  at: Millis,
+  options: RewindOptions,
+): Promise<RewindReport> {
+  const preview = await previewRewind(host, bucket, at, options);
+  let keys = 0;
+  let written = 0;
+  for await (const { looks } of looksOf(host, bucket, at, options))
+    await atOnce(WRITES_AT_ONCE, looks, async (look) => {
+      options.signal?.throwIfAborted();
+      if (await bringBack(host, look, options.signal)) written++;
+      keys++;
+      callAside(() => options.onProgress?.({ keys, written }));
+    });
+  return { ...preview, written };
+}
+
+function changeOf(wall: Millis, { then, now }: Look): "changed" | "deleted" | "broughtBack" | "unchanged" {
+  if (readsTheSame(wall, then, now)) return "unchanged";
+  if (liveValues(wall, then).length === 0) return "deleted";
+  return readsAsDeleted(wall, now) ? "broughtBack" : "changed";
+}
+
+/** The tombstone of an expired value has the time of that value, so it may be what the history has for the moment. */
+function hasExpiredSince(moment: Millis, wall: Millis, { siblings }: DvvSet): boolean {
+  if (hasExpired(moment, siblings)) return false;
+  return (
+    hasExpired(wall, siblings) || (siblings.length > 0 && siblings.every((one) => isExpiry(readableAt(wall, one))))
+  );
+}
+
+/** Reads the key again, because it may have been written since the first look. Returns whether it wrote something. */
+async function bringBack(host: StoreHost, { key, then }: Look, signal: AbortSignal | undefined): Promise<boolean> {
+  const { set, first } = await host.driver().get(key, undefined, undefined, signal);
+  const wall = host.wall();
+  if (readsTheSame(wall, then, set)) return false;
+  // A plain bucket shows the newest version. So versions keep their order, and a delete that hid them is written too.
+  const live = [...then.siblings].sort(compareAge).filter((sibling) => isLiveAt(wall, sibling));
+  const values = [...live.map(({ value }) => value), ...(readsAsDeleted(wall, then) ? [null] : [])];
+  let at = -Infinity;
+  // All of them have the context of the same read, so that none of them replaces another.
+  for (const value of values) {
+    host.demandOpen();
+    const operation = toHex(host.parts().random(16)) as OperationId;
+    at = Math.max(host.wall(), at + 1);
+    await host.driver().put(key, { value, context: set.clock, operation, at, w: undefined }, first, undefined, signal);
+  }
+  return true;
+}
+
+async function* looksOf(
+  host: StoreHost,
+  bucket: string,
+  at: Millis,
+  options: RewindOptions,
+): AsyncGenerator<PartitionLook> {
+  const { view } = host.driver();
+  if (view === undefined)
+    throw new NotReadyError(
+      "This node has not met its cluster yet. Nothing was changed. Wait until it is a member (`ready()`).",
+    );
+  if (!Object.hasOwn(host.parts().history ?? {}, bucket))
+    throw new MomentNotCoveredError(
+      bucket,
+      at,
+      undefined,
+      "it keeps no history; set the option `history` for it on all nodes",
+    );
+  if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
+  for (let partition = 0; partition < view.claims.length; partition++)
+    yield await lookAt(host, bucket, at, partition, options.w ?? view.parameters.w, options);
+}
+
+async function lookAt(
+  host: StoreHost,
+  bucket: string,
+  at: Millis,
+  partition: Partition,
+  w: number,
+  { partTimeoutMs = PART_TIMEOUT_MS, signal }: RewindOptions,
+): Promise<PartitionLook> {
+  const sets = new Map<Key, DvvSet[]>();
+  const stores = ["hints", "records", "history"] as const;
+  const wanted = { partition, stores, prefix: `${bucket}/`, moment: at, w, timeoutMs: partTimeoutMs };
+  for await (const what of host.driver().gather(PartitionReader, wanted)) {
+    signal?.throwIfAborted();
+    if (what.outcome === "failed")
+      throw what.code === "overloaded"
+        ? new OverloadedError()
+        : new NotReadyError(
+            "Reading the bucket took too long and was stopped. This step changed nothing. Rewind again.",
+          );
+    if (what.outcome === "page") {
+      for (const { key, set } of what.records) {
+        const known = sets.get(key);
+        if (known === undefined) sets.set(key, [set]);
+        else known.push(set);
+      }
+      continue;
+    }
+    const { coversW, coveredFrom, unread } = what.part;
+    if (coversW > w && coveredFrom > at)
+      throw new MomentNotCoveredError(
+        bucket,
+        at,
+        coveredFrom,
+        `the earliest moment that its history covers is ${coveredFrom}`,
+      );
+    if (coversW > w) throw new IncompleteGatheringError(partition, w, unread);
+    const looks = [...sets].map(([key, known]) => ({
+      key,
+      then: stateAt(known, at),
+      now: known.reduce((all, set) => sync(all, set), EMPTY),
+    }));
+    return { looks, coveredFrom };
+  }
+  throw new NotReadyError("Reading the bucket ended early. This step changed nothing. Rewind again.");
+}

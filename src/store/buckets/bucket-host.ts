@@ -1,0 +1,125 @@
+/** What all buckets of a store share: its requests, what it has seen and follows, and the turns of writers. */
+
+import type { Store } from "../../api.ts";
+import { toHex } from "../../base/bytes.ts";
+import { bucketNamed } from "../../core/membership/buckets.ts";
+import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { onDemand } from "../../driver/on-demand.ts";
+import { timeLeft, within } from "../../driver/time-limit.ts";
+import { ClusterContact } from "../../offline/cluster-contact.ts";
+import { DeviceRequests } from "../../offline/device-requests.ts";
+import { Device } from "../../offline/device.ts";
+import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
+import type { StoreHost } from "../parts.ts";
+import { ExpiredKeys } from "./expired-keys.ts";
+import { FollowedPrefixes } from "./followed-keys.ts";
+import { OperationUses } from "./operation-uses.ts";
+import type { RequestHost } from "./request-host.ts";
+import { SeenVersions } from "./seen-versions.ts";
+import type { MergeRules } from "./versions.ts";
+
+const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
+
+/** The keys are those of the store: `name/key`. */
+export interface BucketHost extends RequestHost, MergeRules {
+  readonly seen: SeenVersions;
+  readonly device: Device;
+  /** The requests of buckets with `offline: "keep"`. */
+  readonly kept: DeviceRequests;
+  readonly followed: FollowedPrefixes;
+  readonly expired: ExpiredKeys;
+  readonly operations: OperationUses;
+  /** The status of the store may have changed. */
+  onStatus(): void;
+  firstOwner(key: Key): NodeId;
+  newOperation(): string;
+  /** A random whole number from 0 to `bound` - 1. */
+  below(bound: number): number;
+  /**
+   * Runs `work` when all earlier work of this store on the key has ended, whether it succeeded or not. Rejects with a
+   * `TimedOutError`, and never runs it, if that is not so by `endsAt`.
+   */
+  inTurn<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  /** Whether work of `inTurn` on the key is under way. */
+  hasTurns(key: Key): boolean;
+  /** Runs `work` while no other tab of this browser runs work on the key, or when half its time is over. */
+  inTurnOfTabs<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  /** Throws unless the store is open. */
+  demandOpen(): void;
+}
+
+export function bucketHost(
+  store: Pick<Store, "preferenceList">,
+  storeHost: StoreHost,
+  {
+    undeliverable,
+    ...calls
+  }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "closed"> & Pick<DeliveryHost, "undeliverable">,
+  closed: AbortSignal,
+): BucketHost {
+  const { parts, driver, wall, random, demandOpen } = storeHost;
+  const requests: RequestHost = {
+    ...calls,
+    self: () => parts().node,
+    now: () => parts().clock.now(),
+    wall,
+    after: (ms, callback) => parts().clock.after(ms, callback),
+    closed,
+  };
+  const expired = new ExpiredKeys(requests);
+  const inTurnOfTabs = <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) =>
+    parts().inTurnOfTabs?.(`tabring/${parts().cluster}/${name}`, work, waitMs) ?? work();
+  const device = new Device(new ClusterContact(store, storeHost), requests);
+  const delivery = new OutboxDelivery(
+    { ...requests, undeliverable, inTurnOfTabs: (work) => inTurnOfTabs("outbox", work) },
+    device,
+  );
+  closed.addEventListener("abort", () => device.outbox.count.end());
+  const turns = new Map<Key, Promise<unknown>>();
+  const firstOwner = (key: Key): NodeId =>
+    store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node;
+  return {
+    ...requests,
+    demandOpen,
+    firstOwner,
+    operations: new OperationUses({
+      ...requests,
+      firstOwner,
+      read: (key, timeoutMs, signal) => driver().get(key, undefined, timeoutMs, signal),
+    }),
+    expired,
+    seen: new SeenVersions(),
+    device,
+    kept: new DeviceRequests(requests, storeHost, device, delivery),
+    onStatus() {
+      device.onStatus();
+      delivery.onStatus();
+    },
+    followed: new FollowedPrefixes({
+      ...requests,
+      device,
+      onRead: (key, set) => expired.onRead(key, set),
+      follow: (...wanted) => driver().follow(...wanted),
+      readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
+      readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
+    }),
+    newOperation: () => toHex(parts().random(16)),
+    below: (bound) => random().below(bound),
+    inTurn(key, endsAt, work) {
+      const before = turns.get(key);
+      const result = before ? within(requests, endsAt, before, "an earlier call on the same key").then(work) : work();
+      const end = (): void => void (turns.get(key) === turn && turns.delete(key));
+      const turn: Promise<unknown> = before ? Promise.allSettled([before, result]).then(end) : result.then(end, end);
+      turns.set(key, turn);
+      return result;
+    },
+    hasTurns: (key) => turns.has(key),
+    inTurnOfTabs: (key, endsAt, work) =>
+      inTurnOfTabs(`update/${key}`, work, endsAt === undefined ? undefined : timeLeft(requests, endsAt) / 2),
+    policyOf: (bucket) => bucketNamed(driver().view?.buckets ?? [], bucket)?.properties.policy,
+    mergeNamed(merge) {
+      const { merges = {} } = parts();
+      return Object.hasOwn(merges, merge) ? merges[merge] : undefined;
+    },
+  };
+}

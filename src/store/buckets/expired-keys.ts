@@ -1,0 +1,40 @@
+/**
+ * Deletes the keys that a read has found expired, one after another in the background.
+ *
+ * Limits: KEYS_MAX keys wait. A key that is left out, or whose delete fails, is found again by the next read.
+ */
+
+import type { Key } from "../../core/protocol/identifiers.ts";
+import type { DvvSet } from "../../core/replica/dvvset.ts";
+import { hasExpired } from "../expiry.ts";
+import { encodeContext } from "../../wire/context.ts";
+import type { RequestHost } from "./request-host.ts";
+import { commonOperation } from "./versions.ts";
+
+const KEYS_MAX = 10_000;
+
+export class ExpiredKeys {
+  readonly #host: RequestHost;
+  readonly #waiting = new Map<Key, DvvSet>();
+
+  constructor(host: RequestHost) {
+    this.#host = host;
+  }
+
+  onRead(key: Key, set: DvvSet): void {
+    if (!hasExpired(this.#host.wall(), set.siblings)) return;
+    if (this.#waiting.has(key) || this.#waiting.size >= KEYS_MAX) return;
+    if (this.#waiting.set(key, set).size === 1) void this.#deleteAll();
+  }
+
+  async #deleteAll(): Promise<void> {
+    for (const [key, { clock, siblings }] of this.#waiting) {
+      const context = encodeContext({ key, clock, first: this.#host.self() });
+      // The delete must neither replace nor hide a value that was written since the read.
+      const options = { context, operation: commonOperation(key, clock), policy: "siblings" } as const;
+      const terms = { at: Math.max(...siblings.map(({ at }) => at)), siblingsMax: 1 };
+      await this.#host.put(key, null, options, terms).catch(() => undefined);
+      this.#waiting.delete(key);
+    }
+  }
+}

@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { OverloadedError, QuorumError } from "../../base/errors.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import { keptGet } from "./kept-requests.ts";
+import type { Got } from "./request-host.ts";
+
+/** A get of two seconds whose attempts fail with these errors. Pauses take no real time. */
+function getAfter(errors: Error[]) {
+  let now = 0;
+  const host = {
+    read: () => (errors.length > 0 ? Promise.reject(errors.shift()!) : Promise.resolve({} as Got)),
+    now: () => now,
+    after(ms: number, callback: () => void) {
+      now += ms;
+      queueMicrotask(callback);
+      return () => undefined;
+    },
+    closed: new AbortController().signal,
+  };
+  return keptGet(host, "key" as Key, { timeoutMs: 2_000 });
+}
+
+const overloads = (length: number) => Array.from({ length }, () => new OverloadedError());
+
+test("a kept request waits for an overloaded node until its time is over", async () => {
+  expect(await getAfter(overloads(3))).toEqual({ reached: true });
+  await expect(getAfter(overloads(20))).rejects.toThrow(OverloadedError);
+});
+
+test("a kept request whose first attempt was begun does not end as overloaded", async () => {
+  const missed = Object.create(QuorumError.prototype) as QuorumError;
+  await expect(getAfter([missed, ...overloads(20)])).rejects.toBe(missed);
+});

@@ -1,0 +1,113 @@
+/**
+ * Requests that do not fail because other nodes are away. They ask for the usual quorum first. If fewer nodes answer, a
+ * read returns what there is, and a write is kept on as many nodes as there are, at least one.
+ *
+ * They wait for a node that has just opened, because the first request often comes before it has met its cluster.
+ * They also wait while it is overloaded, which costs the disks nothing.
+ */
+
+import { NotReadyError, OverloadedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../../core/protocol/message.ts";
+import { timeLeft } from "../../driver/time-limit.ts";
+import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
+
+export type { RequestHost };
+
+/** How long to wait for the quorum before fewer nodes will do. */
+const QUORUM_MS: Millis = 2_000;
+/** The time limit of a call that names none. A newcomer needs some seconds to meet its cluster. */
+export const REQUEST_MS: Millis = 15_000;
+const NOT_READY_PAUSE_MS: Millis = 50;
+const OVERLOADED_PAUSE_MS: Millis = 250;
+
+/** `reached` is false if fewer nodes have answered than were asked for. */
+export type Kept<Result> = Result & { readonly reached: boolean; readonly local?: true };
+
+/** When a call with these options must end. */
+export function endOf(host: Pick<RequestHost, "now">, options: SendOptions, defaultMs = REQUEST_MS): Millis {
+  return options.endsAt ?? host.now() + (options.timeoutMs ?? defaultMs);
+}
+
+/** Whether a request has failed only because nodes are away. A full disk is a refusal, which callers must hear. */
+export function isAbsence(error: unknown): boolean {
+  return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
+}
+
+/** Waits so long, or until the signal aborts. */
+export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted === true) return resolve();
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = host.after(ms, end);
+    signal?.addEventListener("abort", end);
+  });
+}
+
+type Host = Pick<RequestHost, "now" | "after" | "closed">;
+
+/** `hasFallback`: the device can stand in, so silent nodes are given up after QUORUM_MS and not at the time limit. */
+export function keptGet(
+  host: Host & Pick<RequestHost, "read">,
+  key: Key,
+  options: ReadOptions,
+  hasFallback = false,
+): Promise<Kept<Got>> {
+  return kept(host, options, hasFallback, (endsAt, missed) =>
+    host.read(key, { ...options, endsAt, ...(missed !== undefined && { r: 1, pr: 0 }) }),
+  );
+}
+
+export function keptPut(
+  host: RequestHost,
+  key: Key,
+  write: ClientWrite,
+  options: SendOptions,
+  hasFallback = false,
+): Promise<Kept<Acknowledged>> {
+  return kept(host, options, hasFallback, async (endsAt, missed) => {
+    const timed = { ...options, endsAt };
+    if (missed === undefined) return host.send(key, write, timed);
+    const fewer = { ...write, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined };
+    if (missed.answered.length === 0 || write.actor !== undefined) return host.send(key, fewer, timed);
+    try {
+      // A node has stored it under a dot of its own. If it was replaced since then, it must not be written anew.
+      return await host.send(key, { ...fewer, siblingsMax: 0 }, timed);
+    } catch (error) {
+      if (!(error instanceof TooManySiblingsError)) throw error;
+      const { set, report } = await host.read(key, { r: 1, pr: 0, endsAt });
+      return { clock: write.context, siblings: set.siblings.length, report };
+    }
+  });
+}
+
+async function kept<Result>(
+  host: Host,
+  options: SendOptions,
+  hasFallback: boolean,
+  attempt: (endsAt: Millis, missed: QuorumError | undefined) => Promise<Result>,
+): Promise<Kept<Result>> {
+  const deadline = endOf(host, options);
+  const readyBy = hasFallback ? Math.min(deadline, host.now() + QUORUM_MS) : deadline;
+  let missed: QuorumError | undefined;
+  for (;;) {
+    const leftMs = timeLeft(host, deadline);
+    const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : QUORUM_MS);
+    try {
+      return { ...(await attempt(host.now() + attemptMs, missed)), reached: missed === undefined };
+    } catch (error) {
+      if (error instanceof QuorumError && missed === undefined) missed = error;
+      else if (error instanceof NotReadyError && !host.closed.aborted && host.now() + NOT_READY_PAUSE_MS < readyBy)
+        await pause(host, NOT_READY_PAUSE_MS);
+      else if (!(error instanceof OverloadedError)) throw error;
+      else if (!host.closed.aborted && host.now() + OVERLOADED_PAUSE_MS < deadline)
+        await pause(host, OVERLOADED_PAUSE_MS);
+      // An OverloadedError says that nothing was begun, which is not so after a first attempt.
+      else throw missed ?? error;
+    }
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Finds operation ids that callers use for two different writes of one key. Three checks work together:
+ *
+ *   1. This store remembers what it has written under each id.
+ *   2. Before it first uses an id, it reads the key, because the coordinator may have missed the earlier write.
+ *   3. The coordinator compares the put with its own record (`core/replica/mint.ts`). The put goes to the key's first
+ *      owner, so that two simultaneous puts meet there.
+ *
+ * Limits: USES_MAX ids, the oldest forgotten first; the last UPDATES_MAX of them that were updates can be replayed.
+ */
+
+import type { BucketPutResult } from "../../api.ts";
+import { crc32 } from "../../base/crc32.ts";
+import { OperationReusedError, QuorumError } from "../../base/errors.ts";
+import { defaultConfig } from "../../core/protocol/config.ts";
+import { type Key, type Millis, type NodeId, SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import type { ClientWrite, RequestReport } from "../../core/protocol/message.ts";
+import { deadlineOf, withoutDeadline } from "../../core/replica/deadline.ts";
+import type { Clock, DvvSet, Sibling } from "../../core/replica/dvvset.ts";
+import { CLOCKS_DIFFER_MS } from "../../core/replica/write-clock.ts";
+import { timeLeft, within } from "../../driver/time-limit.ts";
+import { expiring } from "../expiry.ts";
+import { COMMON, halfId } from "./versions.ts";
+
+const USES_MAX = 10_000;
+const UPDATES_MAX = 64;
+/** The read before a put takes at most this long, and at most a quarter of the put's time. */
+const READ_MS: Millis = 1_000;
+/** A put with less time could not go on to another coordinator if the first owner stays silent. */
+const DETOUR_MS: Millis = 2_000;
+/** How much the deadlines of two attempts may differ if both were computed by this store's clock. */
+const OWN_CLOCK_MS: Millis = 1_000;
+
+/** What a write is compared by. */
+export interface Use {
+  /** The call, and a fingerprint of its value or its change. */
+  readonly what: string;
+  readonly at: Millis;
+  readonly expiresAt?: Millis | undefined;
+  readonly context?: Clock;
+}
+
+export interface Put {
+  readonly key: Key;
+  readonly write: ClientWrite;
+  readonly prefer: NodeId | undefined;
+  readonly timeoutMs: Millis | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The last attempt of an update. */
+export interface UpdateAttempt {
+  /** Whether this function is known to make another value out of what the attempt had read. */
+  readonly differs: (change: never) => boolean;
+  readonly bytes: Uint8Array;
+  /** Set once the attempt was acknowledged. */
+  result?: BucketPutResult;
+}
+
+export interface OperationHost {
+  now(): Millis;
+  after(ms: Millis, callback: () => void): () => void;
+  firstOwner(key: Key): NodeId;
+  read(key: Key, timeoutMs: Millis, signal: AbortSignal | undefined): Promise<{ set: DvvSet; report: RequestReport }>;
+}
+
+/** `create` stores a caller's id in this form, which marks the write as a first value. */
+export function creationId(operation: string): string {
+  return COMMON + halfId(operation);
+}
+
+/** The start of the ids under which `update` stores the attempts of a caller's operation. */
+export function updateFamily(operation: string): string {
+  return halfId(operation);
+}
+
+/** Throws if one of these versions was written under the caller's id by another kind of call than `call`. */
+export function refuseOtherCalls(
+  call: "put" | "create" | "update",
+  operation: string,
+  versions: readonly Pick<Sibling, "operation">[],
+): void {
+  const starts = Object.entries({ put: operation, create: creationId(operation), update: updateFamily(operation) });
+  if (starts.some(([kind, start]) => kind !== call && versions.some((one) => one.operation.startsWith(start))))
+    throw new OperationReusedError(operation);
+}
+
+export function fingerprintOf(value: Uint8Array): string {
+  return `${value.length} ${crc32(value)}`;
+}
+
+function useOf({ value, at }: Pick<Sibling, "value" | "at">): Use {
+  const what = value === null ? "delete" : `put ${fingerprintOf(withoutDeadline(value))}`;
+  return { what, at, ...expiring(deadlineOf(value)) };
+}
+
+/** A retry either repeats `expiresMs`, which moves the deadline, or shortens it to keep the deadline. */
+function isRetry(first: Use, second: Use, toleranceMs: Millis): boolean {
+  if (first.what !== second.what) return false;
+  if (first.expiresAt === undefined || second.expiresAt === undefined) return first.expiresAt === second.expiresAt;
+  const movedMs = second.expiresAt - first.expiresAt;
+  return Math.min(Math.abs(movedMs), Math.abs(movedMs - (second.at - first.at))) <= toleranceMs;
+}
+
+export class OperationUses {
+  readonly #host: OperationHost;
+  /** By id and key. */
+  readonly #uses = new Map<string, Use>();
+  readonly #updates = new Map<string, UpdateAttempt>();
+  /** For each key with a put that waits for its read: settles when the last put of the key has been sent. */
+  readonly #unsent = new Map<Key, Promise<unknown>>();
+
+  constructor(host: OperationHost) {
+    this.#host = host;
+  }
+
+  /** Throws if this store has used the id for a different write of the key. Returns whether the write is a retry. */
+  check(key: Key, operation: string, use: Use): boolean {
+    const first = this.#uses.get(operation + key);
+    if (first !== undefined && !isRetry(first, use, OWN_CLOCK_MS)) throw new OperationReusedError(operation);
+    return first !== undefined;
+  }
+
+  /** Waits for a write, and remembers its id unless it is certain that nothing was written. */
+  async record<Result>(key: Key, operation: string, use: Use, writing: Promise<Result>): Promise<Result> {
+    try {
+      const result = await writing;
+      if (result !== undefined) remember(this.#uses, USES_MAX, operation + key, use);
+      return result;
+    } catch (error) {
+      if (error instanceof QuorumError && error.mayTakeEffect) remember(this.#uses, USES_MAX, operation + key, use);
+      throw error;
+    }
+  }
+
+  /** The context of this store's earlier put or delete with the id. */
+  contextOf(key: Key, operation: string): Clock | undefined {
+    return this.#uses.get(operation + key)?.context;
+  }
+
+  updateOf(key: Key, operation: string): UpdateAttempt | undefined {
+    return this.#updates.get(operation + key);
+  }
+
+  onUpdate(key: Key, operation: string, attempt: UpdateAttempt): void {
+    remember(this.#updates, UPDATES_MAX, operation + key, attempt);
+  }
+
+  /** Sends a put or a delete, after the checks if its id `mayBeReused`. Puts of one key keep their order. */
+  send<Result>(put: Put, mayBeReused: boolean, sendNow: (put: Put) => Promise<Result>): Promise<Result> {
+    const { key, write } = put;
+    if (!mayBeReused || write.siblingsMax === 0 || write.operation.endsWith(SINGLE_USE))
+      return this.#inOrder(put, undefined, sendNow);
+    const use = { ...useOf(write), context: write.context };
+    const checked = this.check(key, write.operation, use) ? undefined : this.#readFirst(put, use);
+    return this.record(key, write.operation, use, this.#inOrder(put, checked, sendNow));
+  }
+
+  #inOrder<Result>(
+    put: Put,
+    checked: Promise<Put> | undefined,
+    sendNow: (put: Put) => Promise<Result>,
+  ): Promise<Result> {
+    const before = this.#unsent.get(put.key);
+    if (before === undefined && checked === undefined) return sendNow(put);
+    const endsAt = this.#host.now() + (put.timeoutMs ?? defaultConfig.requestTimeoutMs);
+    const waiting = within(this.#host, endsAt, Promise.allSettled([before, checked]), "an earlier write of the key");
+    // The answer is wrapped, so that the next put waits until this one is sent, and not until it is answered.
+    const sent = waiting.then(async () => ({
+      answer: sendNow({ ...((await checked) ?? put), timeoutMs: timeLeft(this.#host, endsAt) }),
+    }));
+    const turn = Promise.allSettled([before, sent]).then(() => {
+      if (this.#unsent.get(put.key) === turn) this.#unsent.delete(put.key);
+    });
+    this.#unsent.set(put.key, turn);
+    return sent.then(({ answer }) => answer);
+  }
+
+  /** Returns the put as it is to be sent. A failed read does not stop it, so that writes stay available. */
+  async #readFirst(put: Put, use: Use): Promise<Put> {
+    const { key, write, signal, timeoutMs = defaultConfig.requestTimeoutMs } = put;
+    const got = await this.#host.read(key, Math.ceil(Math.min(READ_MS, timeoutMs / 4)), signal).catch(() => undefined);
+    if (got === undefined) return put;
+    refuseOtherCalls("put", write.operation, got.set.siblings);
+    const first = got.set.siblings.find(({ operation }) => operation === write.operation);
+    if (first !== undefined && !isRetry(useOf(first), use, CLOCKS_DIFFER_MS))
+      throw new OperationReusedError(write.operation);
+    const owner = this.#host.firstOwner(key);
+    return timeoutMs >= DETOUR_MS || got.report.answered.includes(owner) ? { ...put, prefer: owner } : put;
+  }
+}
+
+function remember<Value>(map: Map<string, Value>, sizeMax: number, name: string, value: Value): void {
+  if (map.set(name, value).size > sizeMax) map.delete(map.keys().next().value!);
+}

@@ -1,0 +1,62 @@
+/** The requests of a store as its buckets make them: with options that are checked already, and with a deadline. */
+
+import type { GetOptions, GetResult, PutOptions, PutResult } from "../../api.ts";
+import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
+
+export type Got = Omit<Extract<ClientResult, { outcome: "got" }>, "outcome">;
+export type Acknowledged = Omit<Extract<ClientResult, { outcome: "put" }>, "outcome">;
+
+/** What only the store itself says about a write; see `ClientWrite`. */
+export interface WriteTerms {
+  readonly at: Millis;
+  readonly siblingsMax?: number | undefined;
+}
+
+/** All requests of one call share its time limit. */
+export interface Timed {
+  /** When the call must end, by `RequestHost.now`. It stands in place of `timeoutMs`. */
+  readonly endsAt?: Millis | undefined;
+}
+
+export interface ReadOptions extends GetOptions, Timed {}
+
+/** The checked options of a write, with what the store itself adds to them. */
+export interface WriteOptions extends PutOptions, Timed {
+  /** The time when the value expires, in place of `expiresMs`. */
+  readonly deadline?: Millis | undefined;
+  /** The caller has chosen `operation`, so it may have been used for a different write. */
+  readonly isCallersId?: boolean;
+}
+
+export interface SendOptions extends Timed, Pick<WriteOptions, "isCallersId"> {
+  readonly timeoutMs?: Millis | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** The node that should coordinate. */
+  readonly prefer?: NodeId | undefined;
+}
+
+export interface RequestHost {
+  /** `read`, and then `resultOf`. */
+  get(key: string, options: ReadOptions): Promise<GetResult>;
+  read(key: Key, options: ReadOptions): Promise<Got>;
+  resultOf(key: Key, got: Got): GetResult;
+  /** `prepare`, and then `send`. `value` is null for a delete. The store keeps these very bytes. */
+  put(key: string, value: Uint8Array | null, options: WriteOptions, terms: WriteTerms): Promise<PutResult>;
+  /** Throws if the write is not valid. */
+  prepare(
+    key: Key,
+    value: Uint8Array | null,
+    options: WriteOptions,
+    terms: WriteTerms,
+  ): { readonly write: ClientWrite; readonly prefer: NodeId | undefined };
+  send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged>;
+  self(): NodeId;
+  now(): Millis;
+  /** The wall clock, which dates writes. */
+  wall(): Millis;
+  /** Returns a function that cancels the call. */
+  after(ms: Millis, callback: () => void): () => void;
+  /** Aborts once the store is closed for good. */
+  readonly closed: AbortSignal;
+}

@@ -1,0 +1,47 @@
+/**
+ * What this store has read, shown or written of each key, for buckets whose writes replace it.
+ *
+ * Limits: KEYS_MAX keys. A forgotten key is read again before the next write.
+ */
+
+import { SIBLINGS_MAX } from "../../base/limits.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import { type Clock, type Sibling, covers, joinClocks } from "../../core/replica/dvvset.ts";
+
+const KEYS_MAX = 20_000;
+
+interface Seen {
+  readonly clock: Clock;
+  /** Own writes that the clock may not cover: they failed, or their dot was not reported. */
+  readonly unplaced: readonly string[];
+}
+
+export class SeenVersions {
+  readonly #keys = new Map<Key, Seen>();
+
+  of(key: Key): Seen | undefined {
+    return this.#keys.get(key);
+  }
+
+  /** A read that began before the last write may end after it, so what was seen earlier stays seen. */
+  add(key: Key, clock: Clock, unplaced: readonly string[] = []): void {
+    const before = this.#keys.get(key) ?? { clock: [], unplaced: [] };
+    this.#keys.delete(key);
+    this.#keys.set(key, {
+      clock: joinClocks(before.clock, clock),
+      unplaced: [...before.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
+    });
+    if (this.#keys.size > KEYS_MAX) this.#keys.delete(this.#keys.keys().next().value!);
+  }
+
+  /** Finds the unplaced writes among these siblings, so that the next write replaces them. Others stay unseen. */
+  place(key: Key, siblings: readonly Sibling[]): void {
+    const seen = this.#keys.get(key);
+    if (seen === undefined) return;
+    const dotsOf = (own: boolean) =>
+      siblings.flatMap(({ operation, dots }) => (seen.unplaced.includes(operation) === own ? dots : []));
+    const unseen = dotsOf(false).filter((dot) => !covers(seen.clock, dot));
+    const own = dotsOf(true).filter((dot) => !unseen.some((other) => covers([dot], other)));
+    this.#keys.set(key, { clock: own.reduce((clock, dot) => joinClocks(clock, [dot]), seen.clock), unplaced: [] });
+  }
+}

@@ -1,0 +1,83 @@
+/** A call ends within its `timeoutMs`, however many requests and waits it consists of. */
+
+import { expect, test } from "vitest";
+import type { Bucket } from "../../api.ts";
+import { TimedOutError } from "../../base/errors.ts";
+import { MemoryDevice } from "../../driver/device-disk.ts";
+import { LeapingClock } from "../../driver/leaping-clock.ts";
+import { loadedWithin } from "../../driver/time-limit.ts";
+import { json } from "../json.ts";
+import { OfflineCluster } from "../../offline/offline-cluster.ts";
+
+type Call = (bucket: Bucket<number>, key: string, options: { timeoutMs: number }) => Promise<unknown>;
+
+const operation = "1".repeat(32);
+const CALLS: Readonly<Record<string, Call>> = {
+  get: (bucket, key, options) => bucket.get(key, options),
+  put: (bucket, key, options) => bucket.put(key, 1, options),
+  "put with an id": (bucket, key, options) => bucket.put(key, 1, { ...options, operation }),
+  delete: (bucket, key, options) => bucket.delete(key, options),
+  create: (bucket, key, options) => bucket.create(key, 1, options),
+  update: (bucket, key, options) => bucket.update(key, (count = 0) => count + 1, options),
+};
+
+test.each([
+  ["a member", "silent"],
+  ["a member", "down"],
+  ["a light client", "silent"],
+  ["a light client", "down"],
+  ["a light client", "never up"],
+  ["a light client with a cache", "silent"],
+  ["a light client with a cache", "never up"],
+])("each call of %s ends in time while its links are %s", async (role, links) => {
+  const cluster = await OfflineCluster.of(4);
+  const device = role.endsWith("cache") ? new MemoryDevice() : null;
+  const tab = role === "a member" ? cluster.tabs[3]! : await cluster.light(device);
+  await cluster.setOffline(tab, true, links === "silent" ? 0 : 20_000);
+  if (links === "never up") await cluster.reload(tab);
+  const buckets = [tab.store.bucket<number>("plain"), tab.store.bucket("strict", { codec: json<number>() })];
+  const late: string[] = [];
+  const calls = buckets.flatMap((bucket) =>
+    Object.entries(CALLS).flatMap(([name, call]) =>
+      // The calls on one key wait for each other, and a key with an accent is looked for in both spellings.
+      [name, `${name} café`, "shared"].flatMap((key) =>
+        [7_000, 300].map(async (timeoutMs) => {
+          const { tookMs } = await cluster.timed(() => call(bucket, key, { timeoutMs }));
+          if (tookMs > timeoutMs) late.push(`${name} of "${key}" took ${tookMs} of ${timeoutMs} ms`);
+        }),
+      ),
+    ),
+  );
+  await cluster.during(Promise.all(calls));
+  expect(late).toEqual([]);
+});
+
+test("the put of an offline light client ends within the default limit", async () => {
+  const cluster = await OfflineCluster.of(2);
+  const phone = await cluster.light(null);
+  await cluster.setOffline(phone, true);
+  const writing = cluster.timed(() => phone.store.bucket("notes").put("a", 1));
+  const { outcome, tookMs } = await cluster.during(writing);
+  expect(outcome).toMatchObject({ code: "quorum" });
+  expect(tookMs).toBeLessThanOrEqual(15_000);
+});
+
+test("a call whose time is over before its turn is never made, and later calls keep their order", async () => {
+  const cluster = await OfflineCluster.of(3);
+  const tab = cluster.tabs[0]!;
+  const notes = tab.store.bucket<string>("notes");
+  await cluster.setOffline(tab, true, 0);
+  const append = (text: string, timeoutMs: number) => notes.update("a", (old = "") => old + text, { timeoutMs });
+  const [, second] = await cluster.during(
+    Promise.allSettled([append("1", 9_000), append("2", 50), append("3", 30_000)]),
+  );
+  expect(second).toEqual({ status: "rejected", reason: expect.any(TimedOutError) as unknown });
+  expect((await cluster.during(notes.get("a"))).values).toEqual(["13"]);
+});
+
+test("code that loads on demand uses up the time of its call", async () => {
+  const clock = new LeapingClock();
+  const loading = (ms: number) => new Promise((resolve) => void clock.after(ms, () => resolve("code")));
+  expect(await clock.during(loadedWithin(clock, 1_000, loading(300)))).toEqual(["code", 700]);
+  await expect(clock.during(loadedWithin(clock, 1_000, loading(3_000)))).rejects.toThrow(TimedOutError);
+});

@@ -1,0 +1,56 @@
+/**
+ * `Bucket.watch`: reads a key whenever the members tell of a change. It reads by the clock only while they cannot tell,
+ * or while its reads fail or lag behind them.
+ */
+
+import type { BucketGetResult } from "../../api.ts";
+import { NotReadyError, OverloadedError, QuorumError, StorageError, TabringError } from "../../base/errors.ts";
+import type { RequestOptions } from "../call-options.ts";
+import { descends } from "../../core/replica/dvvset.ts";
+import { MILLIS_MAX } from "../../driver/arguments.ts";
+import { reportAside } from "../live.ts";
+import type { BucketHost } from "./bucket-host.ts";
+import { pause } from "./kept-requests.ts";
+import type { KeyForms } from "./key-forms.ts";
+
+const PASSING_ERRORS = [QuorumError, NotReadyError, OverloadedError, StorageError];
+
+export async function* watchKey<Value>(
+  host: BucketHost,
+  forms: KeyForms,
+  { intervalMs = 1_000, signal }: RequestOptions,
+  get: () => Promise<BucketGetResult<Value>>,
+): AsyncGenerator<BucketGetResult<Value>> {
+  const isOver = () => signal?.aborted === true || host.closed.aborted;
+  let changed = new AbortController();
+  const key = host.followed.watchKey(forms, () => changed.abort());
+  const stop = (): void => {
+    key.stop();
+    changed.abort();
+    signal?.removeEventListener("abort", stop);
+  };
+  signal?.addEventListener("abort", stop);
+  let yielded: string | undefined;
+  let reported = "";
+  try {
+    while (!isOver()) {
+      changed = new AbortController();
+      const got = await get().catch((error: unknown) => {
+        if (isOver() || PASSING_ERRORS.some((kind) => error instanceof kind)) return undefined;
+        if (error instanceof TabringError) throw error;
+        // The codec or the reconciler has thrown. The next write may mend that.
+        if (String(error) !== reported) reportAside(error);
+        reported = String(error);
+        return undefined;
+      });
+      if (isOver()) return;
+      const isCurrent = got !== undefined && key.state() === "live" && descends(got.clock, key.shown()?.clock ?? []);
+      const state = got?.siblings.map(({ operation, value }) => `${operation} ${value === null}`).join();
+      if (got !== undefined && state !== yielded) yield got;
+      yielded = state ?? yielded;
+      await pause(host, isCurrent ? MILLIS_MAX : intervalMs, changed.signal);
+    }
+  } finally {
+    stop();
+  }
+}

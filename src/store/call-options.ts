@@ -1,0 +1,198 @@
+/**
+ * The options of each call of a store, and the type of each. `driver/arguments.ts` checks and copies options by
+ * these tables.
+ */
+
+import type {
+  BucketOptions,
+  BucketSettings,
+  Codec,
+  ExportOptions,
+  GetOptions,
+  ListOptions,
+  OperatorChange,
+  PutOptions,
+  RestoreOptions,
+  RewindOptions,
+  StoreEvents,
+} from "../api.ts";
+import {
+  ANY,
+  FLAG,
+  FUNCTION,
+  type Kinds,
+  MILLIS,
+  SIGNAL,
+  TEXT,
+  isPlain,
+  kind,
+  oneOf,
+  takeArgument,
+  takeOptions,
+  warnIgnored,
+} from "../driver/arguments.ts";
+import { exactJson } from "./json.ts";
+
+/** The options of get, put and delete together: `update` passes the same object to both, and callers may too. */
+export type RequestOptions = GetOptions & PutOptions & { readonly intervalMs?: number };
+
+/** Each call checks these numbers itself. */
+const QUORUMS = { r: ANY, w: ANY, pr: ANY, pw: ANY, dw: ANY };
+const POLICY = oneOf("siblings", "last-write-wins");
+const REQUEST: Kinds<RequestOptions> = {
+  ...QUORUMS,
+  context: ANY,
+  operation: ANY,
+  policy: POLICY,
+  timeoutMs: MILLIS,
+  signal: SIGNAL,
+  intervalMs: MILLIS,
+  // Not limited like a timer: a value may last for years.
+  expiresMs: kind(MILLIS.wanted, (given) => typeof given === "number" && given >= 0),
+};
+
+/** Callers may pass the whole result of a read or a write as the options of the next write, for its `context`. */
+const REQUEST_OR_RESULT = {
+  ...REQUEST,
+  ...{ value: ANY, values: ANY, siblings: ANY, clock: ANY, expiresAt: ANY, report: ANY, reached: ANY, created: ANY },
+  local: ANY,
+};
+
+/** For each call, an option of other requests that callers might expect to have an effect in it. */
+const WITHOUT_EFFECT = {
+  get: "expiresMs",
+  watch: "expiresMs",
+  put: undefined,
+  delete: "expiresMs",
+  create: "context",
+  update: "context",
+} as const;
+export type RequestCall = keyof typeof WITHOUT_EFFECT;
+
+/**
+ * Names by which other stores make a write conditional or let it expire. A write that went on without them would
+ * overwrite what it was meant to spare, or stay for ever.
+ */
+function isConditionOrExpiry(name: string): boolean {
+  return (
+    /^(if|unless|onlyif|cas|nx|xx|ex|px)$|^(condition|expect|expir|maxage|dryrun)|ttl$|^ttl/i.test(name) ||
+    /^if[A-Z]/.test(name)
+  );
+}
+
+/**
+ * For calls that an unknown option could turn into something else: a list with other entries, a restore that was meant
+ * as a dry run. They refuse all names but these, which callers share among calls and which only get a warning.
+ */
+export function isNotShared(name: string): boolean {
+  return !/^([pd]?[rw]|timeoutMs|partTimeoutMs|signal|onProgress|force|incomplete|existing|deleted|into)$/.test(name);
+}
+
+export function requestOptions(call: RequestCall, given: unknown): RequestOptions {
+  const kinds = isPlain(given) && "report" in given && "context" in given ? REQUEST_OR_RESULT : REQUEST;
+  const isRead = call === "get" || call === "watch";
+  const options = takeOptions<RequestOptions>(call, given, kinds, undefined, isRead ? "warned" : isConditionOrExpiry);
+  const idle = WITHOUT_EFFECT[call];
+  if (idle !== undefined && options[idle] !== undefined) warnIgnored(call, idle);
+  return options;
+}
+
+const GATHERING = { w: ANY, partTimeoutMs: MILLIS, signal: SIGNAL, onProgress: FUNCTION };
+export const EXPORT: Kinds<ExportOptions> = { ...GATHERING, bucket: TEXT, incomplete: oneOf("refuse", "tell") };
+export const REWIND: Kinds<RewindOptions> = GATHERING;
+export const RESTORE: Kinds<RestoreOptions> = {
+  bucket: TEXT,
+  into: TEXT,
+  existing: oneOf("keep", "beside", "replace"),
+  deleted: oneOf("restore", "keep"),
+  w: ANY,
+  signal: SIGNAL,
+  onProgress: FUNCTION,
+};
+export const TIMED: Kinds<{ timeoutMs?: number }> = { timeoutMs: MILLIS };
+export const STOPPABLE: Kinds<{ signal?: AbortSignal }> = { signal: SIGNAL };
+export const CLUSTER_STATISTICS: Kinds<{ timeoutMs?: number; signal?: AbortSignal }> = { ...TIMED, ...STOPPABLE };
+export const FORCING: Kinds<{ force?: boolean }> = { force: FLAG };
+export const CANARY: Kinds<{ intervalMs?: number }> = { intervalMs: ANY };
+
+export const CODEC = kind("an object with the functions `encode` and `decode`, such as `json()`", (given) => {
+  const { encode, decode } = (given ?? {}) as Partial<Codec<unknown>>;
+  return typeof encode === "function" && typeof decode === "function";
+});
+
+const BUCKET: Kinds<BucketOptions<unknown>> = {
+  codec: CODEC,
+  reconcile: FUNCTION,
+  ...QUORUMS,
+  policy: POLICY,
+  conflicts: oneOf("throw", "newest"),
+  overwrites: oneOf("nothing", "seen"),
+  offline: oneOf("fail", "keep"),
+  keys: oneOf("exact", "composed"),
+};
+/** Of buckets that were opened with a codec before these options existed. */
+const STRICT = { conflicts: "throw", overwrites: "nothing", offline: "fail", keys: "exact" } as const;
+const FRIENDLY = { conflicts: "newest", overwrites: "seen", offline: "keep", keys: "composed" } as const;
+
+export type ChosenOptions<Value> = BucketOptions<Value> &
+  Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>> & {
+    /** Whether a delete without a context reads the key first. Only an explicit `overwrites: "nothing"` prevents it. */
+    readonly deletesAll: boolean;
+  };
+
+export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
+  const options = takeOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isConditionOrExpiry);
+  const { codec } = options;
+  const deletesAll = options.overwrites !== "nothing";
+  return { ...(codec === undefined ? FRIENDLY : STRICT), ...options, codec: codec ?? exactJson(), deletesAll };
+}
+
+/** The node checks the numbers and the policy. */
+export const SETTINGS: Kinds<BucketSettings> = { ...QUORUMS, buffered: ANY, policy: ANY };
+
+const CHANGE: Kinds<{ kind: string; node?: string; capacity?: number; zone?: string }> = {
+  kind: oneOf("leave", "move", "remove", "join"),
+  node: TEXT,
+  capacity: ANY,
+  zone: TEXT,
+};
+
+export function operatorChange(given: OperatorChange): OperatorChange {
+  const nothing = "Nothing was changed.";
+  const change = takeOptions("a membership change", given, CHANGE, nothing);
+  takeArgument("The `kind` of a membership change", change.kind, CHANGE.kind, nothing);
+  if (change.kind === "remove") takeArgument("The `node` to remove", change.node, TEXT, nothing);
+  return change as OperatorChange;
+}
+
+/** The largest page. A list without a limit has all keys. */
+const LIST_MAX = 10_000;
+const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
+  prefix: TEXT,
+  after: TEXT,
+  reverse: FLAG,
+  limit: kind(`a whole number from 1 to ${LIST_MAX} (omit it for all keys)`, (given) => {
+    return typeof given === "number" && Number.isInteger(given) && given >= 1 && given <= LIST_MAX;
+  }),
+  signal: SIGNAL,
+};
+
+export function listOptions(call: "list" | "live", given: unknown): ListOptions & { readonly signal?: AbortSignal } {
+  const options = takeOptions(call, given, LIST, "Nothing is listed.", isNotShared);
+  if (call === "live" && options.signal !== undefined)
+    warnIgnored(call, "signal", "Call the function that `subscribe` returns to stop.");
+  return options;
+}
+
+const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {
+  status: true,
+  membership: true,
+  siblings: true,
+  warning: true,
+  refused: true,
+  trace: true,
+  caught: true,
+  departed: true,
+  undeliverable: true,
+};
+export const EVENT = oneOf(...Object.keys(EVENTS));

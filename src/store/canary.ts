@@ -1,0 +1,131 @@
+/**
+ * A canary measures the store as a client sees it (DynamoDB, ATC 2022): in each interval it puts a small value
+ * with the context of the round before, and gets it again. The first round starts with a get, because an earlier
+ * start of this node may have left a value. A node that has not met its cluster skips the round.
+ *
+ * States: running, stopped. Each node has one key in a bucket that is closed to clients, so nobody else writes it.
+ *
+ * Limits: one round at a time; the last RECENT_MAX rounds and two histograms are kept.
+ */
+
+import type { Canary, CanaryReport, Context } from "../api.ts";
+import { bytesEqual, utf8Encode } from "../base/bytes.ts";
+import { plainCopy } from "../base/plain-copy.ts";
+import { Histogram } from "../base/histogram.ts";
+import { InvalidKeyError, TabringError } from "../base/errors.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { latencySummary } from "../core/statistics/statistics.ts";
+import type { Clock } from "../driver/ports.ts";
+import { parseKey } from "../driver/request.ts";
+
+/** Clients may not use keys of this bucket. */
+export const CANARY_BUCKET = "$canary";
+export const CANARY_INTERVAL_MS = 10_000;
+export const CANARY_INTERVAL_MS_MIN = 1_000;
+export const CANARY_INTERVAL_MS_MAX = 3_600_000;
+const RECENT_MAX = 60;
+
+/** What a canary needs of its store: its one key, and the time. */
+export interface CanaryPerch {
+  get(): Promise<{ readonly values: readonly Uint8Array[]; readonly context: Context }>;
+  put(value: Uint8Array, context: Context): Promise<{ readonly context: Context }>;
+  /** False until this node has met its cluster. There is nothing to measure before that. */
+  answers(): boolean;
+  readonly clock: Clock;
+}
+
+export class RunningCanary implements Canary {
+  readonly #perch: CanaryPerch;
+  readonly #intervalMs: number;
+  readonly #putMicros = new Histogram();
+  readonly #getMicros = new Histogram();
+  #recent: CanaryReport["recent"] = [];
+  #context: Context | undefined;
+  readonly #counts = { rounds: 0, succeeded: 0, stale: 0 };
+  isStopped = false;
+  #cancel: (() => void) | undefined;
+
+  /** Starts the first round at once. */
+  constructor(perch: CanaryPerch, intervalMs: number) {
+    this.#perch = perch;
+    this.#intervalMs = intervalMs;
+    void this.#live();
+  }
+
+  get report(): CanaryReport {
+    const { rounds, succeeded } = this.#counts;
+    return {
+      ...this.#counts,
+      availability: rounds === 0 ? undefined : succeeded / rounds,
+      put: latencySummary(this.#putMicros.data),
+      get: latencySummary(this.#getMicros.data),
+      recent: plainCopy(this.#recent),
+    };
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.#cancel?.();
+  }
+
+  async #live(): Promise<void> {
+    const { clock } = this.#perch;
+    if (!this.#perch.answers()) return this.#again(this.#intervalMs);
+    const startedAt = clock.now();
+    let stale = false;
+    let error: string | undefined;
+    try {
+      stale = await this.#round();
+    } catch (thrown) {
+      error = thrown instanceof TabringError ? thrown.code : "unexpected";
+    }
+    if (this.isStopped) return;
+    this.#counts.rounds++;
+    if (error === undefined) this.#counts.succeeded++;
+    if (stale) this.#counts.stale++;
+    this.#recent = [{ atMs: clock.wall(), error, stale }, ...this.#recent].slice(0, RECENT_MAX);
+    this.#again(Math.max(0, this.#intervalMs - (clock.now() - startedAt)));
+  }
+
+  #again(afterMs: number): void {
+    this.#cancel = this.#perch.clock.after(afterMs, () => void this.#live());
+  }
+
+  /** Returns true if the get did not return the value that was just put. */
+  async #round(): Promise<boolean> {
+    const { clock } = this.#perch;
+    this.#context ??= (await this.#perch.get()).context;
+    const value = utf8Encode(`${clock.wall()} ${this.#counts.rounds}`);
+    const putAt = clock.now();
+    // A put that failed may still take effect. Its value is then a sibling of this one, and the next get sees it.
+    this.#context = (await this.#perch.put(value, this.#context)).context;
+    const gotAt = clock.now();
+    this.#putMicros.add((gotAt - putAt) * 1_000);
+    const { values, context } = await this.#perch.get();
+    this.#getMicros.add((clock.now() - gotAt) * 1_000);
+    const stale = !values.some((got) => bytesEqual(got, value));
+    // This get did not see the put. With its context the next put would become a sibling.
+    if (!stale) this.#context = context;
+    return stale;
+  }
+}
+
+export const LIGHT_CANARY = "A light client has a new id at each opening, and would leave a key behind each time";
+
+/** What is wrong with this interval, in words; undefined if nothing is. */
+export function canaryFault(intervalMs: number): string | undefined {
+  return Number.isFinite(intervalMs) && intervalMs >= CANARY_INTERVAL_MS_MIN && intervalMs <= CANARY_INTERVAL_MS_MAX
+    ? undefined
+    : `The canary's interval is ${intervalMs} ms, ` +
+        `but must be from ${CANARY_INTERVAL_MS_MIN} to ${CANARY_INTERVAL_MS_MAX}`;
+}
+
+/** Parses the key of a client's request. Throws an `InvalidKeyError` for keys of the canary's bucket. */
+export function clientKey(key: unknown): Key {
+  const parsed = parseKey(key);
+  if (parsed.startsWith(`${CANARY_BUCKET}/`))
+    throw new InvalidKeyError(
+      `Keys of the bucket ${CANARY_BUCKET} are reserved for the store. Nothing was sent. Use another bucket name.`,
+    );
+  return parsed;
+}

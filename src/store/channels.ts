@@ -1,0 +1,137 @@
+/**
+ * The channels of a store: checks what is sent, and calls the listeners. They belong to the store and not to its node,
+ * so they outlive the node of a page that is left and shown again. `core/channels/channel-router.ts` carries messages.
+ */
+
+import type { Channel } from "../api.ts";
+import { toHex } from "../base/bytes.ts";
+import { NotReadyError, TabringError } from "../base/errors.ts";
+import { CHANNEL_BYTES_MAX } from "../base/limits.ts";
+import { TokenBucket } from "../base/token-bucket.ts";
+import type { Note } from "../core/protocol/effect.ts";
+import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
+import { FUNCTION, kind, takeArgument, takeNoOptions } from "../driver/arguments.ts";
+import type { ExtensionHost } from "./extension-host.ts";
+import { exactJson } from "./json.ts";
+import { Listeners } from "./listeners.ts";
+import type { StoreHost } from "./parts.ts";
+
+const PER_SECOND = 60;
+const BURST = 120;
+/** On this channel a member names a sender to which it has lost its link. No caller can open it. */
+const LOST_LINKS = "";
+const NOTHING = "Nothing was sent.";
+
+const NAME = kind("text of 1 to 256 characters", (name) => typeof name === "string" && /^\P{Cs}{1,256}$/u.test(name));
+const NODES = kind(
+  `a list of at most ${MEMBERS_MAX} node ids`,
+  (nodes) =>
+    Array.isArray(nodes) &&
+    nodes.length <= MEMBERS_MAX &&
+    Array.from(nodes).every((node) => typeof node === "string" && /^[0-9a-f]{32}$/.test(node)),
+);
+
+/** A message of a channel is too large, or one too many in this second. It was not sent. */
+export class ChannelLimitError extends TabringError {
+  readonly limit: "size" | "rate";
+  constructor(limit: "size" | "rate", message: string) {
+    super("channel-limit", message);
+    this.limit = limit;
+  }
+}
+
+export class StoreChannels {
+  readonly extensionHost: ExtensionHost;
+  readonly #host: StoreHost;
+  readonly #messages = new Listeners<Record<string, { readonly text: string; readonly author: NodeId }>>();
+  readonly #links = new Listeners<Record<"linked" | "doubted", string>>();
+  /** Linked peers that have sent a message. */
+  readonly #senders = new Set<NodeId>();
+  /** In a large ring: the members that are running, linked or not. */
+  readonly #live = new Set<NodeId>();
+
+  constructor(host: StoreHost, over: AbortSignal) {
+    this.#host = host;
+    this.extensionHost = {
+      now: () => host.parts().clock.now(),
+      after: (ms, callback) => host.parts().clock.after(ms, callback),
+      randomHex: (bytes) => toHex(host.parts().random(bytes)),
+      over,
+      on: (event, listener, signal) => void this.#links.add(event, listener, signal),
+    };
+  }
+
+  open<Message>(name: string): Channel<Message> {
+    const channel = takeArgument<string>("The channel's name", name, NAME, "No channel was opened.");
+    const host = this.extensionHost;
+    if (host.over.aborted) this.#host.demandOpen();
+    const closed = new AbortController();
+    const allowed = new TokenBucket(PER_SECOND, BURST, host.now());
+    return {
+      send: (message, nodes) => {
+        const to = nodes === undefined ? nodes : [...takeArgument<NodeId[]>("`to`", nodes, NODES, NOTHING)];
+        const text = textOf(message);
+        if (host.over.aborted) this.#host.demandOpen();
+        if (closed.signal.aborted) throw new NotReadyError(`This channel is closed. ${NOTHING} Open it again.`);
+        if (!allowed.tryTake(1, host.now()))
+          throw new ChannelLimitError(
+            "rate",
+            `A channel sends at most ${PER_SECOND} messages a second. This one was not sent. ` +
+              "Send several changes together, as `tabring/presence` does.",
+          );
+        this.#host.driver().post({ channel, text, to });
+      },
+      on: (listener, options?: unknown) => {
+        takeNoOptions("the `on` of a channel", options);
+        takeArgument("The listener of a channel", listener, FUNCTION, "No listener was added.");
+        return this.#messages.add(
+          channel,
+          ({ text, author }) => {
+            const message = parse(text);
+            if (message !== undefined) listener(message as Message, author);
+          },
+          closed.signal,
+        );
+      },
+      close: () => closed.abort(),
+    };
+  }
+
+  onHeard(channel: string, author: NodeId, text: string): void {
+    if (channel === LOST_LINKS) return this.#links.tell("doubted", text);
+    if (this.#host.driver().linkOf(author) !== undefined) this.#senders.add(author);
+    this.#messages.tell(channel, { text, author });
+  }
+
+  onNote(note: Note): void {
+    if (note.what === "member-live") this.#live.add(note.peer);
+    else if (note.what === "member-absent") this.#live.delete(note.peer);
+    // In a large ring, links to running members come and go. Each would make all nodes repeat their presence.
+    if (!("peer" in note) || this.#live.has(note.peer)) return;
+    if (note.what === "peer-up") this.#links.tell("linked", note.peer);
+    if ((note.what !== "peer-down" && note.what !== "member-absent") || !this.#senders.delete(note.peer)) return;
+    this.#links.tell("doubted", note.peer);
+    // A page that closes cannot say goodbye, and light clients have no links to each other.
+    if (this.#host.parts().light !== true)
+      queueMicrotask(() => this.#host.driver().post({ channel: LOST_LINKS, text: note.peer, to: undefined }));
+  }
+}
+
+function textOf(message: unknown): string {
+  const bytes = exactJson().encode(message);
+  if (bytes.length <= CHANNEL_BYTES_MAX) return new TextDecoder().decode(bytes);
+  throw new ChannelLimitError(
+    "size",
+    `The message has ${bytes.length} bytes, over the limit of ${CHANNEL_BYTES_MAX}. ${NOTHING} ` +
+      "Put it into a bucket, and send its key.",
+  );
+}
+
+/** Undefined if a peer has sent something else than JSON. */
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

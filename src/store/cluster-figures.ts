@@ -1,0 +1,24 @@
+/** The statistics of all members, one by one and together. Pages load this file when they first ask for them. */
+
+import type { ClusterStatistics } from "../api.ts";
+import { plainCopy } from "../base/plain-copy.ts";
+import { memberOf } from "../core/membership/membership.ts";
+import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import { NO_STATISTICS, balanceOf, figuresOf, mergeStatistics } from "../core/statistics/statistics.ts";
+import type { Driver } from "../driver/driver.ts";
+
+export async function clusterStatistics(
+  driver: Driver,
+  timeoutMs: Millis | undefined,
+  signal: AbortSignal | undefined,
+): Promise<ClusterStatistics> {
+  const { members, silent } = await driver.survey(timeoutMs, signal);
+  const { view } = driver;
+  const capacityOf = (node: NodeId) => (view === undefined ? 0 : (memberOf(view, node)?.capacity ?? 0));
+  return plainCopy({
+    members: members.map(({ node, statistics }) => ({ node, figures: figuresOf(statistics) })),
+    silent,
+    merged: figuresOf(members.map(({ statistics }) => statistics).reduce(mergeStatistics, NO_STATISTICS)),
+    balance: balanceOf(members.map((member) => ({ ...member, capacity: capacityOf(member.node) }))),
+  });
+}

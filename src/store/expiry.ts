@@ -1,0 +1,36 @@
+/** Values that expire, as readers see them. `core/replica/deadline.ts` has the stored format. */
+
+import type { ReadSibling } from "../api.ts";
+import type { Millis } from "../core/protocol/identifiers.ts";
+import { NEVER, deadlineOf, withDeadline, withoutDeadline } from "../core/replica/deadline.ts";
+import type { Sibling } from "../core/replica/dvvset.ts";
+
+export { deadlineOf, withDeadline };
+
+/** To spread into a result: `expiresAt`, or nothing for a value that never expires. */
+export function expiring(deadline: Millis | undefined): { readonly expiresAt?: Millis } {
+  return deadline === undefined || deadline >= NEVER ? {} : { expiresAt: Math.ceil(deadline) };
+}
+
+/** The time when the last of these versions expires; nothing if one of them never does, or if there are none. */
+export function expiryOf(versions: readonly Pick<ReadSibling, "expiresAt">[]): { readonly expiresAt?: Millis } {
+  return versions.length === 0 ? {} : expiring(Math.max(...versions.map(({ expiresAt }) => expiresAt ?? NEVER)));
+}
+
+/** A stored version as callers see it at this time: its deadline apart from its value, or a tombstone after it. */
+export function readableAt(wall: Millis, sibling: Sibling): ReadSibling {
+  const deadline = deadlineOf(sibling.value);
+  if (deadline === undefined) return sibling;
+  if (deadline <= wall) return { ...sibling, value: null, checksum: 0, expiresAt: deadline };
+  return { ...sibling, value: withoutDeadline(sibling.value!).slice(), ...expiring(deadline) };
+}
+
+/** Whether a stored version is a value that has not expired. */
+export function isLiveAt(wall: Millis, { value }: Sibling): boolean {
+  return value !== null && (deadlineOf(value) ?? Infinity) > wall;
+}
+
+/** Whether the key has values, and all of them have expired. */
+export function hasExpired(wall: Millis, siblings: readonly Sibling[]): boolean {
+  return siblings.some(({ value }) => value !== null) && !siblings.some((sibling) => isLiveAt(wall, sibling));
+}

@@ -1,0 +1,27 @@
+/** The inspector of one node: copies of what the node knows, and observers that see copies of each step. */
+
+import type { NodeObserver, StoreInspector } from "../api.ts";
+import { plainCopy } from "../base/plain-copy.ts";
+import { OBJECT, takeArgument } from "../driver/arguments.ts";
+import type { Driver } from "../driver/driver.ts";
+import { parseKey } from "../driver/request.ts";
+
+export function inspectorOf(driver: Driver): StoreInspector {
+  return {
+    observe(given) {
+      const observer = takeArgument<NodeObserver>("The observer", given, OBJECT, "Nothing is observed.");
+      // Observers get copies, because the effects of a step are performed only after it was observed.
+      return driver.observe({
+        stepped: (event, effects) => observer.stepped(plainCopy(event), plainCopy(effects)),
+        stored: (store, address, record) => observer.stored(store, address, plainCopy(record)),
+      });
+    },
+    get view() {
+      return plainCopy(driver.inspect());
+    },
+    get statistics() {
+      return plainCopy(driver.statistics);
+    },
+    recordsOf: async (key) => driver.recordsOf(parseKey(key)),
+  };
+}

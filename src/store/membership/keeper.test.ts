@@ -1,0 +1,83 @@
+/** A server with a capacity has every key, however many browsers have come and gone. */
+
+import { expect, onTestFinished, test } from "vitest";
+import { Prng } from "../../base/prng.ts";
+import { defaultParameters } from "../../core/protocol/config.ts";
+import { LeapingClock } from "../../driver/leaping-clock.ts";
+import { MemoryDisk, MemoryStorage } from "../../driver/memory-storage.ts";
+import { MemoryHub, MemoryTransport } from "../../driver/memory-transport.ts";
+import { nodeId } from "../../memory-cluster.ts";
+import type { StoreParts } from "../parts.ts";
+import { TabringStore } from "../../store.ts";
+
+const KEEPER = { zone: "keeper:1" };
+const KEYS = Array.from({ length: 60 }, (_, i) => `${100 + i}`);
+const notes = (store: TabringStore) => store.bucket<string>("notes");
+
+/** Node 1 is the server. */
+function world(common: Partial<StoreParts> = {}) {
+  const [clock, hub, prng] = [new LeapingClock(), new MemoryHub(), Prng.fromNumber(1)];
+  const disks: MemoryDisk[] = [];
+  const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
+  const open = async (n: number, more: Partial<StoreParts> = {}): Promise<TabringStore> => {
+    const parts = { node: nodeId(n), cluster: "a", clock, random, zone: `browser-${n}`, ...common, ...more };
+    const links = new MemoryTransport(hub, { ...parts, self: parts.node, secret: new Uint8Array(32) });
+    const transport = Object.assign(links, { seedState: "none" as const, setCut: () => {}, setServerCut: () => {} });
+    const storage = new MemoryStorage({ disk: (disks[n] ??= new MemoryDisk()) });
+    const store = new TabringStore({ ...parts, transport, storage });
+    onTestFinished(() => store.close());
+    await store.open(n === 1 ? { ...defaultParameters, partitions: 16 } : undefined);
+    if (n > 1) links.connect(nodeId(1));
+    return store;
+  };
+  const browsers = async (count: number): Promise<TabringStore[]> => {
+    const tabs: TabringStore[] = [];
+    for (let n = 2; n < 2 + count; n++) {
+      tabs.push(await open(n));
+      await clock.pass(5_000);
+    }
+    return tabs;
+  };
+  return { clock, open, browsers };
+}
+
+test.each([
+  [5, "from the start"],
+  [5, "only later"],
+])("after %i browsers, fresh ones find all on each morning if the server keeps %s", async (count, since) => {
+  const { clock, open, browsers } = world();
+  let server = await open(1, since === "only later" ? { zone: "seed", capacity: 0 } : KEEPER);
+  const tabs = await browsers(count);
+  await clock.during(Promise.all(KEYS.map((key) => notes(tabs[0]!).put(key, "day 0"))));
+  await server.close();
+  server = await open(1, KEEPER);
+  await clock.pass(20_000);
+  expect(server.status.partitionsHeld).toBe(16);
+  for (const tab of tabs) await tab.close();
+  for (let day = 1; day <= 3; day++) {
+    await server.close();
+    server = await open(1, KEEPER);
+    const fresh = await open(10 + day, { light: day === 3 });
+    const expected = KEYS.map(() => `day ${day - 1}`);
+    // Before and after the newcomer has its own copies.
+    for (const waitMs of [0, 10_000]) {
+      await clock.pass(waitMs);
+      expect((await clock.during(notes(fresh).list())).map(({ value }) => value)).toEqual(expected);
+      const read = await clock.during(Promise.all(KEYS.map((key) => notes(fresh).get(key))));
+      expect(read.map(({ value }) => value)).toEqual(expected);
+    }
+    await clock.during(Promise.all(KEYS.map((key) => notes(fresh).put(key, `day ${day}`))));
+    await fresh.close();
+  }
+});
+
+test("a keeper that is down for longer than removeAfterMs stays a member, unlike a tab", async () => {
+  const { clock, open, browsers } = world({ removeAfterMs: 5_000 });
+  const server = await open(1, KEEPER);
+  const [stays, goes] = await browsers(5);
+  await goes!.close();
+  await clock.pass(30_000);
+  await server.close();
+  await clock.pass(30_000);
+  expect(stays!.nodes().map(({ node }) => node)).toEqual([1, 2, 4, 5, 6].map(nodeId));
+});

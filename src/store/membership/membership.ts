@@ -1,0 +1,83 @@
+/** Membership changes as an operator asks for them: gives them to the node. `change-plans.ts` previews them. */
+
+import type { MembershipPlan, OperatorChange } from "../../api.ts";
+import { plainCopy } from "../../base/plain-copy.ts";
+import { FORCING, TIMED, isNotShared, operatorChange } from "../call-options.ts";
+import type { MembershipChange } from "../../core/membership/membership-change.ts";
+import { NEWCOMER } from "../../core/membership/membership-plan.ts";
+import { parametersFrom } from "../../core/protocol/config.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import { OBJECT, TEXTS, takeArgument, takeOptions } from "../../driver/arguments.ts";
+import type { Driver } from "../../driver/driver.ts";
+import { onDemand } from "../../driver/on-demand.ts";
+import { loadedWithin } from "../../driver/time-limit.ts";
+import { MembershipChangeError, nodeChange } from "./operator.ts";
+import type { StoreHost } from "../parts.ts";
+
+const changePlans = onDemand("plans", () => import("./change-plans.ts"));
+
+const PLAN_TIMEOUT_MS: Millis = 10_000;
+const NOTHING_CHANGED = "Nothing was changed.";
+
+export class StoreMembership {
+  readonly #host: StoreHost;
+
+  constructor(host: StoreHost) {
+    this.#host = host;
+  }
+
+  get #driver(): Driver {
+    return this.#host.driver();
+  }
+
+  async plan(given: OperatorChange, options?: { timeoutMs?: number }): Promise<MembershipPlan> {
+    const change = operatorChange(given);
+    const { timeoutMs = PLAN_TIMEOUT_MS } = takeOptions("plan", options, TIMED);
+    this.#host.demandOpen();
+    const [code, leftMs] = await loadedWithin(this.#host.parts().clock, timeoutMs, changePlans());
+    return code.planChange(this.#host, change, leftMs);
+  }
+
+  /** Returns the kind of the change that was committed. */
+  async commit(plan: MembershipPlan, options?: { force?: boolean }): Promise<OperatorChange["kind"]> {
+    const { planned, swaps } = takeArgument<MembershipPlan>("The plan to commit", plan, OBJECT, NOTHING_CHANGED);
+    const change = operatorChange(plan.change);
+    const { force = false } = takeOptions("commit", options, FORCING, NOTHING_CHANGED, isNotShared);
+    this.#host.demandOpen();
+    if (change.kind === "join") throw new MembershipChangeError({ code: "unknown-node", node: NEWCOMER });
+    await this.#change(
+      change.kind === "move" ? { kind: "move", planned, swaps: plainCopy(swaps) } : nodeChange(change, planned, force),
+    );
+    return change.kind;
+  }
+
+  leave(): Promise<void> {
+    return this.#change({ kind: "leave", planned: undefined });
+  }
+
+  async remove(node: string, options?: { force?: boolean }): Promise<void> {
+    const change = operatorChange({ kind: "remove", node });
+    const { force = false } = takeOptions("remove", options, FORCING, NOTHING_CHANGED, isNotShared);
+    this.#host.demandOpen();
+    await this.#change(nodeChange(change as OperatorChange & { kind: "remove" }, undefined, force));
+  }
+
+  async goOnWithout(given: readonly string[]): Promise<void> {
+    const nodes = takeArgument<string[]>("The list of nodes to go on without", given, TEXTS, NOTHING_CHANGED);
+    this.#host.demandOpen();
+    const node = this.#driver.inspect();
+    if (node?.view === undefined && nodes.length === 0) {
+      this.#driver.found(parametersFrom(this.#host.parts().expects ?? {}));
+      return;
+    }
+    const up = node?.peers.find((peer) => nodes.includes(peer.node) && peer.reachability === "up");
+    if (up !== undefined) throw new MembershipChangeError({ code: "still-reachable", node: up.node });
+    for (const gone of nodes) await this.#change(nodeChange({ kind: "remove", node: gone }, undefined, true));
+  }
+
+  async #change(change: MembershipChange): Promise<void> {
+    const refusal = await this.#driver.changeMembership(change);
+    if (refusal !== undefined) throw new MembershipChangeError(refusal);
+    this.#host.statusChanged();
+  }
+}

@@ -1,0 +1,101 @@
+/** What a store says of its state in different situations. */
+
+import { afterEach, expect, test } from "vitest";
+import type { StoreStatus } from "../api.ts";
+import { MemoryCluster, nodeId } from "../memory-cluster.ts";
+import type { TabringStore } from "../store.ts";
+
+let cluster: MemoryCluster | undefined;
+afterEach(() => cluster?.close());
+
+const value = new Uint8Array([1]);
+
+async function clusterOf(size: number): Promise<TabringStore[]> {
+  cluster = await MemoryCluster.of(size);
+  return cluster.stores;
+}
+
+const told = ({ status }: TabringStore) => [status.state, status.reason];
+
+test('a node with a full disk is "degraded" and says why, until the disk accepts data again', async () => {
+  const [first, second] = (await clusterOf(2)) as [TabringStore, TabringStore];
+  const events: StoreStatus[] = [];
+  first.on("status", (status) => void events.push(status));
+  expect(first.status).toMatchObject({ state: "online", diskRefusal: undefined });
+  for (const store of [first, second]) store.faults.fillDisk(true);
+  await expect(cluster!.clock.during(first.put("carts/ada", value))).rejects.toThrow(/full or failing/);
+  for (const store of [first, second]) {
+    expect(store.status).toMatchObject({ state: "degraded" });
+    expect(store.status.diskRefusal).toContain("disk is full");
+    expect(store.status.reason).toMatch(
+      /^The disk of this node does not accept new data\. The disk is full.* All 2 nodes/,
+    );
+  }
+  await cluster!.clock.pass(1_000);
+  expect(events.at(-1)?.diskRefusal).toBeDefined();
+  for (const store of [first, second]) store.faults.fillDisk(false);
+  await cluster!.clock.during(first.put("carts/ada", value));
+  await cluster!.clock.pass(1_000);
+  expect(told(first)).toEqual(["online", "All 2 nodes answer."]);
+  expect(events.at(-1)?.diskRefusal).toBeUndefined();
+});
+
+test("a closed node says what became of its data: kept, handed over, or lost", async () => {
+  const [first, second, third] = (await clusterOf(3)) as [TabringStore, TabringStore, TabringStore];
+  await third.close();
+  expect(told(third)).toEqual(["closed", "This node is stopped: it was closed by the page. Its data is kept."]);
+  expect(third.status.reachable).toBe(0);
+  await cluster!.open(3);
+  await cluster!.clock.pass(20_000);
+  await cluster!.clock.during(second.leave());
+  expect(cluster!.discarded).toEqual([2]);
+  expect(second.status.reason).toBe(
+    "This node is stopped: it has left the cluster. Other nodes hold all its data; its own copies are deleted.",
+  );
+  await first.closeBecause("the browser has deleted its database", "lost");
+  expect(first.status.reason).toBe(
+    "This node is stopped: the browser has deleted its database. " +
+      "Its own copies of the data are gone; the copies on other nodes are safe.",
+  );
+});
+
+test("a newcomer that reaches no node says that it waits, not that it copies", async () => {
+  const [first] = (await clusterOf(1)) as [TabringStore];
+  for (let i = 0; i < 20; i++) await cluster!.clock.during(first.put(`carts/${i}`, value));
+  const states: string[] = [];
+  const opening = cluster!.open(2);
+  const second = cluster!.stores.at(-1)!;
+  second.on("status", ({ state, members }) => {
+    // It is a member now, but has no copy of anything yet.
+    if (state === "joining" && states.length === 0) cluster!.hub.cut(nodeId(1), nodeId(2));
+    if (members > 0) states.push(state);
+  });
+  await opening;
+  await cluster!.clock.pass(10_000);
+  expect(states[0]).toBe("joining");
+  expect(second.status.reason).toMatch(/^This node has \d+ partitions? to copy, and waits for a node that answers\.$/);
+  cluster!.hub.heal();
+  await cluster!.clock.pass(60_000);
+  expect(told(second)).toEqual(["online", "All 2 nodes answer."]);
+});
+
+test("a node that is alone, or leaves while others are away, says so", async () => {
+  const [first, second] = (await clusterOf(2)) as [TabringStore, TabringStore];
+  await second.close();
+  await cluster!.clock.pass(30_000);
+  expect(told(first)).toEqual(["alone", "The other node does not answer."]);
+  const leaving = first.leave().catch(() => undefined);
+  await cluster!.clock.pass(10_000);
+  expect(first.status.state).toBe("leaving");
+  expect(first.status.reason).toMatch(/If a new owner does not answer, this node waits for it\.$/);
+  await cluster!.open(2);
+  await cluster!.clock.during(leaving);
+  expect(first.status.reason).toMatch(/it has left the cluster\. Other nodes hold all/);
+});
+
+test("a closed light client says nothing about data", async () => {
+  await clusterOf(1);
+  const light = await cluster!.open(9, true);
+  await light.close();
+  expect(light.status.reason).toBe("This node is stopped: it was closed by the page.");
+});

@@ -1,0 +1,241 @@
+/** What a store says of itself and of the other nodes: plain data, and sentences for people. */
+
+import type { NodeInfo, StoreEvents, StoreStatus } from "../api.ts";
+import { defaultConfig } from "../core/protocol/config.ts";
+import type { Note } from "../core/protocol/effect.ts";
+import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import { perSecondOf } from "../core/load/load.ts";
+import {
+  type Member,
+  NOBODY,
+  type View,
+  hasDeparted,
+  holds,
+  isDormant,
+  memberOf,
+} from "../core/membership/membership.ts";
+import type { NodeView } from "../core/node.ts";
+import { Ring, ringOf, tokenCounts } from "../core/ring/ring.ts";
+import { PROTOCOL_MIN } from "../core/protocol/protocol-versions.ts";
+import type { StoreParts } from "./parts.ts";
+
+/** Notes of the node after which the status may be different. */
+const STATUS_NOTES: ReadonlySet<Note["what"]> = new Set([
+  "phase",
+  "view",
+  "peer-up",
+  "peer-suspect",
+  "peer-gray",
+  "peer-down",
+  "member-live",
+  "member-absent",
+  "peer-slow",
+  "peer-prompt",
+  "admission",
+  "hint-kept",
+  "hint-delivered",
+  "membership-changed",
+  "grace-over",
+  "tombstone-reaped",
+  "reap-blocked",
+  "protocol-shared",
+  "partition-held",
+  "partition-dropped",
+  "storage-failed",
+  "view-stale",
+  "view-refreshed",
+]);
+
+export function changesStatus(note: Note): boolean {
+  return STATUS_NOTES.has(note.what);
+}
+
+/** The event `warning` for a note; undefined if the note is no warning. */
+export function warningOf(note: Note): StoreEvents["warning"] | undefined {
+  if (note.what === "many-siblings") return { kind: note.what, key: note.key, count: note.siblings };
+  if (note.what === "long-clock") return { kind: note.what, key: note.key, count: note.entries };
+  if (note.what === "too-many-neighbours") return { kind: note.what, key: "", count: note.count };
+  if (note.what === "clocks-differ") return { kind: note.what, key: note.key, count: note.byMs };
+  if (
+    note.what === "table" &&
+    (note.change === "left-behind" || note.change === "doubtful" || note.change === "diverged")
+  )
+    return { kind: note.change, key: note.era, count: 1 };
+  return undefined;
+}
+
+function stateOf(view: View, member: Member, isUp: boolean): NodeInfo["state"] {
+  if (member.departure !== undefined) return isDormant(member) ? "dormant" : "leaving";
+  if (!isUp) return "absent";
+  const ring = ringOf(view);
+  return view.claims.some((_, p) => !holds(member, p) && ring.owns(member.node, p)) ? "joining" : "active";
+}
+
+/** `wall` is the wall-clock time now. */
+export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link"], wall: Millis): NodeInfo[] {
+  const { view } = node;
+  if (view === undefined) return [];
+  const tokens = tokenCounts(view);
+  const peers = new Map(node.peers.map((peer) => [peer.node, peer]));
+  const hints = new Map(node.hints.map((hint) => [hint.target, hint.count]));
+  const levels = new Map(node.loads.map((load) => [load.node, load.level]));
+  const lastContactOf = (member: Member): Millis | undefined => {
+    if (isDormant(member)) return member.departure?.at;
+    const heardMsAgo = member.node === node.id ? 0 : peers.get(member.node)?.heardMsAgo;
+    return heardMsAgo === undefined ? undefined : Math.round(wall - heardMsAgo);
+  };
+  return view.members
+    .filter((member) => !hasDeparted(member) && member.node !== NOBODY)
+    .map((member) => ({
+      node: member.node,
+      self: member.node === node.id,
+      label: member.profile?.label,
+      state: stateOf(view, member, member.node === node.id || peers.get(member.node)?.reachability === "up"),
+      lastContact: lastContactOf(member),
+      capacity: member.capacity,
+      zone: member.zone,
+      hidden: member.hidden,
+      protocol: member.protocolMax,
+      leaving: member.departure?.standing === "leaving",
+      reachability: member.node === node.id ? "up" : (peers.get(member.node)?.reachability ?? "down"),
+      slow: peers.get(member.node)?.slow ?? false,
+      slowByMost: node.slowByMost.includes(member.node),
+      servedPerSecond: perSecondOf(levels.get(member.node) ?? 0, defaultConfig.loadFromPerSecond),
+      link: linkOf(member.node),
+      tokens: tokens.get(member.node) ?? 0,
+      partitionsHeld: isDormant(member) ? 0 : view.claims.reduce((sum, _, p) => sum + (holds(member, p) ? 1 : 0), 0),
+      hintsOwed: hints.get(member.node) ?? 0,
+    }));
+}
+
+/** Why a store is closed, and what became of the data on its disk. */
+export interface Closure {
+  readonly why: string;
+  readonly data: "kept" | "given" | "lost";
+}
+
+const DATA_WORDS: Readonly<Record<Closure["data"], string>> = {
+  kept: "Its data is kept.",
+  given: "Other nodes hold all its data; its own copies are deleted.",
+  lost: "Its own copies of the data are gone; the copies on other nodes are safe.",
+};
+
+const NOT_MET = "This node has not met a member of its cluster yet, and answers no requests until then.";
+
+export function statusOf(
+  node: NodeView | undefined,
+  parts: StoreParts,
+  closure: Closure | undefined,
+  refusal: Error | undefined,
+  faults: StoreStatus["faults"],
+  diskRefusal: string | undefined,
+  tables?: StoreStatus["tables"],
+): StoreStatus {
+  const view = node?.view;
+  const known = node === undefined ? [] : nodesOf(node, () => undefined, 0);
+  const nodes = known.filter((info) => info.state !== "dormant");
+  const dormant = known.length - nodes.length;
+  const keepers = nodes.filter((info) => info.capacity > 0);
+  const reachable = keepers.filter((info) => info.reachability === "up").length;
+  const self = nodes.find((info) => info.self);
+  const owed = node?.owed ?? 0;
+  const isLight = parts.light === true;
+  const others = keepers.filter((info) => !info.self);
+  const isAlone = !others.some((info) => info.reachability === "up");
+
+  const stateWithReason = (): [StoreStatus["state"], string] => {
+    if (closure !== undefined)
+      return ["closed", `This node is stopped: ${closure.why}.${isLight ? "" : ` ${DATA_WORDS[closure.data]}`}`];
+    if (node === undefined || node.phase === "starting")
+      return ["starting", isLight ? "Starting." : "Opening this node's storage."];
+    if (node.departure !== undefined) return ["leaving", departureWords(node.departure, keepers.length - reachable)];
+    if ((isLight ? view : self) === undefined) return ["waiting", refusal?.message ?? NOT_MET];
+    if (owed > 0 && isAlone)
+      return ["joining", `This node has ${count(owed, "partition")} to copy, and waits for a node that answers.`];
+    if (owed > 0) return ["joining", `Copying ${count(owed, "partition")} to this node.`];
+    if (keepers.length === 0)
+      return ["alone", dormant > 0 ? "No node with data is present." : "No node of this cluster keeps data yet."];
+    if (isAlone && others.length > 0) {
+      if (isLight) return ["alone", `None of ${count(others.length, "node")} answers this light client.`];
+      const isOne = others.length === 1;
+      return ["alone", isOne ? "The other node does not answer." : `None of the ${others.length} other nodes answers.`];
+    }
+    if (reachable < keepers.length) return ["degraded", `${reachable} of ${count(keepers.length, "node")} answer.`];
+    // A member that has just joined or returned holds its partitions before it may answer reads of them.
+    if (node.phase === "joining")
+      return ["joining", "This node compares its copy with those of other nodes before it answers reads."];
+    return ["online", keepers.length === 1 ? "A cluster of one." : `All ${keepers.length} nodes answer.`];
+  };
+  let [state, reason] = stateWithReason();
+  if (dormant > 0 && state !== "closed")
+    reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
+  const { loadError, rtcRefusal } = parts.transport;
+  if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
+  if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
+  if (diskRefusal !== undefined && state !== "closed") {
+    if (state === "online") state = "degraded";
+    reason = `The disk of this node does not accept new data. ${diskRefusal} ${reason}`;
+  }
+
+  return {
+    role: isLight ? "light" : "member",
+    light: node?.light,
+    state,
+    reason,
+    diskRefusal,
+    rtcRefusal,
+    node: parts.node,
+    cluster: parts.cluster,
+    parameters: view?.parameters,
+    members: keepers.length,
+    dormant,
+    reachable: closure === undefined ? reachable : 0,
+    hintsOwed: node?.hintsOwed ?? 0,
+    tombstones: node?.reaping.tombstones ?? 0,
+    tombstonesKeptBy: node?.reaping.blockedBy ?? [],
+    protocol: node?.protocol ?? PROTOCOL_MIN,
+    partitionsOwned: self === undefined || view === undefined ? 0 : listsOf(view, parts.node).owned,
+    partitionsHeld: self?.partitionsHeld ?? 0,
+    partitionsJoining: owed,
+    background: {
+      share: node?.background.share ?? 1,
+      why: node?.background.why ?? "idle",
+      waiting: node?.background.waiting ?? [],
+    },
+    patience: node?.patience ?? 1,
+    seed: parts.transport.seedState,
+    relayedPeers: parts.transport.relayedPeers ?? 0,
+    oneZone: keepers.length > 0 && new Set(keepers.map((info) => info.zone)).size === 1,
+    zonesOfKeys: view === undefined ? 0 : listsOf(view, parts.node).zones,
+    tables: closure === undefined ? tables : undefined,
+    faults,
+  };
+}
+
+function count(n: number, what: string): string {
+  return `${n} ${what}${n === 1 ? "" : "s"}`;
+}
+
+function departureWords({ partitions, hints }: NonNullable<NodeView["departure"]>, away: number): string {
+  if (partitions + hints === 0) return "Leaving: other nodes hold all its data, and are being told.";
+  const what = [partitions > 0 ? count(partitions, "partition") : "", hints > 0 ? count(hints, "hint") : ""].filter(
+    (text) => text !== "",
+  );
+  const waits = away === 0 ? "" : " If a new owner does not answer, this node waits for it.";
+  return `Leaving: handing ${what.join(" and ")} to other nodes.${waits}`;
+}
+
+const listsOfViews = new WeakMap<View, { readonly owned: number; readonly zones: number }>();
+
+/** How many partitions the node owns, and the smallest number of zones over which the owners of one are spread. */
+function listsOf(view: View, node: NodeId): { readonly owned: number; readonly zones: number } {
+  let lists = listsOfViews.get(view);
+  if (lists === undefined) {
+    const ring = new Ring(view);
+    const owners = view.claims.map((_, partition) => ring.preferenceList(partition).owners);
+    const zones = owners.map((nodes) => new Set(nodes.map((owner) => memberOf(view, owner)?.zone)).size);
+    lists = { owned: owners.filter((nodes) => nodes.includes(node)).length, zones: Math.min(...zones) };
+    listsOfViews.set(view, lists);
+  }
+  return lists;
+}

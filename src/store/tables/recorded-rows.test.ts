@@ -1,0 +1,43 @@
+/**
+ * Today's stores on rows of tables in format 1. `recorded-rows-1.tsv` has the store `meta` of three seats, by node and
+ * key. Never record it anew: a later format gets a file of its own.
+ */
+
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { MemoryDisk } from "../../driver/memory-storage.ts";
+import { TableCluster } from "./testing/table-cluster.ts";
+
+/** Of a page that was read before the last transaction. */
+const CURSOR = "000001.98299999993999.00000000000000000000000000000001.0.0:9:0";
+
+// Node 1 has founded the tables; the others were sent a copy.
+test.each([
+  [1, 2],
+  [2, 3],
+])("nodes %i and %i have their items, versions, changes and known operations", async (...nodes) => {
+  const cluster = await TableCluster.bare(0);
+  for (const n of nodes) cluster.disks.set(n, new MemoryDisk());
+  for (const line of readFileSync(new URL("recorded-rows-1.tsv", import.meta.url), "utf8")
+    .trim()
+    .split("\n")) {
+    const [n, key = "", bytes = ""] = line.split("\t");
+    cluster.disks.get(Number(n))?.apply([{ store: "meta", key, value: new Uint8Array(Buffer.from(bytes, "base64")) }]);
+  }
+  for (const n of nodes) await cluster.open(n);
+  for (const { status } of cluster.stores) expect(status.tables?.doubtful).toBe(false);
+  const [stock, lines] = [cluster.stock(2), cluster.at(2).table("lines")];
+  const emma = { isbn: "emma" };
+  const [lasting, expiring] = [
+    { room: 7, at: "é", tags: [null, { a: true }] },
+    { room: 7, at: -1.5, until: 1_700_000_100_000 },
+  ];
+  expect((await cluster.run(lines.query(7))).items).toEqual([expiring, lasting]);
+  const change = await cluster.run(stock.changes({ since: CURSOR })[Symbol.asyncIterator]().next());
+  expect(change.value).toMatchObject({ key: { isbn: "deleted" }, item: undefined });
+  await cluster.run(stock.update(emma, { add: { left: 1 } }, { operation: "1".repeat(32) }));
+  expect((await cluster.run(stock.put(emma, { operation: "2".repeat(32) }))).written).toBe(false);
+  expect(await cluster.run(stock.get(emma))).toMatchObject({ item: { left: 1 }, version: 4 });
+  await cluster.clock.pass(100_000);
+  expect((await cluster.run(lines.query(7))).items).toEqual([lasting]);
+});

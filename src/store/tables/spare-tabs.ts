@@ -1,0 +1,21 @@
+/** The spare seats of a page: nodes that run on the slots of this browser's closed tabs. */
+
+import type { Store } from "../../api.ts";
+import type { Identity } from "../../browser/identity.ts";
+import { claimSlotOf, isAwaited } from "../../browser/spare-slots.ts";
+import type { Spares, StoreHost } from "../parts.ts";
+import { SpareSeats } from "./spare-seats.ts";
+
+/** `open` runs a node on a claimed slot, and frees the slot if it fails. */
+export function spareTabs(host: StoreHost, open: (identity: Identity) => Promise<Store>): Spares {
+  return new SpareSeats(host, async (nodes) => {
+    const identity = await claimSlotOf(host.parts().cluster, nodes);
+    if (identity === undefined) return undefined;
+    const store = await open(identity);
+    return {
+      node: identity.node,
+      isWanted: async () => store.status.state === "closed" || (await isAwaited(identity)),
+      close: () => store.close(),
+    };
+  });
+}

@@ -1,0 +1,97 @@
+/**
+ * The calls for tables, as far as every page loads them: they copy their arguments, and load the code in `tables/`
+ * that checks and sends them. Calls keep their order while it loads.
+ */
+
+import type { Store } from "../../api.ts";
+import { TABLE_NAME } from "../../core/tables/table-request.ts";
+import { MILLIS, isPlain, kind, takeArgument } from "../../driver/arguments.ts";
+import { onDemand } from "../../driver/on-demand.ts";
+import { loadedWithin } from "../../driver/time-limit.ts";
+import { isJson } from "../json.ts";
+import type { StoreHost } from "../parts.ts";
+import type { TableCalls } from "./table-calls.ts";
+
+const tableCode = onDemand("tables", () => import("./table-calls.ts"));
+
+const NAME = kind(`text that matches ${TABLE_NAME}`, (given) => typeof given === "string" && TABLE_NAME.test(given));
+/** Deeper than any item within any argument. What lies below is refused later. */
+const COPY_DEPTH_MAX = 48;
+/** Which argument of a call has its options. */
+const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
+  ...{ leftBehind: 0, planRecovery: 0, transact: 1, together: 1, recover: 1 },
+  ...{ setTable: 2, get: 2, put: 2, delete: 2, query: 2, update: 3 },
+};
+
+export class StoreTables {
+  readonly #host: StoreHost;
+  readonly #over: AbortSignal;
+  readonly #tables = new Map<string, unknown>();
+  #calls: Promise<TableCalls> | undefined;
+
+  constructor(host: StoreHost, over: AbortSignal) {
+    this.#host = host;
+    this.#over = over;
+  }
+
+  async call<Result>(name: keyof TableCalls, ...given: unknown[]): Promise<Result> {
+    const own = copyOf(given, new Map(), 0) as unknown[];
+    this.#calls ??= tableCode().then(
+      (code) => new code.TableCalls(this.#host, this.#over, this),
+      (error: unknown) => {
+        this.#calls = undefined;
+        throw error;
+      },
+    );
+    // The time limit includes the loading. A limit that is not valid stays for the checks to find.
+    const options = own[OPTIONS_AT[name] ?? -1];
+    const timeoutMs = isPlain(options) ? (MILLIS.own(options["timeoutMs"], options) as number | undefined) : undefined;
+    const [calls, leftMs] = await loadedWithin(this.#host.parts().clock, timeoutMs, this.#calls);
+    if (leftMs !== undefined) Object.assign(options as object, { timeoutMs: leftMs });
+    return (calls[name] as (...own: unknown[]) => Result)(...own);
+  }
+
+  table(name: string): ReturnType<Store["table"]> {
+    takeArgument("The name of a table", name, NAME, "Nothing was sent.");
+    if (!this.#tables.has(name)) this.#tables.set(name, new StoreTable(name, this));
+    return this.#tables.get(name) as ReturnType<Store["table"]>;
+  }
+}
+
+/** A class, so that a copy of a transaction keeps it as it is. */
+class StoreTable {
+  readonly name: string;
+  readonly owner: StoreTables;
+
+  constructor(name: string, owner: StoreTables) {
+    this.name = name;
+    this.owner = owner;
+    for (const call of ["get", "put", "update", "delete", "query"] as const)
+      Object.assign(this, { [call]: (...given: unknown[]) => owner.call(call, name, ...given) });
+  }
+
+  changes(options: unknown): AsyncIterable<unknown> {
+    // It begins now, so that it has the writes that follow this call. The loop gets the error.
+    const begun = this.owner.call<AsyncIterable<unknown>>("changes", this.name, options);
+    begun.catch(() => undefined);
+    return (async function* () {
+      yield* await begun;
+    })();
+  }
+}
+
+/** Copies lists and plain objects. Whatever else is there, and each cycle, stays for the checks to find. */
+function copyOf(given: unknown, copies: Map<unknown, unknown>, depth: number): unknown {
+  if (typeof given !== "object" || given === null || !isJson(given) || depth > COPY_DEPTH_MAX) return given;
+  if (!copies.has(given)) {
+    const copy = (part: unknown): unknown => copyOf(part, copies, depth + 1);
+    copies.set(given, given);
+    copies.set(
+      given,
+      Array.isArray(given)
+        ? given.map(copy)
+        : Object.fromEntries(Object.entries(given).map(([name, part]) => [name, copy(part)])),
+    );
+  }
+  return copies.get(given);
+}

@@ -1,0 +1,312 @@
+/**
+ * The calls for tables: each checks its arguments, asks the node, and makes the caller's own result of the answer.
+ * `api/tables.ts` says what they promise. Pages load this file at their first call (`store-tables.ts`).
+ */
+
+import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, Written } from "../../api.ts";
+import { toHex } from "../../base/bytes.ts";
+import { NoMajorityError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import { plainCopy } from "../../base/plain-copy.ts";
+import { defaultConfig } from "../../core/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import {
+  type FoundItem,
+  type ItemWrite,
+  PAGE_ITEMS_MAX,
+  type TableAsk,
+  type TableFailure,
+  type TableReport,
+  type TableResult,
+  type VoteCount,
+  cursorAt,
+} from "../../core/tables/table-request.ts";
+import { oneOf, takeArgument } from "../../driver/arguments.ts";
+import type { StoreHost } from "../parts.ts";
+import { OperationIds } from "./operation-ids.ts";
+import { factsOf, recoveryPlan } from "./recovery-plan.ts";
+import {
+  CHANGES,
+  NOTHING,
+  QUERY,
+  READ,
+  REQUEST,
+  TRANSACT,
+  WRITE,
+  demandSendable,
+  itemOf,
+  optionsOf,
+  partitionOf,
+  readsOf,
+  settingsOf,
+  writeOf,
+  writesOf,
+} from "./table-arguments.ts";
+import { tableError } from "./table-errors.ts";
+
+/** How long one request waits for changes. */
+const CHANGES_WAIT_MS: Millis = 10_000;
+/** The longest that a server which stops waits for another to take its vote. Process managers often allow 10 s. */
+const RESIGN_MS: Millis = 5_000;
+const RETRY_MS: Millis = 250;
+const LOSS = oneOf("loss");
+
+type Outcome<Name> = Extract<TableResult, { outcome: Name }>;
+
+export class TableCalls {
+  readonly #host: StoreHost;
+  readonly #over: AbortSignal;
+  readonly #owner: { table(name: string): unknown };
+  readonly #operations: OperationIds;
+
+  /** `over` aborts when the store is closed for good. */
+  constructor(host: StoreHost, over: AbortSignal, owner: { table(name: string): unknown }) {
+    this.#host = host;
+    this.#over = over;
+    this.#owner = owner;
+    this.#operations = new OperationIds((bytes) => host.parts().random(bytes));
+  }
+
+  async setTable(table: string, given: unknown, options: unknown): Promise<void> {
+    // It checks the name.
+    this.#owner.table(table);
+    const operation = toHex(this.#host.parts().random(16));
+    const ask = { kind: "define", table, settings: settingsOf(given), operation } as const;
+    await this.#ask(ask, optionsOf("setTable", options, REQUEST));
+  }
+
+  async get(table: string, key: unknown, given: unknown): Promise<Got<unknown>> {
+    const keys = [{ table, key: itemOf("The key", key) }];
+    const options = optionsOf("get", given, READ);
+    const isEventual = options.reads === "eventual";
+    const { items, report } = await this.#ask<"read">({ kind: "get", keys, isEventual }, options);
+    return gotOf(items[0], report);
+  }
+
+  async together(reads: unknown, given: unknown): Promise<Got<unknown>[]> {
+    const ask = { kind: "get", keys: readsOf(reads, this.#owner), isEventual: false } as const;
+    demandSendable(ask);
+    const { items, report } = await this.#ask<"read">(ask, optionsOf("together", given, REQUEST));
+    return items.map((found) => gotOf(found, report));
+  }
+
+  async query(table: string, partition: unknown, given: unknown): Promise<Page<unknown>> {
+    const options = optionsOf("query", given, QUERY);
+    const { from, to, after, reverse: isReverse = false, limit = PAGE_ITEMS_MAX } = options;
+    const isEventual = options.reads === "eventual";
+    const { items, next, report } = await this.#ask<"read">(
+      { kind: "query", table, partition: partitionOf(partition), from, to, isReverse, limit, after, isEventual },
+      options,
+    );
+    return {
+      items: items.map(itemIn),
+      next,
+      cursor: cursorAt(report.era, report.index + 1),
+      report: plainCopy(report),
+    };
+  }
+
+  put(table: string, item: unknown, options: unknown): Promise<Written<unknown>> {
+    return this.#writeOne(table, "put", item, undefined, options);
+  }
+
+  update(table: string, key: unknown, change: unknown, options: unknown): Promise<Written<unknown>> {
+    return this.#writeOne(table, "update", key, change, options);
+  }
+
+  delete(table: string, key: unknown, options: unknown): Promise<Written<unknown>> {
+    return this.#writeOne(table, "delete", key, undefined, options);
+  }
+
+  transact(writes: unknown, options: unknown): Promise<Written<unknown>[]> {
+    return this.#write(writesOf(writes, this.#owner), optionsOf("transact", options, TRANSACT));
+  }
+
+  changes(table: string, given: unknown): AsyncIterable<TableChange<unknown>> {
+    const { since, signal } = optionsOf("changes", given, CHANGES);
+    // Asked now and not by the loop, so that the writes that follow this call are among the changes.
+    const first = since === undefined ? this.#ask<"changes">({ kind: "changes", table }, { signal }) : undefined;
+    first?.catch(() => undefined);
+    return this.#follow(table, since, first, signal);
+  }
+
+  async leftBehind(given: unknown): Promise<LeftItem[]> {
+    const options = optionsOf("leftBehind", given, REQUEST);
+    const all: LeftItem[] = [];
+    // All pages share a limit that the caller has set. By default each page has its own.
+    const end = options.timeoutMs === undefined ? undefined : this.#endOf(options);
+    let after: string | undefined;
+    do {
+      const page = await this.#ask<"read">({ kind: "left-behind", after }, options, end);
+      all.push(...(page.items.map(itemIn) as LeftItem[]));
+      after = page.next;
+    } while (after !== undefined);
+    return all;
+  }
+
+  async planRecovery(given: unknown): Promise<RecoveryPlan> {
+    const options = optionsOf("plan", given, REQUEST);
+    const end = this.#endOf(options);
+    for (;;) {
+      const { plan } = await this.#ask<"plan">({ kind: "plan-recovery" }, options, end);
+      // Nobody should give up what a closed tab of this browser has.
+      const spares = plan.isNeeded ? await this.#openSpares(plan, end) : [];
+      if (!plan.missing.some(({ node }) => spares.includes(node))) return recoveryPlan(plainCopy(plan));
+    }
+  }
+
+  async recover(plan: Readonly<Record<string, unknown>>, given: unknown): Promise<void> {
+    const options = optionsOf<RequestOptions & { accept?: string }>("commit", given, { ...REQUEST, accept: LOSS });
+    takeArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read its \`summary\` first.`);
+    await this.#ask({ kind: "recover", plan: factsOf(plan) }, options);
+  }
+
+  /** Not a call of applications: a server makes it before it stops. */
+  async resign(): Promise<void> {
+    await this.#host.driver().table({ kind: "resign" }, RESIGN_MS);
+  }
+
+  /** Not a call of applications: the store makes it at each new status. */
+  async watchVotes(): Promise<void> {
+    const spares = await this.#host.spareSeats();
+    const votes = this.#host.driver().tables?.status;
+    if (votes !== undefined) spares?.watch(votes);
+  }
+
+  async #writeOne(table: string, kind: ItemWrite["kind"], item: unknown, change: unknown, given: unknown) {
+    const options = optionsOf(kind, given, WRITE);
+    return (await this.#write([writeOf(table, kind, item, change, options)], options))[0]!;
+  }
+
+  async #write(
+    writes: readonly ItemWrite[],
+    options: RequestOptions & { readonly operation?: unknown },
+  ): Promise<Written<unknown>[]> {
+    const { failed, items, report } = await this.#writeOnce(writes, options, this.#endOf(options));
+    return writes.map((_, at) => ({
+      written: failed === undefined,
+      refused: failed === at,
+      ...gotOf(items[at], report),
+    }));
+  }
+
+  async #writeOnce(
+    writes: readonly ItemWrite[],
+    options: RequestOptions & { readonly operation?: unknown },
+    end: Millis,
+  ): Promise<Outcome<"written">> {
+    const begun = this.#operations.begin(options.operation);
+    const ask = { kind: "write", writes, operation: begun.operation, since: begun.since } as const;
+    demandSendable(ask);
+    const result = await this.#send(ask, options.signal, end);
+    if (result.outcome !== "failed") {
+      const written = result as Outcome<"written">;
+      this.#operations.onApplied(begun, written.report.index);
+      return written;
+    }
+    const { failure } = result;
+    if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
+      this.#operations.onNotApplied(begun);
+      if (failure.code === "forgotten" && begun.isNew) {
+        // The write is new, and this store only had an old index, as after a long pause.
+        this.#operations.onCommitted(failure.index);
+        return this.#writeOnce(writes, options, end);
+      }
+    }
+    throw tableError(plainCopy(failure), ask);
+  }
+
+  async #ask<Name extends TableResult["outcome"]>(
+    ask: TableAsk,
+    options: RequestOptions,
+    end = this.#endOf(options),
+  ): Promise<Outcome<Name>> {
+    const result = await this.#send(ask, options.signal, end);
+    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask);
+    // The kind of the request decides the kind of its answer.
+    return result as Outcome<Name>;
+  }
+
+  /** Asks again within the time limit while this page opens closed tabs that have missing votes. */
+  async #send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
+    this.#host.demandOpen();
+    const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
+    const send = () => driver.table(ask, Math.max(0, end - clock.now()), signal);
+    let result = await send();
+    while (result.outcome === "failed") {
+      const { failure } = result;
+      if (failure.code !== "no-majority" || (await this.#openSpares(failure, end)).length === 0) return result;
+      result = await send().then(
+        (next) => (failure.mayTakeEffect ? stillInDoubt(failure, next) : next),
+        (error: unknown) => {
+          throw error instanceof NotReadyError ? tableError(plainCopy(failure), ask) : error;
+        },
+      );
+    }
+    if (result.outcome === "read" || result.outcome === "written") this.#operations.onCommitted(result.report.index);
+    return result;
+  }
+
+  #endOf({ timeoutMs = defaultConfig.requestTimeoutMs }: RequestOptions): Millis {
+    return this.#host.parts().clock.now() + timeoutMs;
+  }
+
+  /** The spares that are open, after a moment for their links. None if the time is over; they open all the same. */
+  async #openSpares(votes: VoteCount, end: Millis): Promise<readonly NodeId[]> {
+    const { clock } = this.#host.parts();
+    const opening = this.#host.spareSeats().then((spares) => spares?.open(votes) ?? []);
+    const leftMs = end - clock.now() - RETRY_MS;
+    if (leftMs <= 0) return [];
+    let cancel = (): void => undefined;
+    const late = new Promise<NodeId[]>((resolve) => (cancel = clock.after(leftMs, () => resolve([]))));
+    const spares = await Promise.race([opening, late]).finally(cancel);
+    if (spares.length > 0) await this.#pause();
+    return spares;
+  }
+
+  async *#follow(
+    table: string,
+    since: string | undefined,
+    first: Promise<Outcome<"changes">> | undefined,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<TableChange<unknown>> {
+    const isOver = (): boolean => this.#over.aborted || signal?.aborted === true;
+    for (let asked = first; !isOver(); asked = undefined) {
+      let answer: Outcome<"changes">;
+      try {
+        asked ??= this.#ask<"changes">({ kind: "changes", table, since }, { timeoutMs: CHANGES_WAIT_MS, signal });
+        answer = await asked;
+      } catch (error) {
+        if (isOver()) return;
+        // A store is also not ready while its page is away.
+        if (![NoMajorityError, NotReadyError, OverloadedError].some((each) => error instanceof each)) throw error;
+        await this.#pause();
+        continue;
+      }
+      for (const change of answer.changes) {
+        if (isOver()) return;
+        yield { key: plainCopy(change.key), item: itemIn(change), version: change.version, cursor: change.cursor };
+      }
+      since = answer.cursor;
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => void this.#host.parts().clock.after(RETRY_MS, resolve));
+  }
+}
+
+/** A second try cannot say that nothing was written, unless the leader has decided on the operation. */
+function stillInDoubt(first: TableFailure, next: TableResult): TableResult {
+  if (next.outcome !== "failed") return next;
+  const { failure } = next;
+  if ("mayTakeEffect" in failure) return { ...next, failure: { ...failure, mayTakeEffect: true } };
+  return ["overloaded", "not-ready", "older-node"].includes(failure.code) ? { ...next, failure: first } : next;
+}
+
+function itemIn({ text }: FoundItem): unknown {
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
+function gotOf(found: FoundItem = { version: 0 }, report: TableReport): Got<unknown> {
+  return { item: itemIn(found), version: found.version, report: plainCopy(report) };
+}

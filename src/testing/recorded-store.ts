@@ -1,0 +1,12 @@
+/** For tests: the store of the recorded build of protocol version 3. The types are today's, which still fit. */
+
+import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
+import type { MemoryTransport } from "../driver/memory-transport.ts";
+import * as recorded from "../sim/older-builds/version-3.js";
+import type { TabringStore } from "../store.ts";
+
+export const version3 = recorded as unknown as {
+  readonly TabringStore: typeof TabringStore;
+  readonly MemoryTransport: typeof MemoryTransport;
+  readonly LINK_PROTOCOL: ProtocolRange;
+};

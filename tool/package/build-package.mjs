@@ -1,0 +1,112 @@
+/**
+ * Builds the published package into `dist`, unless it is up to date. npm runs this after `npm install`, before it
+ * packs, and twice for a git dependency.
+ *
+ * - `src/`, `signaling/`: one module and one declaration for each source file; see `package/compile.ts`.
+ * - `tabring.min.js`: one file for a script tag. `browser/`: files for an import map, which load the rest on demand.
+ * - `deep/`: what imports such as `tabring/src/index.ts` lead to.
+ */
+
+import { createHash } from "node:crypto";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, posix } from "node:path";
+import { licencesOf } from "./licences.mjs";
+import { root, runTool } from "../packages.mjs";
+
+const LICENCES = "THIRD-PARTY-LICENSES.txt";
+const STAMP = "dist/.sources";
+
+const read = (path) => readFileSync(join(root, path), "utf8");
+const manifest = JSON.parse(read("package.json"));
+
+function write(path, text) {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), text);
+}
+
+function digestOfSources() {
+  const scripts = ["src", "signaling", "tool"]
+    .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)))
+    .filter((path) => /\.(ts|mjs)$/.test(path));
+  const settings = readdirSync(root).filter((name) => name.endsWith(".json"));
+  const hash = createHash("sha256");
+  for (const path of [...settings, ...scripts]) hash.update(path).update(read(path));
+  return hash.digest("hex");
+}
+
+/** Node loads ES modules by `require` too, so both kinds of programs share one copy of each class. */
+function writeCommonJs() {
+  for (const { require: target } of Object.values(manifest.exports)) {
+    if (target === undefined) continue;
+    const from = `"./${posix.basename(target, ".cjs")}.js"`;
+    const hasDefault = /^export default /m.test(read(target.replace(/cjs$/, "d.ts")));
+    // Tools that only read the file must see the default export.
+    const withDefault = `exports.__esModule = true;\nexports.default = require(${from}).default;\n`;
+    write(
+      target,
+      hasDefault ? `${withDefault}Object.assign(exports, require(${from}));\n` : `module.exports = require(${from});\n`,
+    );
+    write(
+      target.replace(/cjs$/, "d.cts"),
+      `export * from ${from};\n${hasDefault ? `export { default } from ${from};\n` : ""}`,
+    );
+  }
+}
+
+function writeDeepImports(all) {
+  for (const [name, modules] of Object.entries(all)) {
+    const up = "../".repeat(name.split("/").length);
+    const text = modules.map((module) => `export * from "${up}src/${module}.js";\n`).join("");
+    for (const ending of ["js", "d.ts"]) write(`dist/deep/${name}.${ending}`, text);
+  }
+}
+
+/** Returns the files that went into the bundle. */
+async function bundle(names, output, plugins = []) {
+  const { build } = await import("vite");
+  const postBanner = `/*! Tabring ${manifest.version}, MIT. Bundled code of others: see tabring/dist/${LICENCES} */`;
+  const [result] = await build({
+    configFile: false,
+    root,
+    publicDir: false,
+    logLevel: "warn",
+    plugins,
+    build: {
+      lib: { entry: names.map((name) => join(root, "dist", "src", `${name}.js`)), formats: ["es"] },
+      emptyOutDir: false,
+      target: "es2022",
+      rolldownOptions: { checks: { bundlerTimings: false }, output: { minify: true, postBanner, ...output } },
+    },
+  });
+  return result.output.flatMap((chunk) => chunk.moduleIds);
+}
+
+const digest = digestOfSources();
+if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
+  rmSync(join(root, "dist"), { recursive: true, force: true });
+  const { code } = await runTool("@typescript/native/bin/tsc", ["-p", "tsconfig.package.json"]);
+  if (code !== 0) process.exit(code);
+  const { register } = await import("tsx/esm/api");
+  const unregister = register();
+  const { compile } = await import("./compile.ts");
+  const { DEEP } = await import("./entries.ts");
+  const { demandSupported, supportedBrowsers } = await import("../browsers/check.ts");
+  await unregister();
+  const modules = await compile();
+  // The clock of `memory-cluster` is for tests in Node.
+  demandSupported(new Map([...modules].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
+  for (const [path, text] of modules) write(`dist/${path}`, text);
+  chmodSync(join(root, manifest.bin.tabring), 0o755);
+  write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
+  writeCommonJs();
+  writeDeepImports(DEEP);
+  const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false }, [
+    supportedBrowsers(),
+  ]);
+  const split = await bundle(["index", "presence", "crdt"], {
+    entryFileNames: "browser/[name].js",
+    chunkFileNames: "browser/[name]-[hash].js",
+  });
+  write(`dist/${LICENCES}`, licencesOf([...whole, ...split]));
+  write(STAMP, digest);
+}

@@ -1,0 +1,161 @@
+/**
+ * The package's modules: what a page loads of them with Vite, in gzipped bytes, and that they do what the source does.
+ * `docs/design.md` has the figures.
+ */
+
+import { createHash } from "node:crypto";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { type Rolldown, build } from "vite";
+import { afterAll, expect, test } from "vitest";
+import { compile } from "./compile.ts";
+import { ROOT } from "./syntax.ts";
+import { MemoryCluster } from "../../src/memory-cluster.ts";
+
+type Chunk = Rolldown.OutputChunk;
+
+const files = await compile();
+const folder = mkdtempSync(join(tmpdir(), "tabring-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");
+copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
+for (const [path, text] of files)
+  for (const copy of path.endsWith(".late.js") ? ["dist"] : ["dist", "offline"]) {
+    mkdirSync(dirname(join(folder, copy, path)), { recursive: true });
+    writeFileSync(join(folder, copy, path), text);
+  }
+
+/** Node loads it, not Vitest. The copy "offline" lacks the files that are loaded on demand. */
+function builtCluster(copy: "dist" | "offline"): typeof MemoryCluster {
+  const path = join(folder, copy, "src/memory-cluster.js");
+  return (createRequire(path)(path) as { MemoryCluster: typeof MemoryCluster }).MemoryCluster;
+}
+
+async function chunksOf(name: string): Promise<Chunk[]> {
+  const index = JSON.stringify(join(folder, "dist/src/index.js"));
+  const { output } = (await build({
+    configFile: false,
+    logLevel: "error",
+    plugins: [
+      {
+        name: "page",
+        resolveId: { filter: { id: /^page$/ }, handler: (id) => id },
+        load: { filter: { id: /^page$/ }, handler: () => `import { ${name} } from ${index}; console.log(${name});` },
+      },
+    ],
+    build: { write: false, rolldownOptions: { input: "page" } },
+  })) as Rolldown.RolldownOutput;
+  return output.filter((file) => file.type === "chunk");
+}
+
+/** The entry, the chunks with these modules, and all that they import at once. */
+function loadedWith(chunks: readonly Chunk[], ...modules: readonly string[]): Chunk[] {
+  const isWanted = (id: string): boolean => modules.some((module) => id.endsWith(module));
+  const loaded = new Set(chunks.filter(({ isEntry, moduleIds }) => isEntry || moduleIds.some(isWanted)));
+  for (const { imports } of loaded) for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
+  return [...loaded];
+}
+
+const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code }) => sum + gzipSync(code).length, 0);
+
+test("openStore stays within its limits, and starts without WebRTC, archives and tables", async ({ annotate }) => {
+  const chunks = await chunksOf("openStore");
+  const start = loadedWith(chunks, "core/node.js");
+  const bytes = {
+    start: bytesOf(start),
+    linked: bytesOf(loadedWith(chunks, "core/node.js", "webrtc-transport.late.js", "simplepeer.min.js")),
+    all: bytesOf(chunks),
+  };
+  await annotate(JSON.stringify(bytes));
+  const later =
+    /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
+  const ofTables = /\/(tables\/(?!table-request)|table-(start|row))[^.]*\.(?!load)/;
+  expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
+  expect(bytes.start).toBeLessThanOrEqual(150_000);
+  expect(bytes.linked).toBeLessThanOrEqual(200_000);
+  // So they cannot wait for a top-level await of the page.
+  const late = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
+  expect(late.length).toBeGreaterThan(0);
+  expect(late.flatMap(({ imports }) => imports)).toEqual([]);
+});
+
+test("json alone has less than 1 kB", async ({ annotate }) => {
+  const bytes = bytesOf(loadedWith(await chunksOf("json")));
+  await annotate(`${bytes}`);
+  expect(bytes).toBeLessThan(1_000);
+});
+
+/** Calls what is loaded on demand. Returns the results, and a digest of all steps of all nodes. */
+async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
+  const cluster = await Cluster.of(2, "built", {}, { history: { notes: { keepMs: 3_600_000 } } });
+  const { clock, stores } = cluster;
+  const [member, light] = [stores[0]!, await cluster.open(3, true)];
+  const steps = createHash("sha256");
+  const add = (...facts: unknown[]): void => void steps.update(JSON.stringify(facts));
+  for (const { inspector } of stores) inspector.observe({ stepped: add, stored: add });
+  await cluster.open(4);
+  const notes = light.bucket<string>("notes");
+  await clock.during(notes.put("today", "tea"));
+  const before = clock.wall();
+  await clock.pass(5_000);
+  await clock.during(notes.put("today", "coffee"));
+  await clock.during(member.setTable("stock", { partition: "isbn", sort: "shelf", expires: "until" }));
+  const stock = light.table("stock");
+  const { cursor: since } = await clock.during(stock.query("emma"));
+  const change = { set: { until: clock.wall() + 60_000 }, add: { left: 1 }, remove: ["title"] };
+  const results = [
+    await clock.during(stock.update({ isbn: "emma", shelf: 1 }, change, { if: { left: { exists: false } } })),
+    await clock.during(stock.changes({ since })[Symbol.asyncIterator]().next()),
+    await clock.during(member.plan({ kind: "recover" })),
+    await clock.during(member.verifyArchive(() => member.export())),
+    await clock.during(member.rewind("notes", before)),
+    await clock.during(member.plan({ kind: "move" })),
+    await clock.during(member.clusterStatistics()),
+    await clock.during(member.inspector.recordsOf("notes/today")),
+    [member, light].map(({ inspector, status }) => [inspector.view, status]),
+  ];
+  expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
+  await cluster.close();
+  // Names in the JSON of tables must be the same in every build. The steps have those of the messages.
+  const rows = [...cluster.disks.values()].flatMap(({ stores: { meta } }) =>
+    meta.keys().flatMap((key) => (key.startsWith("table/") ? key + Buffer.from(meta.get(key)!).toString() : [])),
+  );
+  expect(rows.join()).toContain('"isDoubtful"');
+  return [...results, rows, steps.digest("hex")];
+}
+
+test("a cluster of the built code takes the same steps as one of the source", async () => {
+  expect(await transcriptOf(builtCluster("dist"))).toEqual(await transcriptOf(MemoryCluster));
+});
+
+test("with reapAfterMs, the built code loads its reaper and drops a tombstone", async () => {
+  const cluster = await builtCluster("dist").of(2, "built", {}, { reapAfterMs: 1_000 });
+  const [{ clock }, store] = [cluster, cluster.stores[0]!];
+  await clock.during(store.delete("notes/gone"));
+  expect((await clock.during(store.get("notes/gone"))).siblings).toHaveLength(1);
+  await clock.pass(40_000);
+  expect((await clock.during(store.get("notes/gone"))).siblings).toEqual([]);
+  await cluster.close();
+});
+
+test("without the late files a member works, and calls that need them reject by name and change nothing", async () => {
+  const cluster = await builtCluster("offline").of(1);
+  const [{ clock }, store] = [cluster, cluster.stores[0]!];
+  const notes = store.bucket<string>("notes");
+  await clock.during(notes.put("today", "tea"));
+  for (const call of [
+    () => store.restore(() => store.export()),
+    () => store.rewind("notes", 0),
+    () => store.plan({ kind: "move" }),
+    () => store.clusterStatistics(),
+    () => store.inspector.recordsOf("notes/today"),
+    () => store.table("stock").get({ isbn: "emma" }),
+    () => cluster.open(2, true),
+  ])
+    expect(await call().catch(String)).toMatch(/^NotReadyError: The code for .* could not be loaded/);
+  expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
+  await cluster.close();
+});

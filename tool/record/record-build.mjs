@@ -1,0 +1,76 @@
+/**
+ * `node tool/record/record-build.mjs COMMIT FILE`: writes the node as of a commit, its core and its codec, to one minified
+ * file. Tests let it join a ring of current nodes (`src/sim/older-builds`). The commit is checked out in a temporary
+ * folder.
+ *
+ * From protocol version 3 on, the file also has the whole store with its tables and `openStore`, so that it runs in
+ * clusters of stores and in real tabs. It imports the package's dependencies instead of containing copies of them.
+ */
+
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
+
+const [commit, file] = process.argv.slice(2);
+if (commit === undefined || file === undefined) {
+  console.error("usage: node tool/record/record-build.mjs COMMIT FILE");
+  process.exit(2);
+}
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const folder = join(mkdtempSync(join(tmpdir(), "record-")), "tree");
+const git = (...words) => execFileSync("git", ["-C", root, ...words], { encoding: "utf8" }).trim();
+const full = git("rev-parse", commit);
+
+const SAME_AT_ALL_COMMITS = `
+export { decodeMessage, encodeMessage } from "./src/wire/codec.ts";
+export { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./src/wire/record.ts";
+export { Handshake } from "./src/wire/handshake.ts";
+`;
+/** Up to 9f91115, the core was one folder. */
+const ONE_FOLDER = `
+export { DynamoNode } from "./src/core/node.ts";
+export { defaultConfig } from "./src/core/config.ts";
+export { LINK_PROTOCOL } from "./src/wire/handshake.ts";
+`;
+const FOLDERS = `
+export { DynamoClient, DynamoNode } from "./src/core/dynamo-node.ts";
+export { defaultConfig } from "./src/core/protocol/config.ts";
+export { PROTOCOL as LINK_PROTOCOL } from "./src/core/protocol/protocol-versions.ts";
+export { MemoryTransport } from "./src/driver/memory-transport.ts";
+export { TabringStore } from "./src/store.ts";
+export { openStore, parseInvite } from "./src/index.ts";
+`;
+
+const head = `/**
+ * A recorded build: the node as it stood at commit ${full.slice(0, 12)} (${git("show", "-s", "--format=%cs", full)}).
+ * It is never changed. To make it again: node tool/record/record-build.mjs ${full.slice(0, 12)} FILE
+ */
+`;
+
+try {
+  git("worktree", "add", "--detach", folder, full);
+  const entry = existsSync(join(folder, "src/core/config.ts")) ? ONE_FOLDER : FOLDERS;
+  writeFileSync(join(folder, "recorded.ts"), SAME_AT_ALL_COMMITS + entry);
+  const { outputFiles } = await build({
+    absWorkingDir: folder,
+    entryPoints: ["recorded.ts"],
+    nodePaths: [join(root, "node_modules")],
+    bundle: true,
+    packages: entry === FOLDERS ? "external" : "bundle",
+    write: false,
+    format: "esm",
+    target: "es2022",
+    charset: "utf8",
+    legalComments: "none",
+    treeShaking: true,
+    minify: true,
+  });
+  writeFileSync(resolve(file), head + outputFiles[0].text);
+} finally {
+  git("worktree", "remove", "--force", folder);
+  rmSync(resolve(folder, ".."), { recursive: true, force: true });
+}
