@@ -172,6 +172,14 @@ describe('a replica that says "moved" is no longer, or not yet, one to read from
     expect(fixture.result).toMatchObject({ set: both, report: { answered: nodesNamed(1, 3) } });
   });
 
+  test("a reply that arrives after slowReplyMs does not leave the get waiting for its deadline", () => {
+    const fixture = new CoordinatorFixture(heldBy(1, 2, 3, 4, 5)).get().ownRead(one).replyGet(2, { set: two });
+    fixture.pass(1_000).replyGet(3, moved).replyGet(4, moved).replyGet(5, moved);
+    expect(fixture.answers).toEqual([]);
+    fixture.pass(400);
+    expect(fixture.result).toMatchObject({ outcome: "got", set: both, report: { answered: nodesNamed(1, 2) } });
+  });
+
   test("the coordinator's own replica is treated like any other", () => {
     const fixture = new CoordinatorFixture(three).get().ownRead("moved").replyGet(2, { set: one });
     expect(fixture.answers).toEqual([]);

@@ -370,6 +370,9 @@ export class GetCoordinator {
       get.owners.withdraw(node);
       get.moved = true;
       if (get.counted.has(node)) get.notYet.add(node);
+      // Only `onSlow` ends that wait. If it has run already, the get would otherwise wait for its deadline.
+      if (!get.answered && get.timer?.name === "get-timeout")
+        this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
     } else if (outcome === "failed") {
       get.tally.refuse(node);
       get.owners.withdraw(node);
