@@ -8,7 +8,7 @@
 
 import { OverloadedError } from "../src/base/errors.ts";
 import { Prng } from "../src/base/prng.ts";
-import { Items, demandItem, keyOf } from "./items.ts";
+import { Items, assertItem, keyOf } from "./items.ts";
 
 export interface System {
   /** Its values must be ASCII. */
@@ -84,7 +84,7 @@ export function requestsOf(
     const reads = random.chance(READ_SHARE[workload]);
     const key = reads ? random.below(keys) : random.below(Math.floor(keys / of)) * of + tab;
     const answer = reads
-      ? system.get(keyOf(key)).then((value) => demandItem(key, value))
+      ? system.get(keyOf(key)).then((value) => assertItem(key, value))
       : system.put(keyOf(key), items.next(key));
     return { reads, answer };
   };

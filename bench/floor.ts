@@ -266,7 +266,7 @@ export class Floor {
       if (isOwner)
         this.#storage.write(key, value, () => {
           put.waitsForOwn = false;
-          this.#judge(request, put);
+          this.#evaluate(request, put);
         });
       for (const peer of peers) this.#send(peer, { kind: "put", request, key, value });
     });
@@ -320,7 +320,7 @@ export class Floor {
         const put = this.#puts.get(request);
         if (put === undefined) return;
         put.missing--;
-        this.#judge(request, put);
+        this.#evaluate(request, put);
         break;
       }
       case "found":
@@ -332,7 +332,7 @@ export class Floor {
     }
   }
 
-  #judge(request: number, put: PendingPut): void {
+  #evaluate(request: number, put: PendingPut): void {
     if (put.waitsForOwn || put.missing > 0) return;
     this.#puts.delete(request);
     put.resolve();

@@ -29,7 +29,7 @@ export const keyIn = (value: Uint8Array): number => numberAt(value, 0);
 export const versionIn = (value: Uint8Array): number => numberAt(value, DIGITS);
 
 /** Cheap enough for each get of a round. */
-export function demandItem(key: number, value: Uint8Array | undefined): asserts value is Uint8Array {
+export function assertItem(key: number, value: Uint8Array | undefined): asserts value is Uint8Array {
   if (value?.length !== VALUE_BYTES)
     throw new WrongItemError(`A get of ${keyOf(key)} gave ${value?.length ?? "no"} bytes.`);
   if (keyIn(value) !== key) throw new WrongItemError(`A get of ${keyOf(key)} gave the item of another key.`);
@@ -57,7 +57,7 @@ export class Items {
   }
 
   /** Compares every byte, and demands a version of at least `since`. */
-  demandWhole(key: number, value: Uint8Array | undefined, since = 0, bytes = VALUE_BYTES): void {
+  assertWhole(key: number, value: Uint8Array | undefined, since = 0, bytes = VALUE_BYTES): void {
     if (value?.length !== bytes || this.#make(key, versionIn(value), bytes).some((byte, i) => byte !== value[i]))
       throw new WrongItemError(`The item of ${keyOf(key)} is missing or damaged.`);
     if (versionIn(value) < since) throw new WrongItemError(`The item of ${keyOf(key)} is out of date.`);

@@ -51,8 +51,8 @@ test("the item of another key fails the round", async () => {
 
 test("an item that is old or has one wrong bit is refused", () => {
   const value = items.next(999_999);
-  items.demandWhole(999_999, value, items.version);
-  expect(() => items.demandWhole(999_999, value, items.version + 1)).toThrow(/out of date/);
+  items.assertWhole(999_999, value, items.version);
+  expect(() => items.assertWhole(999_999, value, items.version + 1)).toThrow(/out of date/);
   value[899]! ^= 1;
-  expect(() => items.demandWhole(999_999, value)).toThrow(/damaged/);
+  expect(() => items.assertWhole(999_999, value)).toThrow(/damaged/);
 });

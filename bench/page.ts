@@ -113,7 +113,7 @@ export class BenchPage {
 
   check(name: SystemName, keys: readonly number[], since: number): Promise<void> {
     const replica = this.#replica(name);
-    return forEach(keys, 32, async (key) => Items.of(replica).demandWhole(key, await replica.get(keyOf(key)), since));
+    return forEach(keys, 32, async (key) => Items.of(replica).assertWhole(key, await replica.get(keyOf(key)), since));
   }
 
   run(name: SystemName, round: Round): Promise<Sample> {
@@ -161,7 +161,7 @@ export class BenchPage {
 
   checkTables(keeping: Keeping, keys: readonly number[], since: number): Promise<void> {
     const system = systemOf(this.store!, keeping);
-    return forEach(keys, 32, async (key) => Items.of(system).demandWhole(key, await system.get(keyOf(key)), since));
+    return forEach(keys, 32, async (key) => Items.of(system).assertWhole(key, await system.get(keyOf(key)), since));
   }
 
   runTables(keeping: Keeping, round: Round): Promise<Sample> {
@@ -268,7 +268,7 @@ export class BenchPage {
     await store.get(keyOf(0), { r: 1 });
     const firstGetMs = performance.now();
     await forEach(keys, 32, async (key) =>
-      Items.of({}).demandWhole(key, (await store.get(keyOf(key), { r: 1 })).values[0], 0, bytes),
+      Items.of({}).assertWhole(key, (await store.get(keyOf(key), { r: 1 })).values[0], 0, bytes),
     );
     return { calledMs, onlineMs, firstGetMs };
   }

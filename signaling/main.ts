@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { TabringError } from "../src/base/errors.ts";
-import { tellOfHints } from "../src/bindings/hint-news.ts";
+import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
 import { signalAddressOf } from "./http/listening.ts";
@@ -75,7 +75,7 @@ async function main(): Promise<void> {
   process.once("SIGTERM", stop);
   sayWhere(server, pages, settings);
   const { store } = server;
-  if (pages !== undefined && isDemo(pages)) tellOfHints(store, "carts/");
+  if (pages !== undefined && isDemo(pages)) emitHintUpdates(store, "carts/");
   if (invite === undefined && store.status.parameters !== undefined) return;
   await store.ready().then(
     () => say("It is a member of the cluster."),

@@ -13,7 +13,7 @@ import {
   type Kinds,
   kind,
   oneOf,
-  takeOptions,
+  parseOptions,
 } from "../src/driver/arguments.ts";
 import {
   defaultConfig,
@@ -25,7 +25,7 @@ import {
 import { INVITE } from "../src/open/invite.ts";
 import { memberOptions } from "../src/driver/member-options.ts";
 import { iceOption } from "../src/driver/ice-option.ts";
-import { certificateFault, tidyPem } from "./http/certificate.ts";
+import { validateCertificate, tidyPem } from "./http/certificate.ts";
 
 /** The options of `startServer`. */
 export interface ServerOptions {
@@ -135,7 +135,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
 
 /** Returns a checked copy. @throws InvalidArgumentError */
 export function serverOptions(given: unknown): ServerOptions & { readonly dataFolder: string } {
-  const options = takeOptions("startServer", given, SERVER_OPTIONS, NOTHING_STARTED, "refused");
+  const options = parseOptions("startServer", given, SERVER_OPTIONS, NOTHING_STARTED, "refused");
   const { http, https = false, address, staticFolder } = options;
   const dataFolder = resolve(options.dataFolder ?? DEFAULT_DATA_FOLDER);
   const refusal = (fault: string, advice: string) =>
@@ -149,7 +149,7 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
     );
   if (http !== undefined && https !== false)
     throw refusal("With `http`, your own server decides on HTTPS", "Leave out `https`");
-  const fault = typeof https === "object" ? certificateFault(https) : undefined;
+  const fault = typeof https === "object" ? validateCertificate(https) : undefined;
   if (fault !== undefined)
     throw refusal(`The certificate cannot be used: ${fault}`, "Give a valid one, or let the server make its own");
   if (typeof http?.address() === "string" && address === undefined)

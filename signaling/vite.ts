@@ -4,7 +4,7 @@ import type { Server } from "node:http";
 import { resolve, sep } from "node:path";
 import { unescape } from "node:querystring";
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
-import { InvalidArgumentError, type Kinds, takeOptions } from "../src/driver/arguments.ts";
+import { InvalidArgumentError, type Kinds, parseOptions } from "../src/driver/arguments.ts";
 import { inviteLines } from "./cli/invite-lines.ts";
 import {
   DEFAULT_DATA_FOLDER,
@@ -40,7 +40,7 @@ export default function tabring(options?: PluginOptions): Plugin {
   const kinds = Object.fromEntries(
     Object.entries(SERVER_OPTIONS).filter(([name]) => !NOT_FOR_PLUGIN.some((other) => other === name)),
   ) as Kinds<PluginOptions>;
-  const own = takeOptions<PluginOptions>("the plugin tabring", options, kinds, NOTHING_STARTED, "refused");
+  const own = parseOptions<PluginOptions>("the plugin tabring", options, kinds, NOTHING_STARTED, "refused");
   checkMemberOptions(own);
   return {
     name: "tabring",

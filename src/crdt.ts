@@ -6,7 +6,7 @@
 import type { BucketOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import { TabringError } from "./base/errors.ts";
-import { InvalidArgumentError, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
+import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
 import { CHANGE_INTENT } from "./store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
@@ -107,7 +107,7 @@ const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8
  * ```
  */
 export function counter(): BucketOptions<Counter> {
-  takeNoOptions("counter", arguments[0]);
+  rejectOptions("counter", arguments[0]);
   return optionsOf(COUNTERS);
 }
 
@@ -122,7 +122,7 @@ export function counter(): BucketOptions<Counter> {
  * ```
  */
 export function add(by: number): (count: Counter | undefined) => Counter {
-  takeArgument("The argument of add", by, WHOLE, `${NOTHING} Count fractions in a smaller unit, such as cents.`);
+  parseArgument("The argument of add", by, WHOLE, `${NOTHING} Count fractions in a smaller unit, such as cents.`);
   return changeOf(COUNTERS, ["add", by], (shares) => {
     const next = counters.added(shares, by, actors);
     if (next !== undefined) return next;
@@ -143,7 +143,7 @@ export function add(by: number): (count: Counter | undefined) => Counter {
  * ```
  */
 export function setOf<Item extends string | number>(): BucketOptions<ReadonlySet<Item>> {
-  takeNoOptions("setOf", arguments[0]);
+  rejectOptions("setOf", arguments[0]);
   return optionsOf(SETS) as unknown as BucketOptions<ReadonlySet<Item>>;
 }
 
@@ -158,7 +158,7 @@ export function setOf<Item extends string | number>(): BucketOptions<ReadonlySet
  * ```
  */
 export function including<Item extends string | number>(...items: Item[]): SetChange<Item> {
-  for (const item of items) takeArgument("An argument of including", item, ITEM, NOTHING);
+  for (const item of items) parseArgument("An argument of including", item, ITEM, NOTHING);
   return changeOf(SETS, ["including", ...items], (set) => sets.included(set, items, actors)) as SetChange<Item>;
 }
 
@@ -173,7 +173,7 @@ export function including<Item extends string | number>(...items: Item[]): SetCh
  * ```
  */
 export function excluding<Item extends string | number>(...items: Item[]): SetChange<Item> {
-  for (const item of items) takeArgument("An argument of excluding", item, ITEM, NOTHING);
+  for (const item of items) parseArgument("An argument of excluding", item, ITEM, NOTHING);
   return changeOf(SETS, ["excluding", ...items], (set) => sets.excluded(set, items)) as SetChange<Item>;
 }
 

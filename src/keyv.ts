@@ -9,7 +9,7 @@
 import type { KeyvStoreAdapter } from "keyv";
 import type { Bucket, Store } from "./api.ts";
 import { NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
-import { TEXT, takeOptions } from "./driver/arguments.ts";
+import { TEXT, parseOptions } from "./driver/arguments.ts";
 
 export interface KeyvOptions {
   /** "keyv" by default. */
@@ -30,7 +30,7 @@ export interface KeyvOptions {
  * ```
  */
 export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions): KeyvStoreAdapter {
-  const taken = takeOptions<KeyvOptions>("keyvTabring", options, { bucket: TEXT }, NO_ADAPTER, "refused");
+  const taken = parseOptions<KeyvOptions>("keyvTabring", options, { bucket: TEXT }, NO_ADAPTER, "refused");
   const bucket = adaptedBucket<unknown>(store, taken.bucket ?? "keyv");
   // With `useKeyPrefix: false` the keys do not name their namespace, and `clear` must still find them.
   const prefixOf = (namespace = "") => `${encodeURIComponent(namespace)}/`;

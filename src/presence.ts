@@ -9,7 +9,7 @@
 import type { Channel, Live, Store } from "./api.ts";
 import { CHANNEL_BYTES_MAX } from "./base/limits.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
-import { isPlain, kind, takeArgument, takeNoOptions } from "./driver/arguments.ts";
+import { isPlain, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
 import { exactJson } from "./store/json.ts";
 import { LiveSource } from "./store/live.ts";
@@ -84,9 +84,9 @@ interface Told {
  * ```
  */
 export function presence<State extends object>(store: Store, state: State, room = ""): Presence<State> {
-  takeNoOptions("presence", arguments[3]);
+  rejectOptions("presence", arguments[3]);
   const host = extensionHost(store, "presence");
-  return new Room(store, host, copyOf(state), takeArgument("The room", room, ROOM, NOTHING));
+  return new Room(store, host, copyOf(state), parseArgument("The room", room, ROOM, NOTHING));
 }
 
 class Room<State extends object> implements Presence<State> {
@@ -202,7 +202,7 @@ class Room<State extends object> implements Presence<State> {
 
 function copyOf<State>(state: State): State {
   const codec = exactJson<State>();
-  const bytes = codec.encode(takeArgument("The state", state, STATE, NOTHING));
+  const bytes = codec.encode(parseArgument("The state", state, STATE, NOTHING));
   if (bytes.length <= STATE_BYTES_MAX) return codec.decode(bytes);
   throw new ChannelLimitError(
     "size",

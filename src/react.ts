@@ -28,7 +28,7 @@ import type {
 } from "./api.ts";
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
 import { WeakValues } from "./store/buckets/weak-values.ts";
-import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { warnIgnored } from "./driver/invalid-argument.ts";
 import { LiveSource, reportAside } from "./store/live.ts";
 import { openStore } from "./open/open-store.ts";
@@ -150,7 +150,7 @@ export function useBucket<Value>(name: string, options?: Partial<BucketOptions<V
  * ```
  */
 export function useLive<Value>(live: Live<Value>): Value {
-  takeArgument("The argument of useLive", live, LIVE, NOTHING);
+  parseArgument("The argument of useLive", live, LIVE, NOTHING);
   const [state, current] = [() => live.state, () => live.current];
   useSyncExternalStore(live.subscribe, state, state);
   return useSyncExternalStore(live.subscribe, current, current);
@@ -182,7 +182,7 @@ export function useValue<Value>(
   if (arguments[2] !== undefined)
     warnIgnored("useValue", "initial value", "For a default, write `const [value = 0] = useValue(bucket, key)`.");
   // Buckets take a number as its digits. Without any key, `live` would be the whole list.
-  if (typeof key !== "number") takeArgument("The key of useValue", key, TEXT, NOTHING);
+  if (typeof key !== "number") parseArgument("The key of useValue", key, TEXT, NOTHING);
   const edited = useMemo(
     () => values.of(JSON.stringify([bucket, key]), () => new EditedValue(store.bucket(bucket), key, writes)),
     [store, values, writes, bucket, key],
@@ -201,17 +201,17 @@ export function useValue<Value>(
  * ```
  */
 export function useList<Value>(bucket: string, options?: ListOptions): readonly Entry<Value>[] {
-  takeArgument("The second argument of useList", options ?? {}, OBJECT, NOTHING);
+  parseArgument("The second argument of useList", options ?? {}, OBJECT, NOTHING);
   return useLive(useBucket<Value>(bucket).live(options));
 }
 
 function checkProps(props: TabringProviderProps): void {
   // Build plugins of monitoring and design tools add `data-` attributes to every component.
   const own = Object.fromEntries(Object.entries(props).filter(([name]) => !name.startsWith("data-")));
-  takeOptions("TabringProvider", own, { options: ANY, store: ANY, fallback: ANY, children: ANY }, NOTHING);
+  parseOptions("TabringProvider", own, { options: ANY, store: ANY, fallback: ANY, children: ANY }, NOTHING);
   const { options, store } = own;
-  if (store === undefined) takeArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
-  else takeArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
+  if (store === undefined) parseArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
+  else parseArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
   if (store !== undefined && (options ?? undefined) !== undefined)
     warnIgnored("TabringProvider", "options", "It provides its `store` as it is. Remove one of the two.");
 }

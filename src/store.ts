@@ -56,7 +56,7 @@ import {
   CANARY_INTERVAL_MS,
   LIGHT_CANARY,
   RunningCanary,
-  canaryFault,
+  validateCanaryInterval,
   clientKey,
 } from "./store/canary.ts";
 import { type BucketEntry, MERGE_MARK } from "./core/membership/buckets.ts";
@@ -69,11 +69,11 @@ import type { Dot, Sibling } from "./core/replica/dvvset.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
 import { Ring } from "./core/ring/ring.ts";
 import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/statistics/statistics.ts";
-import { FUNCTION, OBJECT, takeArgument, takeNoOptions, takeOptions } from "./driver/arguments.ts";
+import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "./driver/arguments.ts";
 import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
 import { onDemand } from "./driver/on-demand.ts";
-import { checkQuorum, parseKey, parseOperation, takeValue } from "./driver/request.ts";
+import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/request.ts";
 import { loadedWithin, timeLeft } from "./driver/time-limit.ts";
 import { expiryOf, readableAt, withDeadline } from "./store/expiry.ts";
 import { EXTENSION_HOST } from "./store/extension-host.ts";
@@ -133,7 +133,7 @@ export class TabringStore implements Store {
     isCut: () => this.faults.on.includes("cut"),
     isRefused: () => this.#refusals.verdict !== undefined,
     isStranger: (node) => this.#refusals.isStranger(node),
-    demandOpen: () => this.#demandOpen(),
+    assertOpen: () => this.#assertOpen(),
     spareSeats: async () =>
       this.#closing ? undefined : (this.#spares ??= this.#parts.spares?.(this.#host).catch(this.#forgetSpares)),
     statusChanged: () => this.#queueStatus(),
@@ -183,7 +183,7 @@ export class TabringStore implements Store {
       r: checkQuorum("r", options.r, this.#n()),
       pr: checkQuorum("pr", options.pr, this.#n()),
     };
-    this.#demandOpen();
+    this.#assertOpen();
     return this.#driver.get(key, quorum, this.#timeLimit(options), options.signal);
   }
 
@@ -200,7 +200,7 @@ export class TabringStore implements Store {
   }
 
   async put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult> {
-    const bytes = takeValue(value);
+    const bytes = parseValue(value);
     return this.#put(clientKey(key), bytes, { ...requestOptions("put", options), isCallersId: true });
   }
 
@@ -238,14 +238,14 @@ export class TabringStore implements Store {
     const context = options.context === undefined ? undefined : decodeContext(key, options.context);
     const deadline = options.expiresMs === undefined ? options.deadline : at + options.expiresMs;
     const bytes = value && withDeadline(value, deadline);
-    const stored = bytes === value ? value : takeValue(bytes);
+    const stored = bytes === value ? value : parseValue(bytes);
     const { policy } = options;
     const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };
     return { write, prefer: context?.first };
   }
 
   #send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged> {
-    this.#demandOpen();
+    this.#assertOpen();
     const { prefer, signal, isCallersId = false } = options;
     const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
     return this.#buckets.operations.send(put, isCallersId, (sent) =>
@@ -264,14 +264,14 @@ export class TabringStore implements Store {
   }
 
   channel<Message>(name: string): Channel<Message> {
-    takeNoOptions("channel", arguments[1]);
+    rejectOptions("channel", arguments[1]);
     return this.#channels.open(name);
   }
 
   async setBucket(name: string, settings: BucketSettings): Promise<void> {
-    const given = takeArgument("The second argument of setBucket", settings, OBJECT, NOTHING_CHANGED);
-    const taken = takeOptions("setBucket", given, SETTINGS, NOTHING_CHANGED, "refused");
-    this.#demandOpen();
+    const given = parseArgument("The second argument of setBucket", settings, OBJECT, NOTHING_CHANGED);
+    const taken = parseOptions("setBucket", given, SETTINGS, NOTHING_CHANGED, "refused");
+    this.#assertOpen();
     const { r, w, pr, pw, dw, buffered = false, policy = "siblings" } = taken;
     await this.#driver.setBucket(name, { r, w, pr, pw, dw, buffered, policy });
   }
@@ -325,8 +325,8 @@ export class TabringStore implements Store {
   }
 
   async clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics> {
-    const { timeoutMs, signal } = takeOptions("clusterStatistics", options, CLUSTER_STATISTICS);
-    this.#demandOpen();
+    const { timeoutMs, signal } = parseOptions("clusterStatistics", options, CLUSTER_STATISTICS);
+    this.#assertOpen();
     const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, clusterFigures());
     return code.clusterStatistics(this.#driver, leftMs, signal);
   }
@@ -344,8 +344,8 @@ export class TabringStore implements Store {
   };
 
   async leave(options?: { signal?: AbortSignal }): Promise<void> {
-    const { signal } = takeOptions("leave", options, STOPPABLE, NOTHING_CHANGED, isNotShared);
-    this.#demandOpen();
+    const { signal } = parseOptions("leave", options, STOPPABLE, NOTHING_CHANGED, isNotShared);
+    this.#assertOpen();
     signal?.throwIfAborted();
     await this.#membership.leave();
     await this.#departed(signal);
@@ -388,10 +388,10 @@ export class TabringStore implements Store {
   rewind: Store["rewind"] = (bucket, at, options) => this.#backups.rewind(bucket, at, options);
 
   startCanary(options?: { intervalMs?: number }): Canary {
-    const { intervalMs = CANARY_INTERVAL_MS } = takeOptions("startCanary", options, CANARY, "No canary was started.");
-    const fault = this.#parts.light === true ? LIGHT_CANARY : canaryFault(intervalMs);
+    const { intervalMs = CANARY_INTERVAL_MS } = parseOptions("startCanary", options, CANARY, "No canary was started.");
+    const fault = this.#parts.light === true ? LIGHT_CANARY : validateCanaryInterval(intervalMs);
     if (fault !== undefined) throw new InvalidClusterOptionsError(`${fault}. No canary was started.`);
-    this.#demandOpen();
+    this.#assertOpen();
     if (this.#canary?.isStopped === false) return this.#canary;
     const key = parseKey(`${CANARY_BUCKET}/${this.#parts.node}`);
     this.#canary = new RunningCanary(
@@ -426,14 +426,14 @@ export class TabringStore implements Store {
     options?: { signal?: AbortSignal },
   ): () => void {
     const nothing = "No listener was added.";
-    takeArgument("The event to listen to", name, EVENT, nothing);
-    takeArgument(`The listener for "${name}"`, listener, FUNCTION, nothing);
-    const { signal } = takeOptions("on", options, STOPPABLE, nothing);
+    parseArgument("The event to listen to", name, EVENT, nothing);
+    parseArgument(`The listener for "${name}"`, listener, FUNCTION, nothing);
+    const { signal } = parseOptions("on", options, STOPPABLE, nothing);
     return this.#listeners.add(name, listener, signal);
   }
 
   async ready(options?: { signal?: AbortSignal }): Promise<void> {
-    const { signal } = takeOptions("ready", options, STOPPABLE);
+    const { signal } = parseOptions("ready", options, STOPPABLE);
     const patience = new AbortController();
     const hope = new AbortController();
     const isReady = (): boolean => {
@@ -579,7 +579,7 @@ export class TabringStore implements Store {
     return this.#driver.view?.parameters.n ?? defaultParameters.n;
   }
 
-  #demandOpen(): void {
+  #assertOpen(): void {
     if (this.#departure !== undefined) throw new DepartedError(this.#closure.why);
     const { state, reason } = this.#closing === undefined ? {} : this.status;
     if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for it (\`ready()\`).`);

@@ -5,7 +5,15 @@ import { NotReadyError } from "./base/errors.ts";
 import { TestClock } from "./testing/test-clock.ts";
 import { TestNodes } from "./testing/test-nodes.ts";
 import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
-import { FLAG, InvalidArgumentError, type Kind, NUMBER, kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import {
+  FLAG,
+  InvalidArgumentError,
+  type Kind,
+  NUMBER,
+  kind,
+  parseArgument,
+  parseOptions,
+} from "./driver/arguments.ts";
 import { InvalidClusterOptionsError } from "./store/open-options.ts";
 
 const SIZE_MAX = 64;
@@ -115,7 +123,7 @@ export interface TestCluster extends AsyncDisposable {
  * ```
  */
 export async function testCluster(size = 3, parameters?: Partial<ClusterParameters>): Promise<TestCluster> {
-  takeArgument("The size of testCluster", size, whole(1, SIZE_MAX), "Nothing was opened.");
+  parseArgument("The size of testCluster", size, whole(1, SIZE_MAX), "Nothing was opened.");
   const found = parametersOf(parameters);
   const clock = new TestClock();
   const nodes = new TestNodes(clock);
@@ -123,7 +131,7 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
   let closing: Promise<void> | undefined;
 
   const indexOf = (given: unknown) =>
-    takeArgument<number>("The index of a store", given, whole(0, stores.length - 1), NOTHING);
+    parseArgument<number>("The index of a store", given, whole(0, stores.length - 1), NOTHING);
   const open: TestNodes["open"] = async (index, asked) => {
     if (closing !== undefined) throw new NotReadyError(`The test cluster is closed. ${NOTHING} Open a new one.`);
     const store = await nodes.open(index, asked);
@@ -142,9 +150,9 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
   await untilJoined();
   return {
     stores,
-    pass: async (ms) => clock.pass(takeArgument("The time to pass", ms, SPAN, NOTHING)),
+    pass: async (ms) => clock.pass(parseArgument("The time to pass", ms, SPAN, NOTHING)),
     cut(...given) {
-      const groups = given.map((group) => takeArgument<unknown[]>("A group", group, GROUP, NOTHING).map(indexOf));
+      const groups = given.map((group) => parseArgument<unknown[]>("A group", group, GROUP, NOTHING).map(indexOf));
       const twice = groups.flat().find((index, at, all) => all.indexOf(index) < at);
       if (twice !== undefined)
         throw new InvalidArgumentError(`The cut names store ${twice} twice. ${NOTHING} Put it into one group.`);
@@ -158,7 +166,7 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
       return stores[index] === before ? open(index) : clock.pass(GREETING_MS).then(() => stores[index]!);
     },
     async add(options) {
-      const asked = takeOptions<{ light?: boolean; cache?: boolean }>(
+      const asked = parseOptions<{ light?: boolean; cache?: boolean }>(
         "add",
         options,
         { light: FLAG, cache: FLAG },
@@ -176,7 +184,7 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
 
 function parametersOf(given: unknown): ClusterParameters {
   const nothing = "Nothing was opened.";
-  const asked = takeOptions<Partial<ClusterParameters>>("testCluster", given, PARAMETERS, nothing, "refused");
+  const asked = parseOptions<Partial<ClusterParameters>>("testCluster", given, PARAMETERS, nothing, "refused");
   const parameters = parametersFrom({ partitions: PARTITIONS, ...asked });
   const fault = parametersFault(parameters);
   if (fault !== undefined) throw new InvalidClusterOptionsError(`The parameters cannot be used: ${fault}. ${nothing}`);

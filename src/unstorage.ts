@@ -3,7 +3,7 @@
 import type { Driver } from "unstorage";
 import type { Store } from "./api.ts";
 import { NO_ADAPTER, adaptedBucket, allEntries, deleteAll, watchAll } from "./bindings/adapted-bucket.ts";
-import { ANY, TEXT, kind, takeOptions } from "./driver/arguments.ts";
+import { ANY, TEXT, kind, parseOptions } from "./driver/arguments.ts";
 
 const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given === "number" && given >= 0);
 
@@ -16,7 +16,7 @@ const CALL_OPTIONS = { ttl: SECONDS, maxDepth: ANY, nativeOnly: ANY, removeMeta:
  */
 function callOptions(call: string, given: unknown): { readonly ttl?: number } {
   const isRefused = (name: string) => call === "setItem" && /expir|ttl|maxage|^p?ex$/i.test(name);
-  return takeOptions<{ readonly ttl?: number }>(call, given, CALL_OPTIONS, "Nothing was sent.", isRefused);
+  return parseOptions<{ readonly ttl?: number }>(call, given, CALL_OPTIONS, "Nothing was sent.", isRefused);
 }
 
 export interface UnstorageOptions {
@@ -40,7 +40,7 @@ export interface UnstorageOptions {
  */
 export default function tabring(options: UnstorageOptions): Driver {
   const kinds = { store: ANY, bucket: TEXT };
-  const taken = takeOptions<UnstorageOptions>("the unstorage driver", options, kinds, NO_ADAPTER, "refused");
+  const taken = parseOptions<UnstorageOptions>("the unstorage driver", options, kinds, NO_ADAPTER, "refused");
   const bucket = adaptedBucket<string>(taken.store, taken.bucket ?? "unstorage");
   const bucketFor = (call: string, asked: unknown) => {
     callOptions(call, asked);

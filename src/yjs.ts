@@ -10,7 +10,7 @@ import * as Y from "yjs";
 import type { Channel, Live, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
-import { kind, takeArgument, takeOptions } from "./driver/arguments.ts";
+import { kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { callAside } from "./driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
 import { LiveSource } from "./store/live.ts";
@@ -74,9 +74,9 @@ export class TabringProvider {
 
   constructor(store: Store, name: string, doc: Y.Doc, options?: { readonly awareness?: Awareness }) {
     const host = extensionHost(store, "TabringProvider");
-    takeArgument("The document's name", name, NAME, NOTHING);
-    this.doc = takeArgument("The document", doc, DOC, NOTHING);
-    const { awareness } = takeOptions<{ awareness?: Awareness }>("TabringProvider", options, OPTIONS, NOTHING);
+    parseArgument("The document's name", name, NAME, NOTHING);
+    this.doc = parseArgument("The document", doc, DOC, NOTHING);
+    const { awareness } = parseOptions<{ awareness?: Awareness }>("TabringProvider", options, OPTIONS, NOTHING);
     const { signal: ended } = this.#ended;
     this.#store = store;
     this.#host = host;

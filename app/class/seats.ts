@@ -4,7 +4,7 @@
  * overwrites what another has not sent yet.
  */
 
-import { type Invite, drawLetters } from "../shared/invite.ts";
+import { type Invite, generateLetters } from "../shared/invite.ts";
 import { KeptMap } from "../shared/kept-map.ts";
 import { rememberTabFact } from "../shared/remembered.ts";
 import type { PupilWork } from "./pupil-state.svelte.ts";
@@ -27,8 +27,8 @@ export interface Seat extends PupilWork {
 const kept = new KeptMap<Seat>(SEATS, "seats");
 
 export function newSeat(invite: Invite, name: string): Seat {
-  const pupil = { id: drawLetters(16), name, stamp: Date.now(), answers: [] };
-  return { invite, pupil, confirmed: [], cart: `cart-${drawLetters(8)}`, seenAtMs: Date.now(), followed: "" };
+  const pupil = { id: generateLetters(16), name, stamp: Date.now(), answers: [] };
+  return { invite, pupil, confirmed: [], cart: `cart-${generateLetters(8)}`, seenAtMs: Date.now(), followed: "" };
 }
 
 /** Makes this tab the pupil's, also in the shop. */

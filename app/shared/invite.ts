@@ -83,14 +83,14 @@ export function parseInvite(text: string): Invite | undefined {
 }
 
 /** Random letters and digits that are hard to mix up, five bits each. */
-export function drawLetters(count: number): string {
+export function generateLetters(count: number): string {
   const letters = "abcdefghijkmnpqrstuvwxyz23456789";
   return Array.from(crypto.getRandomValues(new Uint8Array(count)), (byte) => letters[byte % letters.length]).join("");
 }
 
 /** Makes an invite to a new cluster with a random name and secret. */
 export function newInvite(): Invite {
-  const cluster = `shop-${drawLetters(8)}`;
+  const cluster = `shop-${generateLetters(8)}`;
   const bytes = crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
   const secret = btoa(String.fromCharCode(...bytes))
     .replaceAll("+", "-")

@@ -9,7 +9,7 @@ import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } 
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { tellOfHints } from "../../src/bindings/hint-news.ts";
+import { emitHintUpdates } from "../../src/bindings/hint-news.ts";
 import type { Invite } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
@@ -177,7 +177,7 @@ export class ClusterState {
     store.on("departed", ({ standing }) => standing === "removed" && queueMicrotask(() => void this.open()), {
       signal,
     });
-    if (store.status.role === "member") tellOfHints(store, "carts/");
+    if (store.status.role === "member") emitHintUpdates(store, "carts/");
     this.#take(store);
     const timer = setInterval(() => document.hidden || this.#take(store), REFRESH_MS);
     const patience = setTimeout(() => (this.usable = true), PATIENCE_MS);

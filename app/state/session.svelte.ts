@@ -8,7 +8,7 @@ import type { Bucket, Store } from "../../src/api.ts";
 import { QuorumError } from "../../src/base/errors.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";
-import { drawLetters } from "../shared/invite.ts";
+import { generateLetters } from "../shared/invite.ts";
 import { rememberTabFact, tabFact } from "../shared/remembered.ts";
 import { pause } from "./waiting.ts";
 import { sessionCodec, type Session } from "./records.ts";
@@ -94,7 +94,7 @@ export class SessionState {
 export function shopperOf(cluster: string): string {
   const known = tabFact(cluster, "shopper");
   if (known !== undefined && isShopperName(known)) return known;
-  const name = `${NAMES[Math.floor(Math.random() * NAMES.length)]!}-${drawLetters(5)}`;
+  const name = `${NAMES[Math.floor(Math.random() * NAMES.length)]!}-${generateLetters(5)}`;
   rememberTabFact(cluster, "shopper", name);
   return name;
 }

@@ -1,7 +1,7 @@
 /** The lab is accessible: in both themes, on a phone and on a desk, by keyboard alone, and without motion. */
 
 import { expect } from "@playwright/test";
-import { PAUSED_LAB, PLACES, demandNoViolations, demandWidth, look, test } from "../support/lab-page.ts";
+import { PAUSED_LAB, PLACES, assertNoViolations, assertWidth, look, test } from "../support/lab-page.ts";
 
 for (const width of [360, 1280])
   test(`at ${width} px, axe finds nothing, and nothing is wider than the page`, async ({ openLab }) => {
@@ -9,8 +9,8 @@ for (const width of [360, 1280])
     await page.goto("/#/");
     const check = async (what: string, within?: string) => {
       // The width changes no colours.
-      await demandNoViolations(page, what, within, width === 360 ? ["light"] : ["dark", "light"]);
-      await demandWidth(page, width, what);
+      await assertNoViolations(page, what, within, width === 360 ? ["light"] : ["dark", "light"]);
+      await assertWidth(page, width, what);
     };
     await expect(page.getByTestId("to-lab")).toBeVisible();
     await check("start");

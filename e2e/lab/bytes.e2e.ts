@@ -7,7 +7,7 @@ import { type Page, expect } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
 import { decodeMessage } from "../../src/wire/codec.ts";
 import { decodeRecord } from "../../src/wire/record.ts";
-import { chooseNode, demandAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
+import { chooseNode, assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
 
 /** The bytes of a dump. Its fields must follow one another without a gap and cover all bytes. */
 async function drawnBytes(page: Page, section: string): Promise<Uint8Array> {
@@ -52,7 +52,7 @@ test("the bytes of the record decode to what is on the disk", async ({ openLab }
     expect(new TextDecoder().decode(set.siblings[0]!.value!)).toBe("two books");
     await expect(page.getByTestId("lab-record-bytes")).toContainText("“two books”");
   }
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
 });
 
 test("the bytes of a message decode to the message, and the list of messages has their number", async ({ openLab }) => {
@@ -90,7 +90,7 @@ test("the bytes of a message decode to the message, and the list of messages has
       letter,
     );
   }
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
 });
 
 test("a damaged record is shown as damaged", async ({ openLab }) => {

@@ -5,7 +5,7 @@
 
 import { type Page, expect } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
-import { demandAccessible, look, pass, test } from "../support/lab-page.ts";
+import { assertAccessible, look, pass, test } from "../support/lab-page.ts";
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {
@@ -60,7 +60,7 @@ test("the story ends in two versions, each strategy shows its outcome, and a cho
   for (const strategy of ["observed-remove", "yjs"])
     await expect(outcome(strategy).getByTestId("lab-cart-effects")).toContainText("Loses nothing");
 
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
 
   await outcome("ask-me").locator("input[data-book=walden]").fill("2");
   await outcome("ask-me").locator("input[data-book=walden]").blur();

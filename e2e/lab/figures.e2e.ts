@@ -1,7 +1,7 @@
 /** The live figures: each bar, share and mark shows what the nodes have counted. */
 
 import { expect } from "@playwright/test";
-import { demandAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
+import { assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, number) => all + number, 0);
 
@@ -84,5 +84,5 @@ test("latencies, versions, the share of background work and the balance are what
       "data-out",
       String(Math.abs(perMinute / mean - 1) > 0.15),
     );
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
 });

@@ -3,14 +3,14 @@
 import { readFileSync } from "node:fs";
 import { type Page, expect } from "@playwright/test";
 import type { PaperResults } from "../../src/paper/figures/results.ts";
-import { demandAccessible, demandWidth, numbersOf, test } from "../support/lab-page.ts";
+import { assertAccessible, assertWidth, numbersOf, test } from "../support/lab-page.ts";
 
 const results = JSON.parse(
   readFileSync(new URL("../../app/lab/paper/paper-results.json", import.meta.url), "utf8"),
 ) as PaperResults;
 
 /** Figure 4: each point, each number by time of day, and the controls, which have no wave. */
-async function demandLatencies(page: Page): Promise<void> {
+async function assertLatencies(page: Page): Promise<void> {
   const { served, controls } = results.figure4;
   const drawn = (name: string) =>
     numbersOf(page, `[data-testid=paper-figure-4] [data-series="${name}"] [data-value]`, "data-value");
@@ -35,7 +35,7 @@ async function demandLatencies(page: Page): Promise<void> {
 }
 
 /** Section 6.3: the paper's shares, then each population with its own. */
-async function demandVersions(page: Page): Promise<void> {
+async function assertVersions(page: Page): Promise<void> {
   const section = page.getByTestId("paper-versions");
   for (const share of results.paperVersions)
     await expect(section.locator('[data-population="the paper"]')).toContainText(`${share}%`);
@@ -56,8 +56,8 @@ for (const width of [360, 1280])
     const page = await openLab({ viewport: { width, height: 900 } });
     await page.getByRole("link", { name: "The paper's results" }).click();
     await expect(page.getByTestId("paper")).toBeVisible();
-    await demandLatencies(page);
-    await demandVersions(page);
+    await assertLatencies(page);
+    await assertVersions(page);
     const figure5 = page.getByTestId("paper-figure-5");
     for (const { mode, series, p999Ms } of results.figure5) {
       const drawn = await figure5
@@ -81,12 +81,12 @@ for (const width of [360, 1280])
         String(low.mean),
       );
     await expect(page.getByTestId("paper-table-2").locator("tbody tr")).toHaveCount(2);
-    await demandWidth(page, width);
+    await assertWidth(page, width);
   });
 
 test("axe finds nothing on the page of results", async ({ openLab }) => {
   const page = await openLab();
   await page.goto("/#/lab/paper");
   await expect(page.getByTestId("paper")).toBeVisible();
-  await demandAccessible(page);
+  await assertAccessible(page);
 });

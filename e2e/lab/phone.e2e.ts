@@ -4,7 +4,7 @@
  */
 
 import { expect, type Page } from "@playwright/test";
-import { PLACES, demandNoViolations, demandWidth, look, test } from "../support/lab-page.ts";
+import { PLACES, assertNoViolations, assertWidth, look, test } from "../support/lab-page.ts";
 
 const TARGET_PX = 44;
 const PHONE = {
@@ -41,13 +41,13 @@ async function smallTargets(page: Page): Promise<string[]> {
  * Checks that nothing is wider than the page, every control has room for a finger, and the whole ring is
  * above the sheet.
  */
-async function demandPhone(page: Page, what: string): Promise<void> {
+async function assertPhone(page: Page, what: string): Promise<void> {
   expect(await smallTargets(page), what).toEqual([]);
-  await demandWidth(page, 360, what);
-  await demandRing(page, what);
+  await assertWidth(page, 360, what);
+  await assertRing(page, what);
 }
 
-async function demandRing(page: Page, what: string): Promise<void> {
+async function assertRing(page: Page, what: string): Promise<void> {
   const hidden = () =>
     page.evaluate(() =>
       [...document.querySelectorAll("[data-testid=lab-ring] [data-node]")].flatMap((node) => {
@@ -65,20 +65,20 @@ const top = async (page: Page) => (await page.getByTestId("sheet").boundingBox()
 
 test("every panel fits into the sheet, with the ring above it", async ({ openLab }) => {
   const page = await openLab(PHONE);
-  await demandPhone(page, "at first");
+  await assertPhone(page, "at first");
   await page.getByTestId("sheet-handle").tap();
   await page.getByTestId("lab-put").tap();
   await page.getByTestId("lab-skip").tap();
   for (const panel of Object.values(PLACES).flat()) {
     await look(page, panel);
-    await demandPhone(page, panel);
+    await assertPhone(page, panel);
   }
-  await demandNoViolations(page, "half");
+  await assertNoViolations(page, "half");
   await page.getByTestId("sheet-full").tap();
-  await demandPhone(page, "full height");
-  await demandNoViolations(page, "full", "html", ["light"]);
+  await assertPhone(page, "full height");
+  await assertNoViolations(page, "full", "html", ["light"]);
   await page.getByTestId("sheet-handle").tap();
-  await demandNoViolations(page, "low", "html", ["light"]);
+  await assertNoViolations(page, "low", "html", ["light"]);
   await page.getByTestId("lab-as-list").tap();
   expect(await smallTargets(page)).toEqual([]);
 });
@@ -120,7 +120,7 @@ test("the sheet opens by a press or a drag, and the page can scroll out from und
   await drag(100);
   await expect(page.getByTestId("sheet")).toHaveAttribute("data-height", "full");
   expect(await top(page)).toBeLessThan(200);
-  await demandRing(page, "full");
+  await assertRing(page, "full");
   await drag(420);
   await expect(page.getByTestId("sheet")).toHaveAttribute("data-height", "half");
   await drag(720);
@@ -188,14 +188,14 @@ test("a lesson is below the ring, goes back by touch, and has the panels in a sh
   const page = await openLab(PHONE);
   await page.goto("/#/lab/lesson/hinted-handoff");
   await page.getByTestId("lab-next").tap();
-  await demandPhone(page, "question");
+  await assertPhone(page, "question");
   await page.locator("[data-choice=yes]").tap();
   await page.getByTestId("lab-finish").tap();
   await expect(page.locator("[data-tags=e]")).toHaveText("hint for c");
-  await demandPhone(page, "outcome");
+  await assertPhone(page, "outcome");
   await page.getByRole("button", { name: "Panels" }).tap();
   await expect(page.getByTestId("lab-hints")).toHaveAttribute("data-count", "1");
-  await demandPhone(page, "panels");
+  await assertPhone(page, "panels");
   await page.getByText("Back to the lesson").tap();
   await page.getByTestId("lab-back").tap();
   await expect(page.locator("[data-choice=yes]")).toBeInViewport();
@@ -214,7 +214,7 @@ test("the start page and the other pages of the lab have room for a finger at ev
     await page.goto(`/${place}`);
     await expect(page.getByTestId(seen)).toBeVisible();
     expect(await smallTargets(page), place).toEqual([]);
-    await demandWidth(page, 360, place);
+    await assertWidth(page, 360, place);
   }
 });
 
@@ -223,5 +223,5 @@ test("a window too low for a sheet has none, and scrolls as a whole", async ({ o
   await expect(page.getByTestId("sheet-handle")).toBeHidden();
   await page.getByTestId("lab-put").tap();
   await expect(page.getByTestId("lab-key")).toBeVisible();
-  await demandWidth(page, 320);
+  await assertWidth(page, 320);
 });

@@ -1,7 +1,7 @@
 /** Every page of the lab, in both themes and at both widths: axe checks it, and test-results/lab gets a picture. */
 
 import { expect } from "@playwright/test";
-import { PLACES, demandNoViolations, demandWidth, look, pass, test } from "../support/lab-page.ts";
+import { PLACES, assertNoViolations, assertWidth, look, pass, test } from "../support/lab-page.ts";
 
 for (const viewport of [
   { width: 390, height: 664 },
@@ -11,10 +11,10 @@ for (const viewport of [
     const page = await openLab({ viewport, reducedMotion: "reduce" });
     const take = async (name: string) => {
       for (const theme of ["dark", "light"] as const) {
-        await demandNoViolations(page, name, "html", [theme]);
+        await assertNoViolations(page, name, "html", [theme]);
         await page.screenshot({ path: `test-results/lab/${viewport.width}-${theme}-${name}.png` });
       }
-      await demandWidth(page, viewport.width, name);
+      await assertWidth(page, viewport.width, name);
     };
     await page.locator("[data-node=c]").click();
     await page.getByRole("dialog").waitFor();

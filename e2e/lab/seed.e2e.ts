@@ -6,7 +6,7 @@
 import { type Page, expect } from "@playwright/test";
 import { runSeed, SeedRun } from "../../src/sim/swarm.ts";
 import { linkOfSeed } from "../../src/sim/seed-link.ts";
-import { demandAccessible, look, test } from "../support/lab-page.ts";
+import { assertAccessible, look, test } from "../support/lab-page.ts";
 
 /** A small seed. */
 const SEED = 5;
@@ -39,7 +39,7 @@ test("a seed opens by its link, runs to the simulator's own verdict, and can go 
   await expect(page.getByTestId("lab-cut")).toHaveCount(0);
   await look(page, "Key");
   await expect(page.getByTestId("lab-put")).toHaveCount(0);
-  await demandAccessible(page);
+  await assertAccessible(page);
 });
 
 test("faults that a link leaves out of a seed do not happen", async ({ openLab }) => {

@@ -4,7 +4,7 @@
  */
 
 import { expect } from "@playwright/test";
-import { chooseNode, demandAccessible, look, pass, test } from "../support/lab-page.ts";
+import { chooseNode, assertAccessible, look, pass, test } from "../support/lab-page.ts";
 
 test("without the server, puts succeed and a new node joins through a member, or waits if it knows none", async ({
   openLab,
@@ -40,7 +40,7 @@ test("without the server, puts succeed and a new node joins through a member, or
   expect([await membersSeenBy("n1"), await membersSeenBy("n2")]).toEqual([0, 7]);
   await look(page, "World");
   await expect(page.getByTestId("lab-server")).toHaveText("Start the server again");
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
   await page.getByTestId("lab-server").click();
   await pass(page, 20);
   expect([await membersSeenBy("n1"), await membersSeenBy("n2")]).toEqual([8, 8]);
@@ -49,7 +49,7 @@ test("without the server, puts succeed and a new node joins through a member, or
   await chooseNode(page, "a");
   await act("latency");
   await expect(page.getByTestId("lab-node-state")).toContainText("its messages take 300 ms longer each way");
-  await demandAccessible(page);
+  await assertAccessible(page);
   await act("latency");
   await expect(page.getByTestId("lab-node-state")).not.toContainText("longer each way");
 });

@@ -1,7 +1,7 @@
 /** A bucket and a table side by side, and the lessons about tables: the page shows what the nodes did. */
 
 import { type Page, expect } from "@playwright/test";
-import { PAUSED_LAB, demandAccessible, look, pass, test } from "../support/lab-page.ts";
+import { PAUSED_LAB, assertAccessible, look, pass, test } from "../support/lab-page.ts";
 
 /** Of one half: bucket and table for the read, then for the write. */
 const verdicts = (page: Page, half: number) =>
@@ -19,16 +19,16 @@ test("the story shows what each store gives up, also in its link and not before 
     await Promise.resolve();
     story.click();
   });
-  const demandOutcome = async (): Promise<void> => {
+  const assertOutcome = async (): Promise<void> => {
     await expect.poll(() => verdicts(page, 0)).toEqual(["answers", "answers", "answers", "answers"]);
     expect(await verdicts(page, 1)).toEqual(["old", "refuses", "answers", "refuses"]);
     await expect(page.locator("[data-price=bucket]")).toContainText(/1 answer was old.*2 versions/s);
     await expect(page.locator("[data-price=table] li")).toHaveText("being available: it refused 2 of 5 requests");
   };
-  await demandOutcome();
+  await assertOutcome();
   await expect(page.locator("[data-seat][data-role=leading]")).toHaveCount(1);
   await expect(page.locator("[data-tag=seat]").getByText("leader")).toHaveCount(1);
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
 
   await look(page, "World");
   await page.getByTestId("lab-share").click();
@@ -37,7 +37,7 @@ test("the story shows what each store gives up, also in its link and not before 
   await page.goto("/empty.html");
   await page.goto(link);
   await look(page, "Side by side");
-  await demandOutcome();
+  await assertOutcome();
   await page.getByRole("slider").press("Home");
   await expect(page.locator("[data-half]")).toHaveCount(1);
   await expect(page.locator("[data-price] li")).toHaveText(["nothing so far", "nothing so far"]);
@@ -78,5 +78,5 @@ test("in the lesson about the sleeping leader, two nodes believe that they lead"
   await expect(page.getByTestId("lesson-outcome")).toHaveAttribute("data-right", "true");
   await expect(page.locator("[data-seat][data-role=leading]")).toHaveCount(2);
   await expect(page.getByTestId("lab-seats")).toContainText("is frozen, and believes that it leads");
-  await demandAccessible(page);
+  await assertAccessible(page);
 });

@@ -4,7 +4,7 @@ import { expect } from "@playwright/test";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
 import { lessonNamed } from "../../app/lab/lessons/index.ts";
-import { chooseNode, demandAccessible, pass, test } from "../support/lab-page.ts";
+import { chooseNode, assertAccessible, pass, test } from "../support/lab-page.ts";
 
 test.describe("in the lab, without a server", () => {
   test("a key and the address switch to big type, in which Page Down and Page Up move through a lesson", async ({
@@ -27,7 +27,7 @@ test.describe("in the lab, without a server", () => {
     await expect(page.getByRole("tablist")).toBeHidden();
     await page.reload();
     await expect(page.getByTestId("lab-page")).toHaveAttribute("data-big", "true");
-    await demandAccessible(page);
+    await assertAccessible(page);
 
     const lesson = lessonNamed("hinted-handoff")!;
     const step = (name: string) => expect(page.getByTestId("lesson")).toHaveAttribute("data-step", name);
@@ -86,6 +86,6 @@ test.describe("in the lab, without a server", () => {
       await expect(page.locator(`[data-seed="${seed}"] strong`)).toHaveText(
         answerTo(assignmentNamed("owners")!.pose(seed)).join(", "),
       );
-    await demandAccessible(page);
+    await assertAccessible(page);
   });
 });

@@ -4,7 +4,7 @@
  */
 
 import { expect } from "@playwright/test";
-import { demandAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
+import { assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
 
 test("the open branches have exactly the keys that differ, and after healing nothing differs", async ({ openLab }) => {
   const page = await openLab();
@@ -75,7 +75,7 @@ test("the open branches have exactly the keys that differ, and after healing not
   expect(await bytesOf("trees")).toBe(
     (await bytesOf("walking")) + (await bytesOf("listing")) + (await bytesOf("moving")),
   );
-  await demandAccessible(page, "#panel");
+  await assertAccessible(page, "#panel");
 
   // A key at a leaf becomes the key of the whole lab.
   await page.locator(`[data-tree-key="${keys[0]!}"]`).click();

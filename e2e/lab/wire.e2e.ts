@@ -5,7 +5,7 @@
 
 import { type Page, expect } from "@playwright/test";
 import { decodeMessage } from "../../src/wire/codec.ts";
-import { demandAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
+import { assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
 
 interface Told {
   readonly id: number;
@@ -29,7 +29,7 @@ async function told(page: Page): Promise<Told[]> {
 }
 
 /** Checks that exactly the matching messages are counted, and that the first page lists them. */
-async function demandShown(page: Page, fits: (flight: Told) => boolean): Promise<readonly Told[]> {
+async function assertShown(page: Page, fits: (flight: Told) => boolean): Promise<readonly Told[]> {
   const all = await told(page);
   const wanted = all.filter(fits);
   await expect(page.getByTestId("lab-wire-count")).toHaveAttribute("data-fitting", String(wanted.length));
@@ -67,44 +67,44 @@ test("filters by outcome, kind, node and key show exactly the matching messages,
   await look(page, "Messages");
   const isLoud = ({ kind }: Told): boolean => !/^(ping|pong|probe|gossip|load|light|view|statistics)/.test(kind);
   await page.getByTestId("lab-wire-fate").selectOption("any");
-  await demandShown(page, isLoud);
+  await assertShown(page, isLoud);
   await page.getByTestId("lab-draw-all").check();
-  await demandShown(page, () => true);
+  await assertShown(page, () => true);
   await page.getByTestId("lab-draw-all").uncheck();
   for (const fate of ["lost", "dropped", "arrived", "late"] as const) {
     await page.getByTestId("lab-wire-fate").selectOption(fate);
-    const found = await demandShown(page, (flight) => isLoud(flight) && flight.fate === fate);
+    const found = await assertShown(page, (flight) => isLoud(flight) && flight.fate === fate);
     if (fate === "dropped" || fate === "arrived") expect(found.length).toBeGreaterThan(0);
   }
   await page.getByTestId("lab-wire-fate").selectOption("any");
   await page.getByTestId("lab-wire-key").fill("BOB");
-  await demandShown(page, ({ key }) => key === "carts/bob");
+  await assertShown(page, ({ key }) => key === "carts/bob");
   await page.getByText("By kind and node").click();
   const isWrite = ({ kind, role }: Told): boolean =>
     kind === "replica-put-reply" ||
     (kind === "replica-put" && role !== "hint" && role !== "handoff" && role !== "repair");
   await page.getByTestId("lab-wire").getByRole("button", { name: "write", exact: true }).click();
-  const writes = await demandShown(page, (flight) => flight.key === "carts/bob" && isWrite(flight));
+  const writes = await assertShown(page, (flight) => flight.key === "carts/bob" && isWrite(flight));
   const { from } = writes[0]!;
   await page.getByTestId("lab-wire-from").selectOption({ label: from });
-  const sent = await demandShown(
+  const sent = await assertShown(
     page,
     (flight) => flight.key === "carts/bob" && isWrite(flight) && flight.from === from,
   );
   await page.getByTestId("lab-wire-either").check();
-  const both = await demandShown(
+  const both = await assertShown(
     page,
     (flight) => flight.key === "carts/bob" && isWrite(flight) && (flight.from === from || flight.to === from),
   );
   expect(both.length).toBeGreaterThanOrEqual(sent.length);
   await page.getByTestId("lab-wire-key").fill("no such key");
-  await demandShown(page, () => false);
+  await assertShown(page, () => false);
   await expect(page.getByTestId("lab-wire")).toContainText("No message fits");
   await page.getByTestId("lab-wire-clear").click();
-  await demandShown(page, (flight) => isLoud(flight) && (flight.fate === "under-way" || flight.fate === "held"));
+  await assertShown(page, (flight) => isLoud(flight) && (flight.fate === "under-way" || flight.fate === "held"));
   await page.getByTestId("lab-wire-fate").selectOption("any");
-  const all = await demandShown(page, isLoud);
-  await demandAccessible(page, "#panel");
+  const all = await assertShown(page, isLoud);
+  await assertAccessible(page, "#panel");
   for (let shown = 40; shown < all.length; shown += 40) await page.getByTestId("lab-wire-more").click();
   await expect(page.locator("[data-testid=lab-flights] button")).toHaveCount(all.length);
   await expect(page.getByTestId("lab-wire-more")).toHaveCount(0);

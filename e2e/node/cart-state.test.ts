@@ -8,7 +8,7 @@ import { type ReleasedChange, releasedChanges } from "../../app/state/released-c
 import { SalesRecords } from "../../app/state/sales-records.ts";
 import type { BucketGetResult } from "../../src/api.ts";
 import { MemoryDevice } from "../../src/driver/device-disk.ts";
-import { followHints, tellOfHints, type KeptHint } from "../../src/bindings/hint-news.ts";
+import { followHints, emitHintUpdates, type KeptHint } from "../../src/bindings/hint-news.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 import { CartWriter, EMPTY_CART, emptied, encodeCart, setCopies } from "../../src/reconcile/cart.ts";
 import type { TabringStore } from "../../src/store.ts";
@@ -216,7 +216,7 @@ test("a device puts its cart back when the cluster has continued without all cop
 });
 
 test("a light client sees the hint that a member keeps for its cart, until it is delivered", async () => {
-  for (const store of cluster.stores) tellOfHints(store, "carts/");
+  for (const store of cluster.stores) emitHintUpdates(store, "carts/");
   const id = cartThatIs(false, first);
   const light = await cluster.open(5, true);
   const away = cluster.stores[1]!;

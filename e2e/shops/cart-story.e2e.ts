@@ -7,7 +7,7 @@
 import { expect, type Locator, test } from "@playwright/test";
 import { type Cluster, inviteParts, openCluster, type Tab, waitUntil } from "../support/cluster.ts";
 import { FULL } from "../support/full.ts";
-import { demandAccessible } from "../support/lab-page.ts";
+import { assertAccessible } from "../support/lab-page.ts";
 import { add, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
 
 const CART = "story";
@@ -80,7 +80,7 @@ test("a cart changed on both sides of a cut has two siblings in every tab, until
   }
 
   await emil.page.bringToFront();
-  await demandAccessible(emil.page, "[data-testid=siblings]");
+  await assertAccessible(emil.page, "[data-testid=siblings]");
 
   // The paper's union brings the removed book back; the default does not.
   const outcome = (strategy: string): Locator =>
@@ -193,7 +193,7 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   await expect(page.locator("[data-testid=check-out]:enabled")).toHaveCount(0);
   await expect(page.getByTestId("catalogue-unread")).toBeVisible();
   await expect(page.getByTestId(knowsSales ? "nothing-sold" : "bestsellers-unread")).toBeVisible();
-  await demandAccessible(page, "[data-testid=cart]");
+  await assertAccessible(page, "[data-testid=cart]");
   await portray(tab, "unread");
 
   await openCart(tab, mine);

@@ -225,18 +225,18 @@ test("a class link that was passed on leads to the class or says why not, pasted
   let opened = 0;
   for (const { name, change, reason } of variants) {
     const text = change(link);
-    const demandOutcome = async (): Promise<void> => {
+    const assertOutcome = async (): Promise<void> => {
       if (reason !== undefined) return expect(page.getByRole("alert").first(), name).toContainText(reason);
       await expect(page.getByTestId("pupil-name"), name).toBeVisible();
       expect(parseInvite(page.url()), name).toEqual(invite);
     };
     await paste(text);
-    await demandOutcome();
+    await assertOutcome();
     // Other texts never reach this page through an address bar.
     if (!text.startsWith(room.forPhones)) continue;
     await page.goto("about:blank");
     await page.goto(text);
-    await demandOutcome();
+    await assertOutcome();
     opened++;
   }
   console.log(`${variants.length} variants pasted, ${opened} of them also opened as an address`);

@@ -8,7 +8,7 @@ import { generate } from "lean-qr";
 import { type TabringServer, startServer } from "../../signaling/store-server.ts";
 import { briefLaunch } from "../support/browser.ts";
 import { FULL } from "../support/full.ts";
-import { demandNoViolations, demandWidth } from "../support/lab-page.ts";
+import { assertNoViolations, assertWidth } from "../support/lab-page.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
 const HOST = "laptop.test";
@@ -100,8 +100,8 @@ export async function inspect(page: Page, name: string): Promise<void> {
   const own = page.viewportSize()!;
   for (const size of FULL ? [PHONE, WALL] : [own]) {
     await page.setViewportSize(size);
-    await demandNoViolations(page, name);
-    await demandWidth(page, size.width, name);
+    await assertNoViolations(page, name);
+    await assertWidth(page, size.width, name);
     for (const colorScheme of FULL ? (["dark", "light"] as const) : []) {
       await page.emulateMedia({ colorScheme });
       await page.screenshot({ path: test.info().outputPath(`${name}-${size.width}-${colorScheme}.png`) });

@@ -6,7 +6,7 @@
 import { type Locator, type Page, expect, test } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
 import { type Cluster, type Tab, inviteParts, openCluster, waitUntil } from "../support/cluster.ts";
-import { PAUSED_LAB, chooseNode, look as lookAt, demandAccessible } from "../support/lab-page.ts";
+import { PAUSED_LAB, chooseNode, look as lookAt, assertAccessible } from "../support/lab-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
 // The tests share a cluster. Each has a lab and a key of its own, and leaves three open tabs.
@@ -163,11 +163,11 @@ test("axe finds nothing on the page, and nothing is wider than it", async () => 
   await lab.getByTestId("lab-put").click();
   for (const panel of ["Key", "Node", "Messages", "World"]) {
     await look(panel);
-    await demandAccessible(lab, panel === "Key" ? undefined : "#panel");
+    await assertAccessible(lab, panel === "Key" ? undefined : "#panel");
   }
   await lab.goto(`${cluster.server.address}#/lab/tabs`);
   await expect(lab.getByTestId("lab-tabs-chooser")).toBeVisible();
-  await demandAccessible(lab);
+  await assertAccessible(lab);
 });
 
 test("links lead from the shop to both worlds, and the lab notices tabs that open and close", async () => {

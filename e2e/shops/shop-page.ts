@@ -3,7 +3,7 @@
 import { expect, type Locator } from "@playwright/test";
 import type { Tab } from "../support/cluster.ts";
 import { FULL } from "../support/full.ts";
-import { demandAccessible } from "../support/lab-page.ts";
+import { assertAccessible } from "../support/lab-page.ts";
 
 export const PATIENT = { timeout: 90_000 };
 
@@ -39,7 +39,7 @@ export async function kept(tab: Tab, how: "device" | "one" | "confirmed"): Promi
 export async function portray({ page }: Tab, state: string, part = "cart"): Promise<void> {
   if (!FULL) return;
   await page.bringToFront();
-  await demandAccessible(page);
+  await assertAccessible(page);
   for (const width of [390, 1280])
     for (const colorScheme of ["dark", "light"] as const) {
       await page.setViewportSize({ width, height: 1100 });

@@ -102,7 +102,7 @@ test("after all tabs have closed, at once or in turn, and the server has restart
   await openWithTable(3);
   const notesOf = (day: string): Note[] =>
     Array.from({ length: ITEMS }, (_, number) => ({ day, number, text: `${day} ${number}` }));
-  const demandAll = async (tab: Tab, day: string): Promise<void> => {
+  const assertAll = async (tab: Tab, day: string): Promise<void> => {
     await tab.opened();
     const { items } = await tab.page.evaluate(async (day) => {
       await window.tabring!.store.ready();
@@ -119,7 +119,7 @@ test("after all tabs have closed, at once or in turn, and the server has restart
   await write(cluster.tabs[1]!, notesOf("monday"));
   await Promise.all([...cluster.tabs].map((tab) => cluster.closeTab(tab)));
   await restartServer();
-  await demandAll(await cluster.openTab(), "monday");
+  await assertAll(await cluster.openTab(), "monday");
 
   // In turn: the votes move to the server, so that even another browser finds everything.
   await openDevices(3);
@@ -133,7 +133,7 @@ test("after all tabs have closed, at once or in turn, and the server has restart
   await restartServer();
   other = await openTabs();
   const stranger = await other.openTab(cluster.invite);
-  for (const day of ["monday", "tuesday"]) await demandAll(stranger, day);
+  for (const day of ["monday", "tuesday"]) await assertAll(stranger, day);
 });
 
 test("after a browser with three tabs has quit without a goodbye, another device writes at once", async () => {

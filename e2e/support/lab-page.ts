@@ -186,7 +186,7 @@ type Theme = "dark" | "light";
  * Checks the page, or one part of it, in these themes: axe finds nothing. Afterwards the page is light and has
  * reduced motion.
  */
-export async function demandNoViolations(
+export async function assertNoViolations(
   page: Page,
   what: string,
   within = "html",
@@ -218,7 +218,7 @@ export async function demandNoViolations(
 }
 
 /** Checks that the page is not wider than the window. */
-export async function demandWidth(page: Page, width: number, what?: string): Promise<void> {
+export async function assertWidth(page: Page, width: number, what?: string): Promise<void> {
   expect(await page.evaluate(() => document.documentElement.scrollWidth), what).toBeLessThanOrEqual(width);
 }
 
@@ -226,7 +226,7 @@ export async function demandWidth(page: Page, width: number, what?: string): Pro
  * Checks the page in both themes and at both widths: axe finds nothing, and nothing is wider than the window. The width
  * changes no colours, so the dark theme is checked at one of them.
  */
-export async function demandAccessible(page: Page, within?: string): Promise<void> {
+export async function assertAccessible(page: Page, within?: string): Promise<void> {
   for (const width of [360, 1280]) {
     await page.setViewportSize({ width, height: 900 });
     // The page has then handled the new size. On a phone, the panels are in a sheet that may be closed.
@@ -235,8 +235,8 @@ export async function demandAccessible(page: Page, within?: string): Promise<voi
       const handle = document.querySelector<HTMLElement>("[data-testid=sheet-handle][aria-expanded=false]");
       if (handle?.checkVisibility()) handle.click();
     });
-    await demandNoViolations(page, `${width} px`, within, width === 360 ? ["light"] : ["dark", "light"]);
-    await demandWidth(page, width);
+    await assertNoViolations(page, `${width} px`, within, width === 360 ? ["light"] : ["dark", "light"]);
+    await assertWidth(page, width);
   }
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { certificateFault, keepCertificate, newCertificate, ownCertificate } from "./certificate.ts";
+import { validateCertificate, keepCertificate, newCertificate, ownCertificate } from "./certificate.ts";
 import { inviteLines } from "../cli/invite-lines.ts";
 import { startServer as startSignaling } from "../server.ts";
 import { startServer } from "../store-server.ts";
@@ -37,8 +37,8 @@ test("a server's own certificate is private, and the same after a restart; plain
 test("a certificate that would not last the day is replaced, and a faulty one is named", async () => {
   await keepCertificate(dataFolder, given);
   const { key } = await ownCertificate(dataFolder, []);
-  expect(certificateFault({ ...given, key })).toBe("the key belongs to another certificate");
-  expect(certificateFault(given, Date.now() + DAY_MS)).toContain("expired");
+  expect(validateCertificate({ ...given, key })).toBe("the key belongs to another certificate");
+  expect(validateCertificate(given, Date.now() + DAY_MS)).toContain("expired");
 });
 
 test("with a given certificate, phones are invited as full members under its name", async () => {

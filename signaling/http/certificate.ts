@@ -23,7 +23,7 @@ const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----/gs;
 /**
  * Returns the PEM blocks of a file in the strict form that OpenSSL reads. Editors, mail and environment variables add
  * byte order marks, indentation and other line ends (RFC 7468, section 3). Anything else is left for
- * {@link certificateFault} to name.
+ * {@link validateCertificate} to name.
  */
 export function tidyPem(given: string | Uint8Array): string {
   const text = typeof given === "string" ? given : decodeText(given, "lenient");
@@ -39,7 +39,7 @@ export function tidyPem(given: string | Uint8Array): string {
 }
 
 /** Why it cannot be used until `untilMs`; undefined if it can. */
-export function certificateFault({ cert, key }: Certificate, untilMs = Date.now()): string | undefined {
+export function validateCertificate({ cert, key }: Certificate, untilMs = Date.now()): string | undefined {
   const isCertificate = (text: string): boolean => /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(text);
   const isKey = (text: string): boolean => text.includes("PRIVATE KEY-----");
   if (cert.trim() === "" || key.trim() === "") return `${cert.trim() === "" ? "it" : "its key"} is empty`;
@@ -82,7 +82,9 @@ export async function ownCertificate(dataFolder: string, addresses: readonly str
   const text = await readFile(join(dataFolder, FILE), "utf8").catch(() => "");
   const [cert = "", key = ""] = text.split(/(?=-----BEGIN )/);
   const kept = { cert, key };
-  return certificateFault(kept, Date.now() + DAY_MS) === undefined ? kept : newCertificate(["localhost", ...addresses]);
+  return validateCertificate(kept, Date.now() + DAY_MS) === undefined
+    ? kept
+    : newCertificate(["localhost", ...addresses]);
 }
 
 export function keepCertificate(dataFolder: string, { cert, key }: Certificate): Promise<void> {

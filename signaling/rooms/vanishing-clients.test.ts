@@ -84,7 +84,7 @@ const SAID: readonly (readonly [string, string | Uint8Array])[] = [
 ];
 
 /** Does what a new tab does: loads the page and joins a room. */
-async function demandServing({ address, signalAddress }: RunningServer): Promise<void> {
+async function assertServing({ address, signalAddress }: RunningServer): Promise<void> {
   expect(await (await fetch(address)).text()).toBe(PAGE);
   const socket = new WebSocket(signalAddress);
   const answer = new Promise((resolve, reject) => socket.once("message", resolve).once("error", reject));
@@ -98,7 +98,7 @@ async function demandServing({ address, signalAddress }: RunningServer): Promise
 test.each(SAID)("a connection reset after %s affects nothing else", async (_, said) => {
   const { port } = await start();
   for (let i = 0; i < 20; i++) await vanish(port, said, "resets");
-  await demandServing(server!);
+  await assertServing(server!);
   expect(uncaught).toEqual([]);
 });
 
@@ -116,10 +116,10 @@ test("1,000 clients that stop in the middle of a message leave nothing behind", 
         ),
       )),
     );
-  await demandServing(server!);
+  await assertServing(server!);
   await vi.waitFor(() => expect(accepted.filter((socket) => !socket.destroyed).length).toBe(0), { timeout: 60_000 });
   expect(accepted.length).toBeGreaterThan(900);
   for (const client of clients) client.destroy();
-  await demandServing(server!);
+  await assertServing(server!);
   expect(uncaught).toEqual([]);
 });

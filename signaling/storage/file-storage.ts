@@ -267,7 +267,7 @@ export class FileStorage implements Storage {
     if (this.#state === "broken") throw this.#refusal;
     if (writes.length === 0) return;
     const log = this.#log!;
-    await this.#demandOwnLog(log);
+    await this.#assertOwnLog(log);
     const entry = encodeEntry(this.#number, writes);
     try {
       await writeAll(log, entry, this.#end);
@@ -298,7 +298,7 @@ export class FileStorage implements Storage {
    * Locks do not notice everything: a server in another container may use the same folder, and anyone may delete a
    * file.
    */
-  async #demandOwnLog(log: FileHandle): Promise<void> {
+  async #assertOwnLog(log: FileHandle): Promise<void> {
     const { size, nlink } = await log.stat();
     if (size === this.#end && nlink > 0) return;
     throw this.#refuse(
@@ -380,7 +380,7 @@ export class FileStorage implements Storage {
   async #switchTo(rewrite: LogRewrite): Promise<FileHandle> {
     const [old, watermark, hasTables] = [this.#log!, this.#watermark!, this.#hasTables];
     await rewrite.finish();
-    await this.#demandOwnLog(old);
+    await this.#assertOwnLog(old);
     // A crash can leave either file in place, so the watermark must first be valid for both.
     await watermark.set({ lastStart: 0, end: 0, hasTables });
     await rename(rewrite.path, this.#logPath);

@@ -1,7 +1,7 @@
 /** What the adapters for unstorage and Keyv share: a bucket of a store that may still open, and all of its keys. */
 
 import type { Bucket, Entry, Live, Store } from "../api.ts";
-import { kind, takeArgument } from "../driver/arguments.ts";
+import { kind, parseArgument } from "../driver/arguments.ts";
 import { callAside } from "../driver/request-errors.ts";
 
 const PAGE = 10_000;
@@ -15,7 +15,7 @@ const STORE = kind("a store or the promise of `openStore`", (given) => {
 });
 
 export function adaptedBucket<Value>(store: Store | Promise<Store>, name: string): Promise<Bucket<Value>> {
-  takeArgument("The adapter's store", store, STORE, NO_ADAPTER);
+  parseArgument("The adapter's store", store, STORE, NO_ADAPTER);
   // Both libraries expect to get a key back as they gave it.
   const bucket = Promise.resolve(store).then((open) => open.bucket<Value>(name, { keys: "exact" }));
   // Each call of the adapter reports a store that could not open.

@@ -40,7 +40,7 @@ function onHints(store: Store, prefix: string, changed: (key: string) => void): 
 }
 
 /** Tells of this node's hints for keys with the prefix, until the store closes. */
-export function tellOfHints(store: Store, prefix: string): void {
+export function emitHintUpdates(store: Store, prefix: string): void {
   const channel = store.channel<Message>(CHANNEL);
   const tell = (key: string, to?: readonly string[]): void =>
     attempt(async () => channel.send({ key, targets: await targetsOf(store, key) }, to));

@@ -14,7 +14,7 @@ import type { NodeMeta } from "../core/protocol/effect.ts";
 import { StorageError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { memberOf } from "../core/membership/membership.ts";
-import { ANY, TEXT, takeArgument, takeOptions } from "../driver/arguments.ts";
+import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
@@ -90,12 +90,12 @@ export function slotDatabaseName(cluster: string, slot: number): string {
   return `${PREFIX}${cluster}/${slot}`;
 }
 
-export function demandCluster(cluster: string): void {
+export function assertCluster(cluster: string): void {
   if (!/^[A-Za-z0-9_-]{1,64}$/.test(cluster)) throw new InvalidClusterError(cluster);
 }
 
 /** Throws an {@link InsecureContextError} in a worker and on a server. */
-export function demandPage(): void {
+export function assertPage(): void {
   const here = globalThis as { window?: unknown; document?: unknown; WorkerGlobalScope?: unknown };
   if (here.window !== undefined && here.document !== undefined) return;
   if (here.WorkerGlobalScope !== undefined)
@@ -134,7 +134,7 @@ function refusedLock(error: unknown): TabringError {
 }
 
 /** Rejects if this page has no Web Locks, or the browser refuses them. */
-export async function demandLocks(options: IdentityHost = {}): Promise<void> {
+export async function assertLocks(options: IdentityHost = {}): Promise<void> {
   try {
     await usable(options).locks.query();
   } catch (error) {
@@ -159,7 +159,7 @@ export async function claimIdentity(
   options: { readonly cluster: string; readonly version?: number | undefined } & IdentityHost,
 ): Promise<Identity> {
   const { cluster } = options;
-  demandCluster(cluster);
+  assertCluster(cluster);
   const host = usable(options);
 
   const remembered = rememberedSlot(host, cluster);
@@ -339,7 +339,7 @@ const secretName = (cluster: string): string => `secret/${cluster}`;
  * can read both.
  */
 export async function localSecret(cluster: string, draw: () => string, options: IdentityHost = {}): Promise<string> {
-  await demandLocks(options);
+  await assertLocks(options);
   try {
     return await profileText(secretName(cluster), draw);
   } catch (error) {
@@ -359,16 +359,16 @@ export async function localSecret(cluster: string, draw: () => string, options: 
  * ```
  */
 export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
-  takeOptions("knownClusters", options, HOST_OPTIONS);
+  parseOptions("knownClusters", options, HOST_OPTIONS);
   usable(options);
   return [...(await clusterSlots()).keys()].sort();
 }
 
 /** Throws if `forgetCluster` cannot be called with these arguments. */
 export function checkForgetting(cluster: string, options: IdentityHost): void {
-  takeArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
+  parseArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
   // Deleting cannot be undone, so an option such as `dryRun` must not be ignored.
-  takeOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
+  parseOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
 }
 
 /** Deletes the slots of a cluster that no tab is using. The public `forgetCluster` lets their nodes leave first. */

@@ -126,7 +126,7 @@ class SimplePeerConnection implements RtcConnection {
     });
     this.#peer.on("close", () => this.#onClosed());
     this.#peer.resume();
-    if (this.#connection !== undefined) this.#demandAddress(this.#connection);
+    if (this.#connection !== undefined) this.#assertAddress(this.#connection);
     const channel = this.#channel;
     if (channel === undefined) return;
     // Otherwise simple-peer wraps each frame and pushes it through its stream.
@@ -140,7 +140,7 @@ class SimplePeerConnection implements RtcConnection {
   }
 
   /** Without a network, or with WebRTC forbidden by a policy, a browser finds no address and reports no failure. */
-  #demandAddress(connection: RTCPeerConnection): void {
+  #assertAddress(connection: RTCPeerConnection): void {
     let hasAddress = false;
     const check = (): void => (hasAddress ? undefined : this.#fail("this browser has no address for WebRTC"));
     connection.addEventListener("icecandidate", ({ candidate }) => {

@@ -20,7 +20,7 @@ import { isGone, memberOf, type View } from "./membership/membership.ts";
 import { viewReplyTo } from "./membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
-import { tellAbsentMembers } from "./overlay/absent-members.ts";
+import { sendAbsentMembers } from "./overlay/absent-members.ts";
 import { NO_TABLES } from "./protocol/answer.ts";
 import { type Config, durabilityOf } from "./protocol/config.ts";
 import type { Effect, NodePhase, Note, ScannedRecord } from "./protocol/effect.ts";
@@ -595,7 +595,7 @@ export class MemberNode {
     "light-hello": (_, from) => this.#parts.detector.onLightHello(from),
     "view-request": (message, from) => {
       this.#parts.sender.send(from, viewReplyTo(this.#parts.membership.ring, message), "foreground");
-      tellAbsentMembers(this.#env, from);
+      sendAbsentMembers(this.#env, from);
     },
     // For light clients only.
     "view-reply": () => undefined,

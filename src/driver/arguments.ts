@@ -4,9 +4,9 @@
  * quorums and operation ids.
  */
 
-import { InvalidArgumentError, takeNoOptions, warnIgnored, wordsFor } from "./invalid-argument.ts";
+import { InvalidArgumentError, rejectOptions, warnIgnored, describeValue } from "./invalid-argument.ts";
 
-export { InvalidArgumentError, takeNoOptions, warnIgnored, wordsFor };
+export { InvalidArgumentError, rejectOptions, warnIgnored, describeValue };
 
 export interface Kind {
   readonly wanted: string;
@@ -67,10 +67,10 @@ export function isPlain(given: unknown): given is Readonly<Record<string, unknow
  * Returns the argument as the store keeps it, or throws {@link InvalidArgumentError}. `nothing` tells the caller
  * what was not done.
  */
-export function takeArgument<Own>(what: string, given: unknown, kind: Kind, nothing: string, of: object = {}): Own {
+export function parseArgument<Own>(what: string, given: unknown, kind: Kind, nothing: string, of: object = {}): Own {
   const own = given === undefined ? undefined : kind.own(given, of);
   if (own !== undefined) return own as Own;
-  const shown = typeof given === "string" && given.length <= 40 ? JSON.stringify(given) : wordsFor(given);
+  const shown = typeof given === "string" && given.length <= 40 ? JSON.stringify(given) : describeValue(given);
   throw new InvalidArgumentError(`${what} is ${shown}, but must be ${kind.wanted}. ${nothing}`);
 }
 
@@ -79,7 +79,7 @@ export function takeArgument<Own>(what: string, given: unknown, kind: Kind, noth
  * looks like a misspelt option, it is refused. Otherwise `others` decides: the call is refused, or it goes on with a
  * warning, because callers pass one object to several calls. A function says which names are refused.
  */
-export function takeOptions<Options extends object>(
+export function parseOptions<Options extends object>(
   call: string,
   given: unknown,
   kinds: Kinds<Options>,
@@ -90,13 +90,13 @@ export function takeOptions<Options extends object>(
   if (given === undefined || given === null) return taken as Options;
   if (!isPlain(given))
     throw new InvalidArgumentError(
-      `The options of ${call} are ${wordsFor(given)}, but must be an object. ${nothing} It may have ${listOf(kinds)}.`,
+      `The options of ${call} are ${describeValue(given)}, but must be an object. ${nothing} It may have ${listOf(kinds)}.`,
     );
   for (const name of Object.keys(kinds) as (keyof Options & string)[]) {
     const value = given[name];
     // Configuration that comes from JSON has null for what is left out.
     if (value === undefined || (value === null && kinds[name] !== ANY)) continue;
-    taken[name] = takeArgument(`The option \`${name}\` of ${call}`, value, kinds[name], nothing, given);
+    taken[name] = parseArgument(`The option \`${name}\` of ${call}`, value, kinds[name], nothing, given);
   }
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(kinds, name) || (given[name] ?? undefined) === undefined) continue;

@@ -7,7 +7,7 @@ export class InvalidArgumentError extends TypeError {
 }
 
 /** Describes a value in words. Leaves out its content, which may be a secret. */
-export function wordsFor(given: unknown): string {
+export function describeValue(given: unknown): string {
   if (typeof given === "string") return "text";
   if (typeof given === "function") return "a function";
   if (typeof given !== "object" || given === null) return String(given);
@@ -28,7 +28,7 @@ export function warnIgnored(call: string, option: string, advice = "Remove it.")
 }
 
 /** For a call that has no options: warns of each one that plain JavaScript passes as a further argument. */
-export function takeNoOptions(call: string, given: unknown): void {
+export function rejectOptions(call: string, given: unknown): void {
   if (typeof given !== "object" || given === null) return;
   for (const [option, value] of Object.entries(given))
     if (value !== undefined) warnIgnored(call, option, "It has no options.");

@@ -1,7 +1,7 @@
 /** The checks of the options that all members of a cluster share, so that tabs and servers accept the same values. */
 
 import type { ClusterParameters, Config } from "../core/protocol/config.ts";
-import { ANY, type Kind, type Kinds, NUMBER, TEXT, isPlain, kind, takeArgument, takeOptions } from "./arguments.ts";
+import { ANY, type Kind, type Kinds, NUMBER, TEXT, isPlain, kind, parseArgument, parseOptions } from "./arguments.ts";
 
 const QUORUM: Kinds<ClusterParameters> = {
   n: ANY,
@@ -21,8 +21,8 @@ const history = (nothing: string): Kind => ({
   own: (given) => {
     if (!isPlain(given)) return undefined;
     const kept = Object.entries(given).map(([bucket, policy]) => {
-      const { keepMs } = takeOptions(`the history of ${bucket}`, policy, { keepMs: SPAN }, nothing);
-      return [bucket, { keepMs: takeArgument(`The \`keepMs\` of ${bucket}`, keepMs, SPAN, nothing) }];
+      const { keepMs } = parseOptions(`the history of ${bucket}`, policy, { keepMs: SPAN }, nothing);
+      return [bucket, { keepMs: parseArgument(`The \`keepMs\` of ${bucket}`, keepMs, SPAN, nothing) }];
     });
     return Object.fromEntries(kept) as Config["history"];
   },
@@ -39,7 +39,7 @@ export function memberOptions(nothing: string) {
   return {
     quorum: {
       wanted: "an object such as { n: 3, r: 2, w: 2 }",
-      own: (given: unknown) => takeOptions("quorum", given, QUORUM, nothing, "refused"),
+      own: (given: unknown) => parseOptions("quorum", given, QUORUM, nothing, "refused"),
     },
     reapAfterMs: SPAN,
     removeAfterMs: SPAN,

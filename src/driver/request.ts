@@ -12,7 +12,7 @@ import {
   VALUE_BYTES_MAX,
   isOperationId,
 } from "../core/protocol/identifiers.ts";
-import { InvalidArgumentError, wordsFor } from "./arguments.ts";
+import { InvalidArgumentError, describeValue } from "./arguments.ts";
 
 /** Returns the key as text. Throws {@link InvalidKeyError} unless it has 1 to 1,024 bytes of UTF-8. */
 export function parseKey(key: unknown): Key {
@@ -57,10 +57,10 @@ export function isBytes(given: unknown): given is Uint8Array {
  * Buffer would share them.) Throws {@link InvalidArgumentError} if it is not bytes, and {@link ValueTooLargeError}
  * if it exceeds 1 MiB.
  */
-export function takeValue(value: unknown): Uint8Array {
+export function parseValue(value: unknown): Uint8Array {
   if (!isBytes(value))
     throw new InvalidArgumentError(
-      `The value is ${wordsFor(value)}, but must be bytes in a Uint8Array. Nothing was sent. ` +
+      `The value is ${describeValue(value)}, but must be bytes in a Uint8Array. Nothing was sent. ` +
         "Encode it first, or put it through a bucket with a codec, such as `json()`.",
     );
   if (value.length > VALUE_BYTES_MAX) throw new ValueTooLargeError(value.length, VALUE_BYTES_MAX);

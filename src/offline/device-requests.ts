@@ -38,7 +38,7 @@ const SAVING_MS: Millis = 1_000;
 
 export class DeviceRequests {
   readonly #host: RequestHost;
-  readonly #store: Pick<StoreHost, "parts" | "demandOpen">;
+  readonly #store: Pick<StoreHost, "parts" | "assertOpen">;
   readonly #device: Device;
   readonly #delivery: OutboxDelivery;
   #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
@@ -68,7 +68,7 @@ export class DeviceRequests {
       if (got === undefined) {
         await within(host, options.endsAt, device.refresh(key), "the device").catch(() => undefined);
         options.signal?.throwIfAborted();
-        this.#store.demandOpen();
+        this.#store.assertOpen();
         if (isWorthWaiting() && READ_AGAIN_MS < Math.min(options.endsAt - host.now(), device.patienceMs(false))) {
           await pause(host, READ_AGAIN_MS, options.signal);
           continue;

@@ -10,7 +10,7 @@
 import type { Invite } from "../api.ts";
 import { TabringError } from "../base/errors.ts";
 import { SAME_BROWSER } from "../browser/same-browser-room.ts";
-import { type Kind, isPlain, kind, takeArgument } from "../driver/arguments.ts";
+import { type Kind, isPlain, kind, parseArgument } from "../driver/arguments.ts";
 import { findLink } from "./invite-text.ts";
 import { isLoopback, isServerAddress } from "../wire/signaling-news.ts";
 
@@ -73,7 +73,7 @@ export class DamagedInviteError extends TabringError {
  * ```
  */
 export function parseInvite(link: string | URL): Invite | undefined {
-  const text = String(takeArgument<string | URL>("The link of parseInvite", link, LINK, "Nothing was read.")).trim();
+  const text = String(parseArgument<string | URL>("The link of parseInvite", link, LINK, "Nothing was read.")).trim();
   const found = findLink(text, FIELDS);
   if (found === undefined) return undefined;
   if ("fault" in found) throw new DamagedInviteError(found.fault);
@@ -101,8 +101,8 @@ export function parseInvite(link: string | URL): Invite | undefined {
  */
 export function inviteLink(invite: Invite, page: string | URL): URL {
   const nothing = "No link was made.";
-  const { cluster, secret, seeds, found, light } = takeArgument<Invite>("The invite", invite, INVITE, nothing);
-  const url = takeArgument<URL>("The page of inviteLink", page, PAGE, nothing);
+  const { cluster, secret, seeds, found, light } = parseArgument<Invite>("The invite", invite, INVITE, nothing);
+  const url = parseArgument<URL>("The page of inviteLink", page, PAGE, nothing);
   const own = serverOf(url.href);
   const places = [...new Set(seeds.map((seed) => seenFrom(url, seed)))];
   const { path, query } = fragmentOf(url.href);

@@ -9,9 +9,9 @@ import {
   type Identity,
   claimFounding,
   claimIdentity,
-  demandCluster,
-  demandLocks,
-  demandPage,
+  assertCluster,
+  assertLocks,
+  assertPage,
   discardIdentity,
   localSecret,
   profileZone,
@@ -24,7 +24,7 @@ import { lightId } from "../browser/light-ids.ts";
 import { pageClock } from "../browser/page-clock.ts";
 import { SAME_BROWSER } from "../browser/same-browser-room.ts";
 import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
-import { LIGHT_CANARY, canaryFault } from "../store/canary.ts";
+import { LIGHT_CANARY, validateCanaryInterval } from "../store/canary.ts";
 import {
   type ClusterParameters,
   configFault,
@@ -135,15 +135,15 @@ export async function openStore(options: OpenStoreOptions | LocalStoreOptions): 
   const drawn = isLocal
     ? { found: !light, shared: true, ...own, secret: newCluster().secret, seeds: [SAME_BROWSER] }
     : own;
-  const parameters = demandSound(drawn);
-  demandPage();
+  const parameters = assertSound(drawn);
+  assertPage();
   const full = isLocal ? { ...drawn, secret: await localSecret(cluster, () => drawn.secret) } : drawn;
   const name = JSON.stringify([cluster, full.secret, light]);
   return stores.open(name, () => openOwn(full, parameters), full.shared === true, signal);
 }
 
 /** Throws a named error if an option is out of range or contradicts another. Returns the parameters for a founder. */
-function demandSound(options: OpenStoreOptions): ClusterParameters {
+function assertSound(options: OpenStoreOptions): ClusterParameters {
   const { seeds } = options;
   if (parseSecret(options.secret) === undefined)
     throw new WrongSecretError(
@@ -172,9 +172,9 @@ function demandSound(options: OpenStoreOptions): ClusterParameters {
       `"${SAME_BROWSER}" stands for no server at all, but \`seeds\` contains others too. Nothing was opened. ` +
         "Use it alone, or only addresses.",
     );
-  const canaryWrong = options.canaryMs === undefined ? undefined : canaryFault(options.canaryMs);
+  const canaryWrong = options.canaryMs === undefined ? undefined : validateCanaryInterval(options.canaryMs);
   if (canaryWrong !== undefined) throw new InvalidClusterOptionsError(`${canaryWrong}. Nothing was opened.`);
-  demandCluster(options.cluster);
+  assertCluster(options.cluster);
   return parameters;
 }
 
@@ -285,7 +285,7 @@ const NO_DISK: Storage = {
 /** A light client has a new node id at each opening, and no replica, lock or zone. */
 async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
   // The tabs of one browser find each other by Web Locks.
-  if (options.seeds.includes(SAME_BROWSER)) await demandLocks();
+  if (options.seeds.includes(SAME_BROWSER)) await assertLocks();
   const node = lightId(toHex(random(16)));
   const parts: StoreParts = {
     node,

@@ -7,18 +7,18 @@
 
 import { Prng } from "../base/prng.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import { type LightPlan, drawLights } from "./clients/light-clients.ts";
-import { type Workload, drawWorkload } from "./clients/workload.ts";
-import { type ClusterPlan, drawCluster } from "./faults/cluster-plan.ts";
-import { type FaultPlan, drawFaultPlan } from "./faults/fault-plan.ts";
-import { type Ambush, type Distance, type Focus, drawFocus } from "./faults/focused-faults.ts";
-import { ONE_VERSION, type VersionPlan, drawVersions } from "./faults/mixed-versions.ts";
-import { type VisitorPlan, drawVisitors } from "./faults/visitors.ts";
+import { type LightPlan, sampleLights } from "./clients/light-clients.ts";
+import { type Workload, sampleWorkload } from "./clients/workload.ts";
+import { type ClusterPlan, sampleCluster } from "./faults/cluster-plan.ts";
+import { type FaultPlan, sampleFaultPlan } from "./faults/fault-plan.ts";
+import { type Ambush, type Distance, type Focus, sampleFocus } from "./faults/focused-faults.ts";
+import { ONE_VERSION, type VersionPlan, sampleVersions } from "./faults/mixed-versions.ts";
+import { type VisitorPlan, sampleVisitors } from "./faults/visitors.ts";
 import {
   BUCKET_CALLERS_MAX,
   type TableMode,
   type TablePlan,
-  drawTablePlan,
+  sampleTablePlan,
   smallCluster,
 } from "./tables/table-plan.ts";
 
@@ -63,38 +63,44 @@ export interface SeedPlan {
   readonly tables: TablePlan | undefined;
 }
 
-export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): SeedPlan {
+export function sampleSeedPlan(seed: number, prng: Prng, options: PlanOptions): SeedPlan {
   const { without = [], dropActions = [] } = options;
-  const tables = options.tables && drawTablePlan(seed, options.tables, without);
-  const drawn = drawCluster(prng.fork());
+  const tables = options.tables && sampleTablePlan(seed, options.tables, without);
+  const drawn = sampleCluster(prng.fork());
   const usual = tables === undefined ? drawn : smallCluster(seed, drawn);
-  const focus = drawFocus(seed, usual);
+  const focus = sampleFocus(seed, usual);
   const plan = focus?.plan ?? (without.includes("keepers") ? usual : withKeepers(seed, usual));
   const { workloadFrom, faultsUntil } = plan;
-  const faults = drawFaultPlan(prng.fork(), workloadFrom, faultsUntil, [...without, ...(tables?.spared ?? [])], focus);
-  const removeAfterMs = drawAutoRemoval(seed, plan, without, focus);
-  const linksMax = drawLinkLimit(seed, plan, without, focus);
+  const faults = sampleFaultPlan(
+    prng.fork(),
+    workloadFrom,
+    faultsUntil,
+    [...without, ...(tables?.spared ?? [])],
+    focus,
+  );
+  const removeAfterMs = sampleAutoRemoval(seed, plan, without, focus);
+  const linksMax = sampleLinkLimit(seed, plan, without, focus);
   const isLimited = linksMax < plan.config.linksMax;
   // A focused seed aims at one narrow race, which a changing ring would make rarer.
-  const visitors = without.includes("dormancy") || focus !== undefined ? undefined : drawVisitors(seed, plan);
+  const visitors = without.includes("dormancy") || focus !== undefined ? undefined : sampleVisitors(seed, plan);
   const config = {
     ...plan.config,
     ...visitors?.config,
     linksMax,
     removeAfterMs,
     // A ring beyond its link limit keeps its tombstones.
-    reapAfterMs: removeAfterMs < Infinity || isLimited ? Infinity : drawReaping(seed, faults, without, focus),
+    reapAfterMs: removeAfterMs < Infinity || isLimited ? Infinity : sampleReaping(seed, faults, without, focus),
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
-    loadFromPerSecond: drawLoad(seed, plan, without),
+    loadFromPerSecond: sampleLoad(seed, plan, without),
     ...(tables?.hasLease === false && { tableLeaseMs: 0 }),
     ...(tables?.tableVotes !== undefined && { tableVotes: tables.tableVotes }),
     ...(tables?.operationsMax !== undefined && { tableOperationsMax: tables.operationsMax }),
   };
-  const drawnLights = drawLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
+  const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
   const lights = without.includes("lights") ? { ...drawnLights, opens: [], faults: [], share: 0 } : drawnLights;
   const nodes = 1 + plan.joins.length;
-  const mixed = drawVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil, lights.opens.length > 0);
+  const mixed = sampleVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil, lights.opens.length > 0);
   // Older builds need a link to every member.
   const versions = without.includes("older-versions") || isLimited ? ONE_VERSION : mixed;
   const cluster = { ...plan, config, usesCodec: plan.usesCodec || versions.isMixed };
@@ -109,7 +115,7 @@ export function drawSeedPlan(seed: number, prng: Prng, options: PlanOptions): Se
     founderAway: without.includes("ambush") ? undefined : focus?.founderAway,
     batchMs: batches.chance(1 / 4) && !without.includes("batches") ? batches.pick([1, 4, 16]) : undefined,
     simulatorSeed: prng.uint32(),
-    workload: drawRequests(prng.fork(), cluster, focus, options),
+    workload: sampleRequests(prng.fork(), cluster, focus, options),
     tables,
   };
 }
@@ -122,7 +128,7 @@ function withKeepers(seed: number, plan: ClusterPlan): ClusterPlan {
 }
 
 /** In one of four seeds with at least eight nodes, a node cannot have a link to every other. */
-function drawLinkLimit(
+function sampleLinkLimit(
   seed: number,
   { joins, config }: ClusterPlan,
   without: readonly string[],
@@ -133,13 +139,13 @@ function drawLinkLimit(
   return isLimited ? prng.between(8, Math.min(12, joins.length + 1)) : config.linksMax;
 }
 
-function drawRequests(
+function sampleRequests(
   prng: Prng,
   { large, config }: ClusterPlan,
   focus: Focus | undefined,
   { without = [], callersMax = Infinity, tables }: PlanOptions,
 ): Workload {
-  const usual = drawWorkload(prng, large);
+  const usual = sampleWorkload(prng, large);
   const drawn = focus?.narrow(usual) ?? usual;
   const reaps = config.reapAfterMs < Number.POSITIVE_INFINITY;
   return {
@@ -154,7 +160,7 @@ function drawRequests(
  * In three of four seeds tombstones are reaped. Exceptions: restored old disks, because reaping relies on disks never
  * going back in time, and removed nodes that return with their data, because reaping makes the cluster refuse it.
  */
-function drawReaping(
+function sampleReaping(
   seed: number,
   { classes }: FaultPlan,
   without: readonly string[],
@@ -170,7 +176,7 @@ function drawReaping(
  * In one seed of six, members that are silent for some seconds are removed. Not if W is 1, because the removed
  * disk might hold the only copy.
  */
-function drawAutoRemoval(
+function sampleAutoRemoval(
   seed: number,
   { parameters }: ClusterPlan,
   without: readonly string[],
@@ -186,7 +192,7 @@ function drawAutoRemoval(
 }
 
 /** In one seed of five with placement strategy 3, nodes report their load and an operator balances it. */
-function drawLoad(seed: number, { parameters }: ClusterPlan, without: readonly string[]): number {
+function sampleLoad(seed: number, { parameters }: ClusterPlan, without: readonly string[]): number {
   const evens =
     Prng.fromNumber(seed ^ LOAD_SEED).chance(1 / 5) && parameters.placement === 3 && !without.includes("load");
   return evens ? 0.1 : Number.POSITIVE_INFINITY;

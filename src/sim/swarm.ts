@@ -38,7 +38,7 @@ import { HealthyCore } from "./faults/healthy-core.ts";
 import { MixedVersions } from "./faults/mixed-versions.ts";
 import { scheduleVisits } from "./faults/visitors.ts";
 import { SeedCheckers } from "./seed-checkers.ts";
-import { LOAD_SEED, type PlanOptions, type SeedPlan, drawSeedPlan } from "./seed-plan.ts";
+import { LOAD_SEED, type PlanOptions, type SeedPlan, sampleSeedPlan } from "./seed-plan.ts";
 import { SeedTrace } from "./seed-trace.ts";
 import { type Phase, SettledCluster } from "./settled-cluster.ts";
 import { TableRun } from "./tables/table-run.ts";
@@ -146,7 +146,7 @@ export class SeedRun {
     this.#options = options;
     const prng = Prng.fromNumber(seed).fork();
     this.#prng = prng;
-    this.#plan = drawSeedPlan(seed, prng, options);
+    this.#plan = sampleSeedPlan(seed, prng, options);
     const { cluster, faults, lights, versions, workload, tables } = this.#plan;
     const { config, parameters } = cluster;
     const { timerLatenessMs } = faults;

@@ -27,8 +27,8 @@ import {
   isPlain,
   kind,
   oneOf,
-  takeArgument,
-  takeOptions,
+  parseArgument,
+  parseOptions,
   warnIgnored,
 } from "../driver/arguments.ts";
 import { exactJson } from "./json.ts";
@@ -91,7 +91,7 @@ export function isNotShared(name: string): boolean {
 export function requestOptions(call: RequestCall, given: unknown): RequestOptions {
   const kinds = isPlain(given) && "report" in given && "context" in given ? REQUEST_OR_RESULT : REQUEST;
   const isRead = call === "get" || call === "watch";
-  const options = takeOptions<RequestOptions>(call, given, kinds, undefined, isRead ? "warned" : isConditionOrExpiry);
+  const options = parseOptions<RequestOptions>(call, given, kinds, undefined, isRead ? "warned" : isConditionOrExpiry);
   const idle = WITHOUT_EFFECT[call];
   if (idle !== undefined && options[idle] !== undefined) warnIgnored(call, idle);
   return options;
@@ -141,7 +141,7 @@ export type ChosenOptions<Value> = BucketOptions<Value> &
   };
 
 export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
-  const options = takeOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isConditionOrExpiry);
+  const options = parseOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isConditionOrExpiry);
   const { codec } = options;
   const deletesAll = options.overwrites !== "nothing";
   return { ...(codec === undefined ? FRIENDLY : STRICT), ...options, codec: codec ?? exactJson(), deletesAll };
@@ -159,9 +159,9 @@ const CHANGE: Kinds<{ kind: string; node?: string; capacity?: number; zone?: str
 
 export function operatorChange(given: OperatorChange): OperatorChange {
   const nothing = "Nothing was changed.";
-  const change = takeOptions("a membership change", given, CHANGE, nothing);
-  takeArgument("The `kind` of a membership change", change.kind, CHANGE.kind, nothing);
-  if (change.kind === "remove") takeArgument("The `node` to remove", change.node, TEXT, nothing);
+  const change = parseOptions("a membership change", given, CHANGE, nothing);
+  parseArgument("The `kind` of a membership change", change.kind, CHANGE.kind, nothing);
+  if (change.kind === "remove") parseArgument("The `node` to remove", change.node, TEXT, nothing);
   return change as OperatorChange;
 }
 
@@ -178,7 +178,7 @@ const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
 };
 
 export function listOptions(call: "list" | "live", given: unknown): ListOptions & { readonly signal?: AbortSignal } {
-  const options = takeOptions(call, given, LIST, "Nothing is listed.", isNotShared);
+  const options = parseOptions(call, given, LIST, "Nothing is listed.", isNotShared);
   if (call === "live" && options.signal !== undefined)
     warnIgnored(call, "signal", "Call the function that `subscribe` returns to stop.");
   return options;

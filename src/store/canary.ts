@@ -113,7 +113,7 @@ export class RunningCanary implements Canary {
 export const LIGHT_CANARY = "A light client has a new id at each opening, and would leave a key behind each time";
 
 /** What is wrong with this interval, in words; undefined if nothing is. */
-export function canaryFault(intervalMs: number): string | undefined {
+export function validateCanaryInterval(intervalMs: number): string | undefined {
   return Number.isFinite(intervalMs) && intervalMs >= CANARY_INTERVAL_MS_MIN && intervalMs <= CANARY_INTERVAL_MS_MAX
     ? undefined
     : `The canary's interval is ${intervalMs} ms, ` +

@@ -10,7 +10,7 @@ import { CHANNEL_BYTES_MAX } from "../base/limits.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
 import type { Note } from "../core/protocol/effect.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
-import { FUNCTION, kind, takeArgument, takeNoOptions } from "../driver/arguments.ts";
+import { FUNCTION, kind, parseArgument, rejectOptions } from "../driver/arguments.ts";
 import type { ExtensionHost } from "./extension-host.ts";
 import { exactJson } from "./json.ts";
 import { Listeners } from "./listeners.ts";
@@ -62,16 +62,16 @@ export class StoreChannels {
   }
 
   open<Message>(name: string): Channel<Message> {
-    const channel = takeArgument<string>("The channel's name", name, NAME, "No channel was opened.");
+    const channel = parseArgument<string>("The channel's name", name, NAME, "No channel was opened.");
     const host = this.extensionHost;
-    if (host.over.aborted) this.#host.demandOpen();
+    if (host.over.aborted) this.#host.assertOpen();
     const closed = new AbortController();
     const allowed = new TokenBucket(PER_SECOND, BURST, host.now());
     return {
       send: (message, nodes) => {
-        const to = nodes === undefined ? nodes : [...takeArgument<NodeId[]>("`to`", nodes, NODES, NOTHING)];
+        const to = nodes === undefined ? nodes : [...parseArgument<NodeId[]>("`to`", nodes, NODES, NOTHING)];
         const text = textOf(message);
-        if (host.over.aborted) this.#host.demandOpen();
+        if (host.over.aborted) this.#host.assertOpen();
         if (closed.signal.aborted) throw new NotReadyError(`This channel is closed. ${NOTHING} Open it again.`);
         if (!allowed.tryTake(1, host.now()))
           throw new ChannelLimitError(
@@ -82,8 +82,8 @@ export class StoreChannels {
         this.#host.driver().post({ channel, text, to });
       },
       on: (listener, options?: unknown) => {
-        takeNoOptions("the `on` of a channel", options);
-        takeArgument("The listener of a channel", listener, FUNCTION, "No listener was added.");
+        rejectOptions("the `on` of a channel", options);
+        parseArgument("The listener of a channel", listener, FUNCTION, "No listener was added.");
         return this.#messages.add(
           channel,
           ({ text, author }) => {

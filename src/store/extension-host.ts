@@ -4,7 +4,7 @@
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
-import { InvalidArgumentError, wordsFor } from "../driver/invalid-argument.ts";
+import { InvalidArgumentError, describeValue } from "../driver/invalid-argument.ts";
 
 /** Registered, because the store may come from another bundle than the entry point. */
 export const EXTENSION_HOST = Symbol.for("tabring.extension-host");
@@ -26,6 +26,6 @@ export function extensionHost(store: unknown, call: string): ExtensionHost {
   const host = (store as { readonly [EXTENSION_HOST]?: ExtensionHost } | null | undefined)?.[EXTENSION_HOST];
   if (host !== undefined) return host;
   throw new InvalidArgumentError(
-    `The first argument of ${call} is ${wordsFor(store)}, but must be a store. Nothing was sent. Await \`openStore\`.`,
+    `The first argument of ${call} is ${describeValue(store)}, but must be a store. Nothing was sent. Await \`openStore\`.`,
   );
 }

@@ -8,7 +8,7 @@ import { plainCopy } from "../base/plain-copy.ts";
 import { TabringError } from "../base/errors.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Message } from "../core/protocol/message.ts";
-import { FLAG, OBJECT, TEXT, TEXTS, oneOf, takeArgument, warnIgnored } from "../driver/arguments.ts";
+import { FLAG, OBJECT, TEXT, TEXTS, oneOf, parseArgument, warnIgnored } from "../driver/arguments.ts";
 import { FaultyStorage } from "../driver/faulty-storage.ts";
 import { CAUGHT_MAX, FaultyTransport } from "../driver/faulty-transport.ts";
 import type { FreezableInput } from "../driver/freezable-input.ts";
@@ -72,17 +72,17 @@ export class StoreFaults implements FaultControls {
   }
 
   cut(nodes: readonly NodeId[]): void {
-    this.#setCut(takeArgument("The nodes to cut", nodes, TEXTS, UNCHANGED));
+    this.#setCut(parseArgument("The nodes to cut", nodes, TEXTS, UNCHANGED));
   }
 
   cutServer(cut: boolean): void {
-    this.#serverCut = takeArgument("Whether the server is cut", cut, FLAG, UNCHANGED);
+    this.#serverCut = parseArgument("Whether the server is cut", cut, FLAG, UNCHANGED);
     this.#links.setServerCut(cut);
     this.#changed();
   }
 
   mute(towards: readonly NodeId[]): void {
-    this.transport.muted = takeArgument("The nodes to mute", towards, TEXTS, UNCHANGED);
+    this.transport.muted = parseArgument("The nodes to mute", towards, TEXTS, UNCHANGED);
     this.#changed();
   }
 
@@ -97,16 +97,16 @@ export class StoreFaults implements FaultControls {
   }
 
   catchNext(fault: MessageFault): void {
-    const { to, kind, how, byMs, ...others } = takeArgument<MessageFault>(
+    const { to, kind, how, byMs, ...others } = parseArgument<MessageFault>(
       "The fault of a message",
       fault,
       OBJECT,
       UNCHANGED,
     );
     for (const option of Object.keys(others)) warnIgnored("catchNext", option);
-    takeArgument("The node that the message goes to", to, TEXT, UNCHANGED);
-    takeArgument("The kind of the message", kind, TEXT, UNCHANGED);
-    takeArgument("What becomes of the message", how, HOW, UNCHANGED);
+    parseArgument("The node that the message goes to", to, TEXT, UNCHANGED);
+    parseArgument("The kind of the message", kind, TEXT, UNCHANGED);
+    parseArgument("What becomes of the message", how, HOW, UNCHANGED);
     const { toCatch } = this.transport;
     demand("number of messages to be caught", toCatch.length + 1, 1, CAUGHT_MAX);
     demand("delay", byMs, 0, LATENCY_MS_MAX);
@@ -129,7 +129,7 @@ export class StoreFaults implements FaultControls {
   }
 
   fillDisk(full: boolean): void {
-    this.storage.isFull = takeArgument("Whether the disk is full", full, FLAG, UNCHANGED);
+    this.storage.isFull = parseArgument("Whether the disk is full", full, FLAG, UNCHANGED);
     this.#changed();
   }
 

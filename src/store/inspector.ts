@@ -2,14 +2,14 @@
 
 import type { NodeObserver, StoreInspector } from "../api.ts";
 import { plainCopy } from "../base/plain-copy.ts";
-import { OBJECT, takeArgument } from "../driver/arguments.ts";
+import { OBJECT, parseArgument } from "../driver/arguments.ts";
 import type { Driver } from "../driver/driver.ts";
 import { parseKey } from "../driver/request.ts";
 
 export function inspectorOf(driver: Driver): StoreInspector {
   return {
     observe(given) {
-      const observer = takeArgument<NodeObserver>("The observer", given, OBJECT, "Nothing is observed.");
+      const observer = parseArgument<NodeObserver>("The observer", given, OBJECT, "Nothing is observed.");
       // Observers get copies, because the effects of a step are performed only after it was observed.
       return driver.observe({
         stepped: (event, effects) => observer.stepped(plainCopy(event), plainCopy(effects)),

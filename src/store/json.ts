@@ -4,7 +4,7 @@
  */
 
 import type { Codec } from "../api.ts";
-import { InvalidArgumentError, takeNoOptions, wordsFor } from "../driver/invalid-argument.ts";
+import { InvalidArgumentError, rejectOptions, describeValue } from "../driver/invalid-argument.ts";
 
 /**
  * Stores values as JSON text in UTF-8. Decoding throws a SyntaxError if the bytes are not valid JSON. Encoding
@@ -15,7 +15,7 @@ import { InvalidArgumentError, takeNoOptions, wordsFor } from "../driver/invalid
  * ```
  */
 export function json<Value>(): Codec<Value> {
-  takeNoOptions("json", arguments[0]);
+  rejectOptions("json", arguments[0]);
   return { encode: (value) => encode(value), decode: (bytes) => decode(bytes) as Value };
 }
 
@@ -32,7 +32,7 @@ function encode(value: unknown, replacer?: (this: unknown, name: string, value: 
   const text = value instanceof Promise ? undefined : (JSON.stringify(value, replacer) as string | undefined);
   if (text !== undefined) return (encoder ??= new TextEncoder()).encode(text);
   throw new InvalidArgumentError(
-    `The value is ${wordsFor(value)}, which JSON cannot express. Nothing was sent. ` +
+    `The value is ${describeValue(value)}, which JSON cannot express. Nothing was sent. ` +
       "Await a promise first. To store nothing, delete the key.",
   );
 }
@@ -53,7 +53,7 @@ function refuseChanged(this: unknown, name: string, value: unknown): unknown {
   const isProperty = !Array.isArray(this) && name !== "";
   // A property that is undefined is left out, and reads as undefined again.
   if ((original === undefined && isProperty) || isJson(original)) return value;
-  const what = typeof original === "bigint" ? "a BigInt" : wordsFor(original).replace("type Object", "a class");
+  const what = typeof original === "bigint" ? "a BigInt" : describeValue(original).replace("type Object", "a class");
   throw new InvalidArgumentError(
     `${name === "" ? "The value" : `\`${name}\` in the value`} is ${what}, which JSON would change or lose. ` +
       "Nothing was sent. Store text, numbers, lists or plain objects instead, or give the bucket a codec of its own.",

@@ -5,7 +5,7 @@
  */
 
 import type { Live } from "../api.ts";
-import { FUNCTION, takeArgument, takeNoOptions } from "../driver/arguments.ts";
+import { FUNCTION, parseArgument, rejectOptions } from "../driver/arguments.ts";
 import { callAside } from "../driver/request-errors.ts";
 
 /** Reports an error that no caller waits for, as the platform reports the error of an event listener. */
@@ -46,8 +46,8 @@ export class LiveSource<Value> implements Live<Value> {
 
   /** Bound, because frameworks call it alone. */
   readonly subscribe = (listener: (value: Value) => void, options?: unknown): (() => void) => {
-    takeNoOptions("subscribe", options);
-    takeArgument("The listener of subscribe", listener, FUNCTION, "No listener was added.");
+    rejectOptions("subscribe", options);
+    parseArgument("The listener of subscribe", listener, FUNCTION, "No listener was added.");
     return this.#add(listener, () => undefined);
   };
 

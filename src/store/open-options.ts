@@ -10,8 +10,8 @@ import {
   SIGNAL,
   TEXT,
   oneOf,
-  takeArgument,
-  takeOptions,
+  parseArgument,
+  parseOptions,
 } from "../driver/arguments.ts";
 import { memberOptions } from "../driver/member-options.ts";
 import { iceOption } from "../driver/ice-option.ts";
@@ -54,8 +54,8 @@ const OPEN: Kinds<OpenStoreOptions> = {
 
 /** Without `secret` and `seeds`, both are undefined: the cluster is one of this browser alone. */
 export function openOptions(given: OpenStoreOptions | LocalStoreOptions): OpenStoreOptions | LocalStoreOptions {
-  const options = takeOptions("openStore", given, OPEN, NOTHING, "refused");
-  takeArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);
-  if (options.secret !== undefined) takeArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);
+  const options = parseOptions("openStore", given, OPEN, NOTHING, "refused");
+  parseArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);
+  if (options.secret !== undefined) parseArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);
   return options;
 }

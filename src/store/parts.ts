@@ -126,7 +126,7 @@ export interface StoreHost {
   /** Whether a node has another secret: it belongs to another cluster with the same id. */
   readonly isStranger: (node: NodeId) => boolean;
   /** Throws unless the store is open. */
-  readonly demandOpen: () => void;
+  readonly assertOpen: () => void;
   /** Undefined if the store has none, is closed, or cannot load their code. */
   readonly spareSeats: () => Promise<Spares | undefined>;
   /** Reports a new status soon. */

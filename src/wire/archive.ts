@@ -343,7 +343,7 @@ export class ArchiveReader {
       }
       case KIND.manifest: {
         const manifest = archiveManifest.read(decoder, ARCHIVE_FORMAT, undefined);
-        this.#judge(manifest);
+        this.#evaluate(manifest);
         this.#manifest = manifest;
         this.#expect("over", 0);
         return { kind: "manifest", manifest };
@@ -354,7 +354,7 @@ export class ArchiveReader {
   }
 
   /** Compares the manifest with what was read. */
-  #judge(manifest: ArchiveManifest): void {
+  #evaluate(manifest: ArchiveManifest): void {
     if (manifest.id !== this.#head?.id) throw malformed("its manifest is another archive's");
     if (manifest.chunks !== this.#chunks || manifest.bytes !== this.#bytes)
       throw malformed(

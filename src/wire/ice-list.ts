@@ -35,7 +35,7 @@ function checkServer(given: unknown): IceServer | string {
   if (urls === undefined) return "is not an object with `urls`";
   if (addresses.length === 0 || addresses.length > ENTRIES_MAX) return `has ${addresses.length} addresses`;
   for (const address of addresses) {
-    const fault = addressFault(address);
+    const fault = validateAddress(address);
     if (fault !== undefined) return fault;
   }
   const isTurn = (addresses as string[]).some((address) => address.startsWith("turn"));
@@ -52,7 +52,7 @@ function checkServer(given: unknown): IceServer | string {
   return server as unknown as IceServer;
 }
 
-function addressFault(address: unknown): string | undefined {
+function validateAddress(address: unknown): string | undefined {
   if (typeof address !== "string" || address.length > CHARACTERS_MAX)
     return "has an address that is not a short string";
   if (address.includes("@")) return "has a login in its address, which belongs in `username` and `credential`";

@@ -130,7 +130,7 @@ export function parseRoomMessage(text: string): RoomMessage {
 /** @throws OversizedError when the text would have over {@link TEXT_BYTES_MAX} bytes. */
 export function formatMessage(message: ClientMessage | ServerMessage | RoomMessage): string {
   const text = JSON.stringify(message);
-  demandTextLength(text);
+  assertTextLength(text);
   return text;
 }
 
@@ -157,19 +157,19 @@ export function decodeRelay(envelope: Uint8Array): { node: NodeId; bytes: Uint8A
   }
   const decoder = startDecoding(envelope);
   const version = readByte(decoder, "the version");
-  demandProtocol(version);
+  assertProtocol(version);
   return { node: nodeId.read(decoder), bytes: readRest(decoder) };
 }
 
 function greeted(text: string): unknown {
   const parsed = parseJson(text);
   const greeting = fitting(anyGreeting, parsed);
-  if (greeting !== undefined) demandProtocol(greeting.protocol);
+  if (greeting !== undefined) assertProtocol(greeting.protocol);
   return parsed;
 }
 
 function parseJson(text: string): unknown {
-  demandTextLength(text);
+  assertTextLength(text);
   try {
     return JSON.parse(text);
   } catch {
@@ -177,7 +177,7 @@ function parseJson(text: string): unknown {
   }
 }
 
-function demandTextLength(text: string): void {
+function assertTextLength(text: string): void {
   let length = text.length;
   try {
     if (length <= TEXT_BYTES_MAX) length = utf8Length(text);
@@ -188,7 +188,7 @@ function demandTextLength(text: string): void {
   if (length > TEXT_BYTES_MAX) throw oversized("A signaling message", length, TEXT_BYTES_MAX);
 }
 
-function demandProtocol(theirs: number): void {
+function assertProtocol(theirs: number): void {
   if (theirs !== SIGNALING_PROTOCOL) throw new ProtocolVersionError(`${SIGNALING_PROTOCOL}`, `${theirs}`);
 }
 

@@ -16,7 +16,7 @@ import {
   type BucketEntry,
   type BucketPolicy,
   type BucketProperties,
-  bucketFault,
+  validateBucket,
   mergeNameOf,
 } from "../core/membership/buckets.ts";
 import {
@@ -43,7 +43,7 @@ import {
   VALUE_BYTES_MAX,
 } from "../core/protocol/identifiers.ts";
 import { type Claim, type Departure, type Member, type View, unclaimed } from "../core/membership/membership.ts";
-import { tokensFault } from "../core/ring/placement.ts";
+import { validateTokens } from "../core/ring/placement.ts";
 import {
   ascends,
   boolean,
@@ -295,7 +295,7 @@ export function inNodeOrder<T>(items: Field<readonly T[]>, nodeOf: (item: T) => 
     write: (encoder, given, form, whole) => items.write(encoder, sortedByNode(given, nodeOf), form, whole),
     read(decoder, form, whole) {
       const given = items.read(decoder, form, whole);
-      demandNodeOrder(given, nodeOf);
+      assertNodeOrder(given, nodeOf);
       return given;
     },
   };
@@ -303,7 +303,7 @@ export function inNodeOrder<T>(items: Field<readonly T[]>, nodeOf: (item: T) => 
 function sortedByNode<T>(items: readonly T[], nodeOf: (item: T) => NodeId): readonly T[] {
   return ascends(items, nodeOf) ? items : items.slice().sort((a, b) => (nodeOf(a) < nodeOf(b) ? -1 : 1));
 }
-function demandNodeOrder<T>(items: readonly T[], nodeOf: (item: T) => NodeId): void {
+function assertNodeOrder<T>(items: readonly T[], nodeOf: (item: T) => NodeId): void {
   if (!ascends(items, nodeOf)) throw malformed("a list of nodes is unsorted or repeats one");
 }
 
@@ -413,7 +413,7 @@ function readTokens(decoder: Decoder, parameters: ClusterParameters): number[] {
     if (parameters.placement === 2) tokens.push(readUint32(decoder, "a token"));
     else tokens.push(readUint(decoder, "a token", 0, PARTITIONS_MAX) + (i === 0 ? 0 : tokens[i - 1]! + 1));
   }
-  const fault = tokensFault(tokens, parameters);
+  const fault = validateTokens(tokens, parameters);
   if (fault !== undefined) throw malformed(fault);
   return tokens;
 }
@@ -436,7 +436,7 @@ function readMembers(decoder: Decoder, parameters: ClusterParameters, form: numb
     members.push(readMember(decoder, parameters, form));
     leave();
   }
-  demandNodeOrder(members, ({ node }) => node);
+  assertNodeOrder(members, ({ node }) => node);
   return members;
 }
 
@@ -528,7 +528,7 @@ export const buckets: Field<readonly BucketEntry[], OfCluster> = checked(
   list("buckets", BUCKETS_MAX, BUCKET_BYTES_MIN, bucket),
   (entries, { parameters }: OfCluster) => {
     for (const { name, properties } of entries) {
-      const fault = bucketFault(name, properties, parameters.n);
+      const fault = validateBucket(name, properties, parameters.n);
       if (fault !== undefined) return `a bucket cannot be: ${fault}`;
     }
     return ascends(entries, ({ name }) => name) ? undefined : "buckets are unsorted or one is repeated";

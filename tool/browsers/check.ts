@@ -34,7 +34,7 @@ export function unsupportedIn(files: ReadonlyMap<string, string>): string[] {
   return [...new Set(lines)];
 }
 
-export function demandSupported(files: ReadonlyMap<string, string>): void {
+export function assertSupported(files: ReadonlyMap<string, string>): void {
   const lines = unsupportedIn(files);
   if (lines.length === 0) return;
   throw new Error(
@@ -54,7 +54,7 @@ export function supportedBrowsers(): Plugin {
         const texts = Object.entries(bundle).map(
           ([name, file]) => [name, file.type === "chunk" ? file.code : Buffer.from(file.source).toString()] as const,
         );
-        demandSupported(new Map(texts));
+        assertSupported(new Map(texts));
       },
     },
   };

@@ -79,13 +79,13 @@ function parse(path: string, deep: number, part: string | undefined): Parsed {
 }
 
 /** What is wrong with a command line; undefined when nothing is. */
-function commandFault(line: string): string | undefined {
+function validateCommand(line: string): string | undefined {
   const words = line.replace(/(^|\s)#.*$/, "").split(/\s+/);
   const [program, ...rest] = words.filter((word) => word !== "" && !/^[A-Z_]+=/.test(word));
   if (program === undefined) return undefined;
   if (program === "npx") {
     const [tool = "", ...given] = rest;
-    if (tool === "tabring") return commandFault(["npm start --", ...given].join(" "));
+    if (tool === "tabring") return validateCommand(["npm start --", ...given].join(" "));
     if (!existsSync(`${ROOT}node_modules/.bin/${tool}`)) return `there is no tool ${tool}`;
     const flag = given.find((word) => word.startsWith("-") && !TOOL_FLAGS[tool]?.includes(word));
     if (flag !== undefined) return `${flag} is not among the TOOL_FLAGS of ${tool}: add it there if it exists`;
@@ -187,8 +187,8 @@ describe("the checks see what is wrong", () => {
     ["npx nothing", /no tool/],
     ["curl example.org", /only npm and npx/],
   ])("%s", (command, fault) => {
-    if (fault === undefined) expect(commandFault(command)).toBeUndefined();
-    else expect(commandFault(command)).toMatch(fault);
+    if (fault === undefined) expect(validateCommand(command)).toBeUndefined();
+    else expect(validateCommand(command)).toMatch(fault);
   });
 
   test("links to missing files and headings", () => {
@@ -214,7 +214,7 @@ describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
 
   test("every command exists, with its flags", () => {
     const faults = commandsIn(page, text).flatMap(({ at, command }) => {
-      const fault = commandFault(command);
+      const fault = validateCommand(command);
       return fault === undefined ? [] : [`${at}: ${command}: ${fault}`];
     });
     expect(faults).toEqual([]);

@@ -90,11 +90,11 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const unregister = register();
   const { compile } = await import("./compile.ts");
   const { DEEP } = await import("./entries.ts");
-  const { demandSupported, supportedBrowsers } = await import("../browsers/check.ts");
+  const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   await unregister();
   const modules = await compile();
   // The clock of `memory-cluster` is for tests in Node.
-  demandSupported(new Map([...modules].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
+  assertSupported(new Map([...modules].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
   for (const [path, text] of modules) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');

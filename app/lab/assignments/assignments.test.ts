@@ -5,7 +5,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { actFault } from "../../../src/lab/worlds/actions.ts";
+import { validateAction } from "../../../src/lab/worlds/actions.ts";
 import { answerTo, answerWords, Draws, isRight, played } from "./assignment.ts";
 import { assignmentNamed, assignments } from "./index.ts";
 
@@ -26,7 +26,7 @@ describe.each(assignments)("$id", (assignment) => {
     for (const { seed, posed, answer } of all) {
       expect(answer.length, `seed ${seed}`).toBeGreaterThan(0);
       for (const move of [...posed.before, ...posed.task.moves])
-        if (move.do !== "wait") expect(actFault(move)).toBeUndefined();
+        if (move.do !== "wait") expect(validateAction(move)).toBeUndefined();
       if (posed.task.by === "doing") {
         expect(posed.task.isDone(played(posed.options, posed.before))).toBe(false);
         continue;

@@ -162,7 +162,7 @@ export class HintedHandoff {
     else if (completion.kind === "stored") this.#answered(delivery, this.#env.self);
     else if (completion.kind === "refused") {
       delivery.tally?.refuse(this.#env.self);
-      this.#judge(delivery);
+      this.#evaluate(delivery);
     }
   }
 
@@ -252,22 +252,22 @@ export class HintedHandoff {
       delivery.sent.set(request, node);
       this.#bySent.set(request, delivery);
     }
-    this.#judge(delivery);
+    this.#evaluate(delivery);
   }
 
   #answered(delivery: Delivery, node: NodeId): void {
     delivery.tally?.answer(node);
-    this.#judge(delivery);
+    this.#evaluate(delivery);
   }
 
   #refused(delivery: Delivery, request: RequestId, node: NodeId): void {
     delivery.sent.delete(request);
     this.#bySent.delete(request);
     delivery.tally?.refuse(node);
-    this.#judge(delivery);
+    this.#evaluate(delivery);
   }
 
-  #judge(delivery: Delivery): void {
+  #evaluate(delivery: Delivery): void {
     const outcome = delivery.tally?.outcome();
     const { key, target, set, tally, passing } = delivery;
     if (set === undefined || tally === undefined || passing || outcome === "pending") return;

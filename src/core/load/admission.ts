@@ -148,7 +148,7 @@ export class Admission {
       this.#grantedIdle += slices;
       return true;
     }
-    this.#judge();
+    this.#evaluate();
     this.#fill();
     const otherFirst = this.#waiting.size > 0 && this.#turn !== work;
     if (otherFirst || this.#slices < Math.min(1, slices)) {
@@ -163,7 +163,7 @@ export class Admission {
   }
 
   onTimer(): void {
-    this.#judge();
+    this.#evaluate();
     this.#fill();
     for (const work of [...this.#waiting]) {
       if (!this.#idle && this.#slices < 1) break;
@@ -205,7 +205,7 @@ export class Admission {
    * Halving and growing in steps lets nodes that share a bottleneck converge to equal shares (Chiu and Jain
    * 1989). After halving, the signals start again: older samples say nothing about the new share.
    */
-  #judge(): void {
+  #evaluate(): void {
     const { now, config } = this.#env;
     if (now - this.#judgedAt < JUDGE_MS) return;
     this.#judgedAt = now;

@@ -115,7 +115,7 @@ export class SlowPeers {
     const peer = this.#peer(to);
     if (peer.slow && this.#isForgiven(peer)) {
       peer.outcomes = [];
-      this.#judge(peer);
+      this.#evaluate(peer);
     }
     if (peer.outstanding.size >= OUTSTANDING_MAX) {
       const [request, oldest] = peer.outstanding.entries().next().value!;
@@ -195,10 +195,10 @@ export class SlowPeers {
     if (!overdue && peer.outcomes.length === 0) return;
     const latest = [...peer.outcomes, overdue].slice(-OUTCOMES);
     peer.outcomes = latest.slice(latest.indexOf(true) < 0 ? OUTCOMES : latest.indexOf(true));
-    this.#judge(peer);
+    this.#evaluate(peer);
   }
 
-  #judge(peer: Peer): void {
+  #evaluate(peer: Peer): void {
     const overdue = peer.outcomes.filter((each) => each).length;
     const slow = peer.slow ? overdue > OVERDUE_PROMPT : overdue >= OVERDUE_SLOW;
     if (slow === peer.slow) return;

@@ -9,7 +9,7 @@ import {
   type BucketEntry,
   type BucketPolicy,
   type BucketProperties,
-  bucketFault,
+  validateBucket,
   bucketNameOf,
   bucketNamed,
   bucketOf,
@@ -114,12 +114,12 @@ describe("an entry is refused", () => {
     ["a", { policy: "merge:Cart" }, /policy/],
     ["a", { policy: `merge:${"x".repeat(33)}` }, /policy/],
   ] satisfies [string, Partial<BucketProperties>, RegExp][])("%j with %j", (name, changes, why) => {
-    expect(bucketFault(name, properties(changes), 3)).toMatch(why);
+    expect(validateBucket(name, properties(changes), 3)).toMatch(why);
   });
 
   test("a valid entry is accepted", () => {
     expect(
-      bucketFault("x".repeat(64), properties({ r: 3, w: 1, pr: 0, pw: 3, dw: 0, policy: "merge:cart-2" }), 3),
+      validateBucket("x".repeat(64), properties({ r: 3, w: 1, pr: 0, pw: 3, dw: 0, policy: "merge:cart-2" }), 3),
     ).toBe(undefined);
     expect(mergeNameOf("merge:cart-2")).toBe("cart-2");
     expect(mergeNameOf("siblings")).toBeUndefined();

@@ -56,15 +56,15 @@ export function bucketNameOf(key: Key): string | undefined {
 }
 
 /** What is wrong with the entry, in words; undefined if it is valid. Callers may pass anything. */
-export function bucketFault(name: string, properties: BucketProperties, n: number): string | undefined {
+export function validateBucket(name: string, properties: BucketProperties, n: number): string | undefined {
   const { r, w, pr, pw, dw, buffered, policy } = properties;
   return (
-    nameFault(name) ??
-    quorumFault("r", r, 1, n) ??
-    quorumFault("w", w, 1, n) ??
-    quorumFault("pr", pr, 0, n) ??
-    quorumFault("pw", pw, 0, n) ??
-    quorumFault("dw", dw, 0, n) ??
+    validateName(name) ??
+    validateQuorum("r", r, 1, n) ??
+    validateQuorum("w", w, 1, n) ??
+    validateQuorum("pr", pr, 0, n) ??
+    validateQuorum("pw", pw, 0, n) ??
+    validateQuorum("dw", dw, 0, n) ??
     (buffered === undefined || typeof buffered === "boolean"
       ? undefined
       : `its buffered is ${JSON.stringify(buffered)}, but must be true or false`) ??
@@ -75,7 +75,7 @@ export function bucketFault(name: string, properties: BucketProperties, n: numbe
   );
 }
 
-function nameFault(name: unknown): string | undefined {
+function validateName(name: unknown): string | undefined {
   if (typeof name !== "string") return `its name is a ${typeof name}, but must be text`;
   if (name.length < 1 || name.length > BUCKET_NAME_CHARACTERS_MAX)
     return `its name has ${name.length} characters, but must have 1 to ${BUCKET_NAME_CHARACTERS_MAX}`;
@@ -90,7 +90,7 @@ function nameFault(name: unknown): string | undefined {
   return undefined;
 }
 
-function quorumFault(what: string, given: unknown, least: number, n: number): string | undefined {
+function validateQuorum(what: string, given: unknown, least: number, n: number): string | undefined {
   if (given === undefined) return undefined;
   if (typeof given === "number" && Number.isInteger(given) && given >= least && given <= n) return undefined;
   return `its ${what} is ${JSON.stringify(given)}, but must be a whole number from ${least} to n = ${n}`;

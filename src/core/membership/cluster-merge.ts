@@ -163,7 +163,7 @@ export class ClusterMerge {
   /** A member that can be asked again may have what this node lacks. */
   onPeerUp(): void {
     if (this.#others.size === 0) return;
-    this.#judge();
+    this.#evaluate();
     this.#arm();
   }
 
@@ -197,12 +197,12 @@ export class ClusterMerge {
       if (!other.aware) this.#ask(node, other, own);
       else this.#compare(node, other, due);
     }
-    this.#judge();
+    this.#evaluate();
     this.#resume();
     if (busy || this.#waiting.size > 0) this.#arm();
   }
 
-  #judge(): void {
+  #evaluate(): void {
     const isBehind = this.apart().length > 0;
     if (isBehind === this.#isBehind) return;
     this.#isBehind = isBehind;

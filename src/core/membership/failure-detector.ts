@@ -344,7 +344,7 @@ export class FailureDetector {
   onTimer(): void {
     const { now, config } = this.#env;
     if (this.#tickDueAt !== undefined && now - this.#tickDueAt > config.pingMs) this.#worsen();
-    this.#judge();
+    this.#evaluate();
     this.#pingSome();
     this.#redial();
     const tickMs = config.pingMs / 2;
@@ -368,7 +368,7 @@ export class FailureDetector {
     return hidden ? this.patience * HIDDEN_PATIENCE : this.patience;
   }
 
-  #judge(): void {
+  #evaluate(): void {
     const { now, config } = this.#env;
     for (const peer of this.#peers.values()) {
       if (peer.tooManySince !== undefined && now - peer.tooManySince >= TOO_MANY_MS) this.turnAway(peer.node);

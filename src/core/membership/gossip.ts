@@ -23,7 +23,7 @@ import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
 import type { GossipDigest, GossipEntry, GossipNews, GossipVersions } from "../protocol/message.ts";
 import { type EntryVersion, type Member, type View, isDormant, memberOf, newer, newest, stays } from "./membership.ts";
-import { newsFor, versionsOf } from "./view-server.ts";
+import { updatesFor, versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 /** How many peers hear of a change at once. */
@@ -236,7 +236,7 @@ export class Gossip {
     // The founder of a cluster stays in its view for good, so two views without a common member are from two clusters.
     const apart = message.members.length > 0 && message.members.every(({ node }) => memberOf(view, node) === undefined);
     const buckets = apart ? mergeBuckets(view.buckets, [nextMergeMark(view.buckets, this.#env.self)]) : view.buckets;
-    const news = newsFor(message, { ...view, buckets });
+    const news = updatesFor(message, { ...view, buckets });
     const wantsClaims = news.claims !== undefined && message.claims !== undefined;
     const wantsBuckets = news.buckets !== undefined && message.buckets !== undefined;
     if (news.members.length + wanted.length > 0 || news.claims !== undefined || news.buckets !== undefined)

@@ -20,7 +20,7 @@ import {
   type BucketEntry,
   type BucketProperties,
   MERGE_MARK,
-  bucketFault,
+  validateBucket,
   bucketNamed,
   nextMergeMark,
   sameProperties,
@@ -47,7 +47,7 @@ import {
   unclaimed,
   withHolder,
 } from "./membership.ts";
-import { drawTokens } from "../ring/placement.ts";
+import { generateTokens } from "../ring/placement.ts";
 import { Ring, tokenCounts } from "../ring/ring.ts";
 import { claimsAfterSwaps } from "../load/load-plan.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -285,8 +285,8 @@ export class LocalMembership {
     if (this.#settingBuckets >= BUCKETS_MAX) return refuse({ code: "overloaded" });
     const fault =
       (name === MERGE_MARK ? "its name is reserved for the cluster" : undefined) ??
-      bucketFault(name, properties, view.parameters.n) ??
-      roomFault(view.buckets, name) ??
+      validateBucket(name, properties, view.parameters.n) ??
+      validateRoom(view.buckets, name) ??
       (properties.buffered === true && this.protocol < 2
         ? "it is buffered, which not all members support yet: upgrade them first"
         : undefined);
@@ -605,7 +605,7 @@ export class LocalMembership {
       capacity,
       zone,
       holders: noHolders(parameters.partitions),
-      tokens: before.length > 0 ? before : drawTokens(parameters, capacity, others, this.#env.random),
+      tokens: before.length > 0 ? before : generateTokens(parameters, capacity, others, this.#env.random),
       protocolMin: PROTOCOL_MIN,
       protocolMax: Math.min(PROTOCOL_VERSION, this.#env.config.protocolMax),
       hidden: this.#hidden,
@@ -692,7 +692,7 @@ export class LocalMembership {
 }
 
 /** Why the bucket cannot have another entry; undefined when it can. */
-function roomFault(buckets: readonly BucketEntry[], name: string): string | undefined {
+function validateRoom(buckets: readonly BucketEntry[], name: string): string | undefined {
   const known = bucketNamed(buckets, name);
   if (known === undefined && buckets.length >= BUCKETS_MAX)
     return `the cluster already has ${BUCKETS_MAX} buckets, the maximum`;

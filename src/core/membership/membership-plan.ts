@@ -7,7 +7,7 @@
 import type { NodeId, Partition, RingDigest } from "../protocol/identifiers.ts";
 import { type Member, type View, memberOf, mergeView, noHolders, stays } from "./membership.ts";
 import { type TokenSwap, claimsAfterSwaps } from "../load/load-plan.ts";
-import { drawTokens } from "../ring/placement.ts";
+import { generateTokens } from "../ring/placement.ts";
 import type { Prng } from "../../base/prng.ts";
 import { Ring, placementDigest, tokenCounts } from "../ring/ring.ts";
 import { claimsAfterDepartures, claimsAfterJoin } from "../ring/token-claims.ts";
@@ -72,7 +72,7 @@ function changedView(view: View, change: PlannedChange, random: Prng): View {
     capacity,
     zone,
     holders: noHolders(view.parameters.partitions),
-    tokens: drawTokens(view.parameters, capacity, view.members.filter(stays), random),
+    tokens: generateTokens(view.parameters, capacity, view.members.filter(stays), random),
     protocolMin: PROTOCOL_MIN,
     protocolMax: PROTOCOL_VERSION,
     hidden: false,

@@ -22,7 +22,7 @@ export function versionsOf(view: View | undefined): Versions {
 }
 
 /** What a node with these versions lacks. Claims and buckets seldom differ, so they are sent whole. */
-export function newsFor(
+export function updatesFor(
   known: Versions,
   { parameters, members, claims, buckets }: View,
 ): NonNullable<ViewReply["news"]> {
@@ -44,5 +44,5 @@ export function viewReplyTo(ring: Ring | undefined, { request, digest, known }: 
   if (ring === undefined) return { ...reply, outcome: "unknown" };
   if (ring.digest === digest) return { ...reply, outcome: "same" };
   if (known === undefined) return { ...reply, outcome: "differs" };
-  return { ...reply, outcome: "news", news: newsFor(known, ring.view) };
+  return { ...reply, outcome: "news", news: updatesFor(known, ring.view) };
 }

@@ -14,7 +14,7 @@ import type { LivenessNews } from "../protocol/message.ts";
 type Peers = ReturnType<FailureDetector["peers"]>;
 
 /** At a member. In a smaller ring the client has a link to every member that runs. */
-export function tellAbsentMembers(env: Environment, client: NodeId): void {
+export function sendAbsentMembers(env: Environment, client: NodeId): void {
   const members = env.ring === undefined ? [] : presentMembers(env.ring.view);
   if (members.length <= LIGHT_LINKS_MAX || !env.reads(client, "liveness")) return;
   const entries = members.flatMap(({ node }) => (env.reachable(node) ? [] : [{ node, version: 0, epoch: 0 }]));

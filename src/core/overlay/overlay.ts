@@ -217,7 +217,7 @@ export class Overlay {
 
   #tickRouting(liveness: Liveness): void {
     liveness.onTick();
-    this.#judge(liveness);
+    this.#evaluate(liveness);
     if (this.#hasLimit()) {
       const kept = this.#keptNow();
       this.#spare.tend(
@@ -233,7 +233,7 @@ export class Overlay {
   }
 
   /** Finds members that ended while they had no link that could break, or whose neighbours ended with them. */
-  #judge(liveness: Liveness): void {
+  #evaluate(liveness: Liveness): void {
     const { now } = this.#env;
     const awakeMs = Math.min(TICK_MS_MAX, now - this.#tickedAt);
     this.#tickedAt = now;

@@ -8,7 +8,7 @@ import type { ReadRecord } from "../protocol/effect.ts";
 import { ExchangePair, PairDisk, type Side } from "../testing/exchange-pair.ts";
 import { freshWrite } from "../testing/stub-environment.ts";
 import type { Key } from "../protocol/identifiers.ts";
-import { judgeLeaf, listedRecords } from "./leaf-check.ts";
+import { checkLeaf, listedRecords } from "./leaf-check.ts";
 import { type Digest, type Leaf, MerkleForest, addDigests, leafOf, recordDigest } from "./merkle-forest.ts";
 import type { Direction } from "./tree-exchange.ts";
 
@@ -72,7 +72,7 @@ test("a leaf's sum is corrected only if all its records were read and none was s
           expect([corrected, forest.digest(3, LEAF)]).toEqual([[], thought]);
           if (found[keys.indexOf(key)] === "damaged, sound in memory") forest.begin(LEAF);
         };
-        judgeLeaf(forest, LEAF, records, observation, { mendDamaged }, (leaf, digest) =>
+        checkLeaf(forest, LEAF, records, observation, { mendDamaged }, (leaf, digest) =>
           corrected.push([leaf, digest]),
         );
         expect(mended).toEqual(keys.filter((_, i) => found[i]?.startsWith("damaged")));

@@ -31,7 +31,7 @@ export function listedRecords(entries: readonly ScannedRecord[]): ListedRecord[]
 }
 
 /** Checks a leaf. `records` are all its records, and `observation` is open since before they were read. */
-export function judgeLeaf(
+export function checkLeaf(
   forest: MerkleForest,
   leaf: Leaf,
   records: Iterable<ListedRecord>,

@@ -13,7 +13,7 @@
 import { partitionRange } from "../ring/address.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Ticket } from "../protocol/identifiers.ts";
-import { type LeafCorrected, judgeLeaf, listedRecords } from "./leaf-check.ts";
+import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
 import { LEAVES_PER_PARTITION, leafOf } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
@@ -139,7 +139,7 @@ export class Scrub {
     const page = this.#page;
     if (page?.ticket !== ticket) return false;
     this.#page = undefined;
-    this.#judge(page, entries, done);
+    this.#evaluate(page, entries, done);
     this.#forest.close(page.observation);
     return true;
   }
@@ -174,7 +174,7 @@ export class Scrub {
     this.#page = { ticket, observation, first, last, inRound };
   }
 
-  #judge({ observation, first, last, inRound }: Page, entries: readonly ScannedRecord[], done: boolean): void {
+  #evaluate({ observation, first, last, inRound }: Page, entries: readonly ScannedRecord[], done: boolean): void {
     const partitions = this.#leaves / LEAVES_PER_PARTITION;
     const byLeaf = new Map<Leaf, ScannedRecord[]>();
     for (const entry of entries) {
@@ -185,7 +185,7 @@ export class Scrub {
     const end = done ? last + 1 : leafOf(entries.at(-1)!.address, partitions);
     for (const leaf of first === last ? [first] : this.#between(first, end, byLeaf.keys())) {
       const records = listedRecords(byLeaf.get(leaf) ?? []);
-      if (records !== undefined) judgeLeaf(this.#forest, leaf, records, observation, this.#replica, this.#corrected);
+      if (records !== undefined) checkLeaf(this.#forest, leaf, records, observation, this.#replica, this.#corrected);
     }
     if (!inRound) return;
     this.#large = !done && end === first;

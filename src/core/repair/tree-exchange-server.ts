@@ -14,7 +14,7 @@
 import { partitionOf, partitionRange, positionOf, rangeFrom } from "../ring/address.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Epoch, Key, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
-import { type LeafCorrected, judgeLeaf, listedRecords } from "./leaf-check.ts";
+import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
 import { holds, memberOf } from "../membership/membership.ts";
 import { FANOUT, LEAVES_PER_PARTITION, partitionOfLeaf } from "./merkle-forest.ts";
 import type { Digest, MerkleForest, Observation } from "./merkle-forest.ts";
@@ -133,7 +133,7 @@ export class TreeExchangeServer {
     const { to, epoch, asked, observation } = listing;
     const records = listedRecords(entries);
     if (records !== undefined && done && asked.after === "")
-      judgeLeaf(this.#forest, asked.leaf, records, observation, this.#replica, this.#corrected);
+      checkLeaf(this.#forest, asked.leaf, records, observation, this.#replica, this.#corrected);
     this.#take(ticket);
     if (records === undefined) {
       this.#refuse(to, asked, epoch);

@@ -15,7 +15,7 @@ import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { partitionRange, rangeFrom } from "../ring/address.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Key, Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
-import { type LeafCorrected, judgeLeaf, listedRecords } from "./leaf-check.ts";
+import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
 import { DEPTH, FANOUT, LEAVES_PER_PARTITION } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 import type { FetchReply, LeafReply, PutPurpose, ReplicaGetReply, TreeReply } from "../protocol/message.ts";
@@ -340,7 +340,7 @@ export class TreeExchange {
     else {
       // A leaf that was read in one piece can be checked.
       if (listing.pages === 1)
-        judgeLeaf(this.#forest, listing.leaf, records, listing.observation, this.#replica, this.#node.corrected);
+        checkLeaf(this.#forest, listing.leaf, records, listing.observation, this.#replica, this.#node.corrected);
       this.#forest.close(listing.observation);
     }
     this.#listed(exchange, listing);

@@ -162,7 +162,7 @@ export class GetCoordinator {
     // This node is not on the list, but may have hints of the key.
     if (!list.owners.includes(self) && !get.asked.has(self) && get.tally.outcome() === "unreachable")
       this.#ask(get, self);
-    this.#judge(get);
+    this.#evaluate(get);
   }
 
   onCompletion(completion: Completion): void {
@@ -217,7 +217,7 @@ export class GetCoordinator {
       get.tally.refuse(peer);
       get.owners.withdraw(peer);
       this.#askFallback(get, this.#env.listOf(get.key));
-      this.#judge(get);
+      this.#evaluate(get);
     }
   }
 
@@ -278,7 +278,7 @@ export class GetCoordinator {
     if (get.askedAgain) this.#askAgain(get);
     for (const node of get.tally.in("waiting"))
       if (get.counted.has(node) && get.tally.outcome() !== "met") this.#askFallback(get, this.#env.listOf(get.key));
-    this.#judge(get);
+    this.#evaluate(get);
   }
 
   onTimeout(request: RequestId): void {
@@ -389,10 +389,10 @@ export class GetCoordinator {
       get.replies.set(node, set);
       get.merged = get.merged === EMPTY ? set : sync(get.merged, set);
     }
-    this.#judge(get);
+    this.#evaluate(get);
   }
 
-  #judge(get: Get): void {
+  #evaluate(get: Get): void {
     if (this.#gets.get(get.request) !== get) return;
     const ownersLost = get.owners.outcome() === "unreachable";
     if (!get.answered && !get.moved && !ownersLost) {

@@ -239,7 +239,7 @@ export class PutCoordinator {
                 ? { code: "operation-reused" }
                 : { code: completion.refusal === "moved" ? "not-ready" : "storage" };
           this.#fail(put, failure);
-        } else this.#judge(put);
+        } else this.#evaluate(put);
         break;
       case "read":
         break;
@@ -301,7 +301,7 @@ export class PutCoordinator {
     // The copy that was to be flushed is late, so this node flushes its own.
     if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();
     this.#wake(put, againAt);
-    this.#judge(put);
+    this.#evaluate(put);
   }
 
   onTimeout(request: RequestId): void {
@@ -348,7 +348,7 @@ export class PutCoordinator {
     const { slowReplyMs } = this.#env.config;
     const patienceMs = this.#hedging.patienceMs("replica-put", slowReplyMs, 2 * slowReplyMs, slowReplyMs);
     this.#wake(put, this.#env.now + patienceMs);
-    this.#judge(put);
+    this.#evaluate(put);
   }
 
   #hasPromptQuorum({ counted, tally }: Put): boolean {
@@ -421,7 +421,7 @@ export class PutCoordinator {
 
   #answered(put: Put, node: NodeId, owner: NodeId | undefined, durability: Durability): void {
     if (owner !== undefined && put.counted.has(owner)) this.#count(put, node, owner, durability);
-    this.#judge(put);
+    this.#evaluate(put);
   }
 
   /** Counts a copy at `node` for `owner`. One node is one copy, even if it stands in for others as well. */
@@ -444,7 +444,7 @@ export class PutCoordinator {
     if (node === owner) put.owners.withdraw(owner);
     if (put.hintedFor.get(owner) === node) put.hintedFor.delete(owner);
     this.#standIn(put, owner);
-    this.#judge(put);
+    this.#evaluate(put);
   }
 
   /** Whether a node may still acknowledge the copy of `owner`. */
@@ -478,7 +478,7 @@ export class PutCoordinator {
     return true;
   }
 
-  #judge(put: Put): void {
+  #evaluate(put: Put): void {
     if (put.set === undefined || this.#puts.get(put.request) !== put) return;
     if (!put.answered && put.tally.outcome() === "unreachable") put.tally.lower(Math.min(put.w, put.counted.size));
     const outcome = bothOf(bothOf(this.#outcomeOf(put), put.owners.outcome()), put.strict.outcome());

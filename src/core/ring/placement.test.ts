@@ -10,7 +10,7 @@ import type { GossipNews } from "../protocol/message.ts";
 import { type NodeId, TOKENS_MAX } from "../protocol/identifiers.ts";
 import { type Member, type View, mergeView, noHolders, unclaimed, withHolder } from "../membership/membership.ts";
 import { DynamoNode } from "../dynamo-node.ts";
-import { TOKEN_PLACES, drawTokens, placementOf } from "./placement.ts";
+import { TOKEN_PLACES, generateTokens, placementOf } from "./placement.ts";
 import { Ring, placementDigest, tokenCounts } from "./ring.ts";
 import { claimsAfterJoin } from "./token-claims.ts";
 import { copiesForOthers } from "./token-spacing.ts";
@@ -48,7 +48,7 @@ function grown(
     placement === 3 ? unclaimed(partitions).map(() => ({ owner: node(1), version: 1 })) : unclaimed(partitions);
   let view: View = { parameters, members: [], claims, buckets: [] };
   newcomers.forEach(({ capacity, zone }, i) => {
-    const tokens = drawTokens(parameters, capacity, view.members, random);
+    const tokens = generateTokens(parameters, capacity, view.members, random);
     view = mergeView(view, [member(i + 1, { capacity, zone, tokens })], undefined);
     if (placement === 3) view = { ...view, claims: claimsAfterJoin(view, node(i + 1)) };
   });
@@ -164,8 +164,8 @@ describe("tokens", () => {
         (placement, capacity, t, seed) => {
           const parameters = parametersFrom({ placement, partitions: 256, tokensPerNode: t });
           const random = Prng.fromNumber(seed);
-          const other = member(9, { tokens: drawTokens(parameters, 8, [], random) });
-          const tokens = drawTokens(parameters, capacity, [other], random);
+          const other = member(9, { tokens: generateTokens(parameters, 8, [], random) });
+          const tokens = generateTokens(parameters, capacity, [other], random);
           expect(tokens).toHaveLength(t * capacity);
           expect([...new Set(tokens)].sort((a, b) => a - b)).toEqual(tokens);
           if (placement === 1) for (const token of tokens) expect(other.tokens).not.toContain(token);
@@ -176,18 +176,18 @@ describe("tokens", () => {
 
   test("do not exist in placement 3, are limited in number, and exist for a founder without capacity", () => {
     const random = Prng.fromNumber(1);
-    expect(drawTokens(parametersFrom({}), 5, [], random)).toEqual([]);
+    expect(generateTokens(parametersFrom({}), 5, [], random)).toEqual([]);
     const second = parametersFrom({ placement: 2, tokensPerNode: 200 });
-    expect(drawTokens(second, 1_000, [], random)).toHaveLength(TOKENS_MAX);
-    expect(drawTokens(second, 0, [], random)).toHaveLength(200);
-    expect(drawTokens(second, 0, [member(1)], random)).toEqual([]);
+    expect(generateTokens(second, 1_000, [], random)).toHaveLength(TOKENS_MAX);
+    expect(generateTokens(second, 0, [], random)).toHaveLength(200);
+    expect(generateTokens(second, 0, [member(1)], random)).toEqual([]);
   });
 
   test("share slots if all are taken, so that every node has some", () => {
     const first = parametersFrom({ placement: 1, partitions: 16, tokensPerNode: 8 });
     const random = Prng.fromNumber(1);
     const full = member(1, { tokens: [...Array(16).keys()] });
-    expect(drawTokens(first, 1, [full], random)).toHaveLength(8);
+    expect(generateTokens(first, 1, [full], random)).toHaveLength(8);
   });
 
   test("of a node without capacity count while no other node has any", () => {

@@ -128,7 +128,7 @@ function firstFrom(places: readonly number[], from: number): number {
 }
 
 /** Draws a node's tokens, ascending; none in placement 3. A founder gets some even without capacity. */
-export function drawTokens(
+export function generateTokens(
   parameters: ClusterParameters,
   capacity: number,
   others: readonly Member[],
@@ -158,7 +158,7 @@ export function drawTokens(
 }
 
 /** What is wrong with a member's tokens, as a sentence; undefined if they are valid. */
-export function tokensFault(
+export function validateTokens(
   tokens: readonly number[],
   { placement, partitions }: ClusterParameters,
 ): string | undefined {

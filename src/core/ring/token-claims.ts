@@ -15,7 +15,7 @@
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type Claim, NOBODY, type View, isDormant, isKeeper, stays } from "../membership/membership.ts";
 import { tokenCounts } from "./ring.ts";
-import { crowds, crowdsAt, dealSpaced, mendSpacing, spaced } from "./token-spacing.ts";
+import { crowds, crowdsAt, dealSpaced, repairSpacing, spaced } from "./token-spacing.ts";
 
 /** For each copy that the new node makes, others may make this many. */
 const COPIES_FOR_OTHERS = 0.25;
@@ -92,7 +92,7 @@ export function claimsAfterJoin(view: View, joiner: NodeId): Claim[] {
 
   const counts = countsAfterJoin(view, joiner, shares);
   const copiesMax = Math.floor(COPIES_FOR_OTHERS * n * counts.get(joiner)!);
-  const mended = mendSpacing(before, steal(before, counts, joiner, n), joiner, n, copiesMax);
+  const mended = repairSpacing(before, steal(before, counts, joiner, n), joiner, n, copiesMax);
   const good = targets.size > n + 1 || (isEven(mended, shares) && crowds(mended, n) === 0);
   // With N + 1 nodes, the other N hold everything, so assigning all tokens anew causes no more copies than any
   // other way.

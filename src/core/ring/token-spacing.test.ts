@@ -3,7 +3,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { NodeId } from "../protocol/identifiers.ts";
-import { copiesForOthers, crowds, dealSpaced, listsOf, mendSpacing, spaced } from "./token-spacing.ts";
+import { copiesForOthers, crowds, dealSpaced, listsOf, repairSpacing, spaced } from "./token-spacing.ts";
 
 const node = (n: number) => n.toString(16).padStart(32, "0") as NodeId;
 const nodes = (text: string) => [...text].map((letter) => node(letter.charCodeAt(0)));
@@ -58,7 +58,7 @@ test("mending keeps all counts, adds no violations, and stays within the limit o
     fc.property(deal, fc.integer({ min: 2, max: 3 }), fc.nat(30), (numbers, n, copiesMax) => {
       const before = numbers.map((number) => node(number));
       const dealt = before.map((id, i) => (i % 6 === 0 ? node(99) : id));
-      const mended = mendSpacing(before, dealt, node(99), n, copiesMax);
+      const mended = repairSpacing(before, dealt, node(99), n, copiesMax);
       expect([...mended].sort()).toEqual([...dealt].sort());
       expect(crowds(mended, n)).toBeLessThanOrEqual(crowds(dealt, n));
       const copies = (owners: readonly NodeId[]) => copiesForOthers(listsOf(before, n), listsOf(owners, n), node(99));
@@ -71,7 +71,7 @@ test("mending keeps all counts, adds no violations, and stays within the limit o
 test("one swap separates two tokens that are too close", () => {
   const before = nodes("abcdabcabcddabcd");
   expect(crowds(before, 3)).toBe(1);
-  const mended = mendSpacing(before, before, node(122), 3, 8);
+  const mended = repairSpacing(before, before, node(122), 3, 8);
   expect(crowds(mended, 3)).toBe(0);
   expect(mended.filter((id, i) => id !== before[i])).toHaveLength(2);
 });

@@ -5,9 +5,9 @@
  *
  * A *crowd* is a violation of this: a pair of tokens of one node that are closer than N. None is necessary if
  * there are more than N nodes and none has more than one N-th of the tokens. `dealSpaced` assigns all tokens
- * anew without any violation; `mendSpacing` removes violations and moves few tokens.
+ * anew without any violation; `repairSpacing` removes violations and moves few tokens.
  *
- * Limits: `mendSpacing` looks at SWAPS_LOOKED_AT swaps at most, which takes a fraction of a second. It may
+ * Limits: `repairSpacing` looks at SWAPS_LOOKED_AT swaps at most, which takes a fraction of a second. It may
  * leave one or two violations if nodes have nearly one N-th of the tokens each.
  */
 
@@ -96,7 +96,7 @@ export function dealSpaced(targets: ReadonlyMap<NodeId, number>, total: number, 
  * hope that it allows others. It returns the assignment with the fewest violations among those for which nodes
  * other than `joiner` need at most `copiesMax` copies, or at most as many as for `dealt`.
  */
-export function mendSpacing(
+export function repairSpacing(
   before: readonly NodeId[],
   dealt: readonly NodeId[],
   joiner: NodeId,

@@ -59,21 +59,21 @@ export class StatisticsCollector {
     }
     this.#surveys.set(own, survey);
     this.#env.timers.set(`survey-timeout:${own}`, now + timeoutMs);
-    this.#judge(own, survey);
+    this.#evaluate(own, survey);
   }
 
   onReply(from: NodeId, { request, statistics }: StatisticsReply): void {
     const survey = this.#surveys.get(request);
     if (survey?.waiting.delete(from) !== true) return;
     survey.answers.set(from, statistics);
-    this.#judge(request, survey);
+    this.#evaluate(request, survey);
   }
 
   onPeerDown(peer: NodeId): void {
     for (const [own, survey] of this.#surveys) {
       if (!survey.waiting.delete(peer)) continue;
       survey.silent.add(peer);
-      this.#judge(own, survey);
+      this.#evaluate(own, survey);
     }
   }
 
@@ -82,7 +82,7 @@ export class StatisticsCollector {
     if (survey === undefined) return;
     for (const node of survey.waiting) survey.silent.add(node);
     survey.waiting.clear();
-    this.#judge(own, survey);
+    this.#evaluate(own, survey);
   }
 
   /** The caller is no longer interested. */
@@ -90,7 +90,7 @@ export class StatisticsCollector {
     for (const [own, survey] of this.#surveys) if (survey.request === request) this.#end(own);
   }
 
-  #judge(own: RequestId, { request, answers, waiting, silent }: Open): void {
+  #evaluate(own: RequestId, { request, answers, waiting, silent }: Open): void {
     if (waiting.size > 0) return;
     this.#end(own);
     const all = new Map(answers).set(this.#env.self, this.#recorder.snapshot());

@@ -10,14 +10,14 @@ export function holds(settings: TableSettings, { condition, item: key }: ItemWri
   // Every test is evaluated, so that a faulty one is reported wherever it stands.
   const results = (condition ?? []).map((test) => {
     const path = resolve(test.attribute, item, settings);
-    if (path.length === 1 && keyNames(settings).includes(path[0]!)) demandKeyType(test, valueAt(key, path));
+    if (path.length === 1 && keyNames(settings).includes(path[0]!)) assertKeyType(test, valueAt(key, path));
     return passes(test, valueAt(item, path));
   });
   return results.every(Boolean);
 }
 
 /** The write names its key, so a test of a key attribute against another type has the same result for any item. */
-function demandKeyType({ attribute, is, not, atLeast, atMost }: AttributeTest, part: Json | undefined): void {
+function assertKeyType({ attribute, is, not, atLeast, atMost }: AttributeTest, part: Json | undefined): void {
   if ([is, not, atLeast, atMost].some((operand) => isKeyPart(operand) && typeof operand !== typeof part))
     throw new Refused(`The key attribute ${quoted(attribute)} is a ${typeof part}, but its condition has another type`);
 }

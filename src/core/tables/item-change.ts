@@ -29,7 +29,7 @@ export function changed(settings: TableSettings, write: ItemWrite, stored: strin
   const sets = Object.keys(set).map(targetOf);
   const adds = Object.keys(add).map(targetOf);
   const removals = [...new Set(remove)].map(targetOf);
-  demandDisjoint([...sets, ...adds, ...removals]);
+  assertDisjoint([...sets, ...adds, ...removals]);
   const present = removals.filter(({ path }) => valueAt(item, path) !== undefined);
 
   for (const target of sets) assign(item, target, set[target.name]!);
@@ -44,7 +44,7 @@ export function changed(settings: TableSettings, write: ItemWrite, stored: strin
 }
 
 /** The result of changing both `a` and `a.b` would depend on an order that the caller has not given. */
-function demandDisjoint(targets: readonly Target[]): void {
+function assertDisjoint(targets: readonly Target[]): void {
   // With a comma after each step, a path's text begins with that of its parent, and sorts directly after it.
   const sorted = targets
     .map(({ name, path }) => ({ name, text: path.map((step) => `${JSON.stringify(step)},`).join("") }))

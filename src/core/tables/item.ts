@@ -73,7 +73,7 @@ export function decide(
     const key = keyOf(settings, write.item);
     const address = addressOf(write.table, key);
     const stored = view.at(address);
-    if (stored === undefined) checker.demandKnownTypes(write.table, settings, key);
+    if (stored === undefined) checker.assertKnownTypes(write.table, settings, key);
     const row: Row = stored ?? [address, null, 0, 0];
     return { write, settings, key, row };
   });
@@ -91,12 +91,12 @@ export function decide(
     return [row[0], textOf(next), index, expiresAt];
   });
   for (const [i, { write, settings, key, row }] of targets.entries())
-    if (row[1] === null && rows[i]![1] !== null) checker.demandNewKey(write.table, settings, key, rows);
-  demandPage(rows);
+    if (row[1] === null && rows[i]![1] !== null) checker.assertNewKey(write.table, settings, key, rows);
+  assertPage(rows);
   return failed < 0 ? { rows } : { rows, failed };
 }
 
-export function demandPage(rows: readonly (Row | undefined)[]): void {
+export function assertPage(rows: readonly (Row | undefined)[]): void {
   if (rows.reduce((sum, row) => sum + (row === undefined ? 0 : rowWeight(row)), 0) > PAGE_BYTES_MAX)
     throw new Refused(`The items together exceed ${PAGE_BYTES_MAX} bytes`);
 }

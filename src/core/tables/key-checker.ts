@@ -45,7 +45,7 @@ export class KeyChecker {
   }
 
   /** For every key and bound of a request. An undefined part is skipped. */
-  demandKnownTypes(table: string, settings: TableSettings, key: readonly (KeyPart | undefined)[]): void {
+  assertKnownTypes(table: string, settings: TableSettings, key: readonly (KeyPart | undefined)[]): void {
     const declared = declaredTypes(table, this.#view);
     for (const [place, part] of key.entries()) {
       if (part === undefined || fits(part, declared[place])) continue;
@@ -59,7 +59,7 @@ export class KeyChecker {
   }
 
   /** For an item that the request creates. `rows` are all that the request writes. */
-  demandNewKey(table: string, settings: TableSettings, key: readonly KeyPart[], rows: readonly Row[]): void {
+  assertNewKey(table: string, settings: TableSettings, key: readonly KeyPart[], rows: readonly Row[]): void {
     const declared = declaredTypes(table, this.#view);
     const prefix = tablePrefix(table);
     for (const [place, part] of key.entries()) {

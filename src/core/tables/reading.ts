@@ -3,7 +3,7 @@
 import type { Millis } from "../protocol/identifiers.ts";
 import { END, LEFT_BEHIND, addressOf, encodePart, parseAddress, tablePrefix } from "./address.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
-import { type RowAt, checkedPart, demandPage, keyItem, keyOf, settingsOf } from "./item.ts";
+import { type RowAt, checkedPart, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
 import { KeyChecker } from "./key-checker.ts";
 import type { Log } from "./log.ts";
 import { Refused } from "./refused.ts";
@@ -48,10 +48,10 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
         const settings = settingsOf(table, rowAt);
         const key = keyOf(settings, item);
         const row = rowAt(addressOf(table, key));
-        if (row === undefined) checker.demandKnownTypes(table, settings, key);
+        if (row === undefined) checker.assertKnownTypes(table, settings, key);
         return row;
       });
-      demandPage(found);
+      assertPage(found);
       return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
     }
     const { after } = ask;
@@ -65,7 +65,7 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
       throw new Refused("The table has no sort key, so a query takes neither `from` nor `to`");
     if (after !== undefined && !/^[ns]/.test(after)) throw new Refused("`after` is not the `next` of a query");
     const prefix = addressOf(ask.table, [checkedPart(partition, ask.partition)]);
-    for (const bound of [ask.from, ask.to]) checker.demandKnownTypes(ask.table, settings, [ask.partition, bound]);
+    for (const bound of [ask.from, ask.to]) checker.assertKnownTypes(ask.table, settings, [ask.partition, bound]);
     let first = ask.from === undefined ? "" : encodePart(ask.from);
     let last = ask.to === undefined ? END : encodePart(ask.to);
     if (after !== undefined && ask.isReverse && after < last) last = after;

@@ -80,7 +80,7 @@ export class PartitionSizes {
     this.#inquiries.set(own, inquiry);
     this.#env.timers.set(`sizes-timeout:${own}`, this.#env.now + timeoutMs);
     this.#nextPage();
-    this.#judge(own, inquiry);
+    this.#evaluate(own, inquiry);
   }
 
   onRequest(from: NodeId, { request, partitions }: SizesRequest): void {
@@ -96,17 +96,17 @@ export class PartitionSizes {
     const inquiry = this.#inquiries.get(request);
     if (inquiry?.waiting.delete(from) !== true) return;
     inquiry.sizes.push(...sizes);
-    this.#judge(request, inquiry);
+    this.#evaluate(request, inquiry);
   }
 
   onPeerDown(peer: NodeId): void {
-    for (const [own, inquiry] of this.#inquiries) if (inquiry.waiting.delete(peer)) this.#judge(own, inquiry);
+    for (const [own, inquiry] of this.#inquiries) if (inquiry.waiting.delete(peer)) this.#evaluate(own, inquiry);
   }
 
   onTimeout(own: RequestId): void {
     const inquiry = this.#inquiries.get(own);
     inquiry?.waiting.clear();
-    if (inquiry !== undefined) this.#judge(own, inquiry);
+    if (inquiry !== undefined) this.#evaluate(own, inquiry);
   }
 
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
@@ -183,7 +183,7 @@ export class PartitionSizes {
     this.onReply(this.#env.self, { kind: "sizes-reply", request, sizes });
   }
 
-  #judge(own: RequestId, { request, waiting, sizes }: Inquiry): void {
+  #evaluate(own: RequestId, { request, waiting, sizes }: Inquiry): void {
     if (waiting.size > 0 || !this.#inquiries.delete(own)) return;
     this.#env.timers.clear(`sizes-timeout:${own}`);
     const told = sizes.slice().sort((a, b) => a.partition - b.partition);

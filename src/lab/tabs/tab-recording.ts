@@ -17,7 +17,7 @@ import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import { isGone } from "../../core/membership/membership.ts";
 import type { ClientResult, Message } from "../../core/protocol/message.ts";
-import { type LabAction, actFault, describeAct, isRequest } from "../worlds/actions.ts";
+import { type LabAction, validateAction, describeAct, isRequest } from "../worlds/actions.ts";
 import { LatestMap } from "../trace/bounded-map.ts";
 import { type Moment, forgetBefore, momentAt } from "../time/value-history.ts";
 import { type KeyState, type KnownTab, RecordedWorld, type Recording } from "../worlds/recorded-world.ts";
@@ -527,7 +527,7 @@ export class TabRecording implements Recording {
   // Actions
 
   act(act: LabAction): void {
-    const fault = actFault(act);
+    const fault = validateAction(act);
     if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
     const asked = this.#asked(act);
     if (!isRequest(act)) this.#tellWorld(describeAct(act));

@@ -42,8 +42,8 @@ import {
   writeUint,
   writeUint32,
 } from "../../wire/primitives.ts";
-import { type LabAction, type PutContext, SWAPS_MAX, actFault } from "../worlds/actions.ts";
-import { type LabOptions, type StartingNode, optionsFault } from "../worlds/options.ts";
+import { type LabAction, type PutContext, SWAPS_MAX, validateAction } from "../worlds/actions.ts";
+import { type LabOptions, type StartingNode, validateOptions } from "../worlds/options.ts";
 import { ACTS_MAX, RUN_MS_MAX, type Run, TICKS_PER_MS, tickAt } from "./timeline.ts";
 import { LabError } from "../worlds/world.ts";
 
@@ -80,7 +80,7 @@ const signed: PlainField<number> = {
   },
 };
 
-/** A text can be of any type that a text has in an action: `actFault` checks it. */
+/** A text can be of any type that a text has in an action: `validateAction` checks it. */
 type ActionFields<Act> = { readonly [Name in Exclude<keyof Act, "do">]-?: Field<unknown> };
 
 /** The byte of each kind of action, which never changes, and its fields in order. */
@@ -129,7 +129,7 @@ const KINDS = new Map(Object.entries(FORMS).map(([kind, [byte]]) => [byte, kind 
 
 /** Throws `LabError` (bad-run) if the run is invalid or too long for a link. */
 export function encodeRun({ run, position }: RunLink): string {
-  const fault = runFault(run, position);
+  const fault = validateRun(run, position);
   if (fault !== undefined) throw badRun(fault);
   const acts = run.acts.map(({ at, act }, i) => ({ ticks: (at - (run.acts[i - 1]?.at ?? 0)) * TICKS_PER_MS, act }));
   const encoder = startEncoding();
@@ -167,22 +167,22 @@ function readLink(decoder: Decoder): RunLink {
   finishDecoding(decoder);
   let at = 0;
   const run = { options, acts: acts.map((each) => ({ at: (at += each.ticks / TICKS_PER_MS), act: each.act })) };
-  const fault = runFault(run, ticks / TICKS_PER_MS);
+  const fault = validateRun(run, ticks / TICKS_PER_MS);
   if (fault !== undefined) throw badRun(fault);
   return { run, position: ticks / TICKS_PER_MS };
 }
 
-function runFault({ options, acts }: Run, position: Millis): string | undefined {
+function validateRun({ options, acts }: Run, position: Millis): string | undefined {
   if (acts.length > ACTS_MAX) return `it has more than ${ACTS_MAX} acts`;
   if (!(position >= 0 && position <= RUN_MS_MAX)) return "its position is no moment of it";
   let before = 0;
   for (const { at, act } of acts) {
     if (!(at >= before && at <= RUN_MS_MAX && tickAt(at) === at)) return "its acts are in no order";
     before = at;
-    const fault = actFault(act);
+    const fault = validateAction(act);
     if (fault !== undefined) return fault;
   }
-  return optionsFault(options);
+  return validateOptions(options);
 }
 
 /** Usually each node is a zone of its own, which is written as an empty text. */

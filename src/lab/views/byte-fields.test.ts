@@ -9,7 +9,7 @@ import { encodeRecord } from "../../wire/record.ts";
 import { type Field, mapOfLetter, mapOfMessage, mapOfRecord, sizeOf } from "./byte-fields.ts";
 
 /** Checks that each byte belongs to exactly one field and that the fields are in order. */
-function demandAll(fields: readonly Field[], bytes: Uint8Array): void {
+function assertAll(fields: readonly Field[], bytes: Uint8Array): void {
   let at = 0;
   for (const { start, length, name } of fields) {
     expect([start, length > 0, name !== ""]).toEqual([at, true, true]);
@@ -26,7 +26,7 @@ describe("for each kind of message the fields cover all bytes, and the bytes dec
           const letter = { message, epoch, protocol: undefined };
           const { bytes, fields, content } = mapOfLetter(letter);
           expect(bytes).toEqual(encodeMessage(message, epoch));
-          demandAll(fields, bytes);
+          assertAll(fields, bytes);
           expect(content).toEqual({ epoch, message });
           // The result is the same as without an observer.
           expect(decodeMessage(bytes)).toEqual(content);
@@ -47,7 +47,7 @@ test("also in the format of an older receiver", () => {
   expect(formOf("replica-get", 1)).toBe(1);
   const { bytes, fields } = mapOfLetter(letter);
   expect(bytes).toEqual(encodeMessage(letter.message, 2, 1));
-  demandAll(fields, bytes);
+  assertAll(fields, bytes);
   expect(PROTOCOL_VERSION).toBeGreaterThan(1);
 });
 
@@ -56,7 +56,7 @@ test("the fields of a record cover all its bytes, and its parts have names", () 
     fc.property(storedRecord, (record) => {
       const { bytes, fields, content } = mapOfRecord(record);
       expect(bytes).toEqual(encodeRecord(record));
-      demandAll(fields, bytes);
+      assertAll(fields, bytes);
       expect(content).toEqual(record);
       const siblings = new Set(fields.flatMap(({ within }) => within.filter((name) => name.startsWith("sibling"))));
       expect([...siblings]).toEqual(record.set.siblings.map((_, i) => `sibling ${i + 1}`));

@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { acts } from "../testing/action-arbitraries.ts";
-import { type LabAction, actFault, describeAct, isNodeName, namesIn } from "./actions.ts";
+import { type LabAction, validateAction, describeAct, isNodeName, namesIn } from "./actions.ts";
 
 test("valid actions have no fault, and a description", () => {
   fc.assert(
     fc.property(acts, (act) => {
-      expect(actFault(act)).toBeUndefined();
+      expect(validateAction(act)).toBeUndefined();
       expect(describeAct(act)).not.toBe("");
       expect(namesIn(act).every(isNodeName)).toBe(true);
     }),
@@ -57,5 +57,5 @@ test("an invalid action is explained in words", () => {
     [{ do: "call", node: "a", store: "table", how: "burn" as never, key: "k", value: "" }, /kind of call/],
     [{ do: "call", node: "a", store: "table", how: "read", key: "", value: "" }, /key/],
   ];
-  for (const [act, fault] of faults) expect(actFault(act), JSON.stringify(act)).toMatch(fault);
+  for (const [act, fault] of faults) expect(validateAction(act), JSON.stringify(act)).toMatch(fault);
 });

@@ -3,7 +3,7 @@
  * contain it, and a replay gives the same run. Actions refer to nodes by their short names and to messages by
  * the ids of their flights. `run-link.ts` encodes each kind by its fields here.
  *
- * Durations are whole milliseconds. `actFault` finds what is wrong in any world; the world itself refuses
+ * Durations are whole milliseconds. `validateAction` finds what is wrong in any world; the world itself refuses
  * what is impossible at the time.
  */
 
@@ -151,8 +151,8 @@ export function isNodeName(text: string): boolean {
 }
 
 /** What is wrong with an action in any world, in words; undefined if nothing is. */
-export function actFault(act: LabAction): string | undefined {
-  for (const name of namesIn(act)) if (!isNodeName(name)) return nameFault(name);
+export function validateAction(act: LabAction): string | undefined {
+  for (const name of namesIn(act)) if (!isNodeName(name)) return validateName(name);
   return (FAULTS[act.do] as ((act: LabAction) => string | undefined) | undefined)?.(act);
 }
 
@@ -173,93 +173,94 @@ export function namesIn(act: LabAction): readonly string[] {
 /** What else may be wrong with the fields of each kind. */
 const FAULTS: Partial<ForEachKind<string | undefined>> = {
   put: ({ key, value, w }) =>
-    keyFault(key) ?? textFault("the value", value, 0, VALUE_LENGTH_MAX) ?? quorumFault("w", w),
-  delete: ({ key, w }) => keyFault(key) ?? quorumFault("w", w),
-  get: ({ key, r }) => keyFault(key) ?? quorumFault("r", r),
+    validateKey(key) ?? validateText("the value", value, 0, VALUE_LENGTH_MAX) ?? validateQuorum("w", w),
+  delete: ({ key, w }) => validateKey(key) ?? validateQuorum("w", w),
+  get: ({ key, r }) => validateKey(key) ?? validateQuorum("r", r),
   bucket: ({ bucket, policy, r, w }) =>
-    textFault("the bucket", bucket, 1, 64) ??
-    textFault("the policy", policy, 1, 64) ??
+    validateText("the bucket", bucket, 1, 64) ??
+    validateText("the policy", policy, 1, 64) ??
     (/^(siblings|last-write-wins|merge:.+)$/.test(policy) ? undefined : `${policy} is no policy`) ??
-    quorumFault("r", r) ??
-    quorumFault("w", w),
+    validateQuorum("r", r) ??
+    validateQuorum("w", w),
   join: ({ capacity, zone }) =>
-    numberFault("capacity", capacity, 0, CAPACITY_MAX) ?? textFault("the zone", zone, 1, ZONE_LENGTH_MAX),
-  leave: ({ planned = 0 }) => numberFault("the plan", planned, 0, DIGEST_MAX),
-  remove: ({ planned = 0 }) => numberFault("the plan", planned, 0, DIGEST_MAX),
-  freeze: ({ forMs }) => numberFault("the time", forMs, 1, DURATION_MS_MAX),
-  cut: ({ side, other }) => sideFault(side) ?? sideFault(other) ?? overlapFault(side, other),
-  "cut-one-way": ({ from, to }) => sideFault(from) ?? sideFault(to) ?? overlapFault(from, to),
-  slow: ({ factor }) => numberFault("the factor", factor, 1, FACTOR_MAX),
-  latency: ({ nodes, byMs }) => sideFault(nodes) ?? numberFault("the added latency", byMs, 0, ADDED_LATENCY_MS_MAX),
-  gray: ({ byMs = 0 }) => numberFault("the time", byMs, 0, DURATION_MS_MAX),
-  loss: ({ perMille }) => numberFault("the loss per thousand", perMille, 0, 1_000),
-  skew: ({ byMs }) => numberFault("the skew", byMs, -DURATION_MS_MAX, DURATION_MS_MAX),
-  "flip-bit": ({ key }) => keyFault(key),
-  "disk-slow": ({ factor }) => numberFault("the factor", factor, 1, FACTOR_MAX),
-  hide: ({ throttleMs }) => numberFault("the time between timers", throttleMs, 1, DURATION_MS_MAX),
-  drop: ({ flight }) => numberFault("the flight", flight, 1, FLIGHT_MAX),
+    validateNumber("capacity", capacity, 0, CAPACITY_MAX) ?? validateText("the zone", zone, 1, ZONE_LENGTH_MAX),
+  leave: ({ planned = 0 }) => validateNumber("the plan", planned, 0, DIGEST_MAX),
+  remove: ({ planned = 0 }) => validateNumber("the plan", planned, 0, DIGEST_MAX),
+  freeze: ({ forMs }) => validateNumber("the time", forMs, 1, DURATION_MS_MAX),
+  cut: ({ side, other }) => validateSide(side) ?? validateSide(other) ?? validateOverlap(side, other),
+  "cut-one-way": ({ from, to }) => validateSide(from) ?? validateSide(to) ?? validateOverlap(from, to),
+  slow: ({ factor }) => validateNumber("the factor", factor, 1, FACTOR_MAX),
+  latency: ({ nodes, byMs }) =>
+    validateSide(nodes) ?? validateNumber("the added latency", byMs, 0, ADDED_LATENCY_MS_MAX),
+  gray: ({ byMs = 0 }) => validateNumber("the time", byMs, 0, DURATION_MS_MAX),
+  loss: ({ perMille }) => validateNumber("the loss per thousand", perMille, 0, 1_000),
+  skew: ({ byMs }) => validateNumber("the skew", byMs, -DURATION_MS_MAX, DURATION_MS_MAX),
+  "flip-bit": ({ key }) => validateKey(key),
+  "disk-slow": ({ factor }) => validateNumber("the factor", factor, 1, FACTOR_MAX),
+  hide: ({ throttleMs }) => validateNumber("the time between timers", throttleMs, 1, DURATION_MS_MAX),
+  drop: ({ flight }) => validateNumber("the flight", flight, 1, FLIGHT_MAX),
   delay: ({ flight, byMs }) =>
-    numberFault("the flight", flight, 1, FLIGHT_MAX) ?? numberFault("the time", byMs, 1, DURATION_MS_MAX),
-  duplicate: ({ flight }) => numberFault("the flight", flight, 1, FLIGHT_MAX),
+    validateNumber("the flight", flight, 1, FLIGHT_MAX) ?? validateNumber("the time", byMs, 1, DURATION_MS_MAX),
+  duplicate: ({ flight }) => validateNumber("the flight", flight, 1, FLIGHT_MAX),
   catch: ({ from, to, kind, how, byMs }) =>
-    overlapFault([from], [to]) ??
+    validateOverlap([from], [to]) ??
     (CATCHABLE_KINDS.includes(kind) ? undefined : `no message of the kind ${kind} can be caught`) ??
     (CATCHES.includes(how) ? undefined : `${how} is nothing that can be done to a message`) ??
-    numberFault("the time", byMs, how === "delay" ? 1 : 0, how === "delay" ? ADDED_LATENCY_MS_MAX : 0),
+    validateNumber("the time", byMs, how === "delay" ? 1 : 0, how === "delay" ? ADDED_LATENCY_MS_MAX : 0),
   load: ({ bucket, perSecond, readsPercent, keys, seed, forMs }) =>
-    textFault("the bucket", bucket, 1, 64) ??
-    numberFault("the rate", perSecond, 0, LOAD_PER_SECOND_MAX) ??
-    numberFault("the share of reads", readsPercent, 0, 100) ??
-    numberFault("the number of keys", keys, 1, LOAD_KEYS_MAX) ??
-    numberFault("the seed", seed, 0, LOAD_SEED_MAX) ??
-    numberFault("the time", forMs, 1, DURATION_MS_MAX),
-  move: ({ swaps, planned }) => swapsFault(swaps) ?? numberFault("the plan", planned, 0, DIGEST_MAX),
+    validateText("the bucket", bucket, 1, 64) ??
+    validateNumber("the rate", perSecond, 0, LOAD_PER_SECOND_MAX) ??
+    validateNumber("the share of reads", readsPercent, 0, 100) ??
+    validateNumber("the number of keys", keys, 1, LOAD_KEYS_MAX) ??
+    validateNumber("the seed", seed, 0, LOAD_SEED_MAX) ??
+    validateNumber("the time", forMs, 1, DURATION_MS_MAX),
+  move: ({ swaps, planned }) => validateSwaps(swaps) ?? validateNumber("the plan", planned, 0, DIGEST_MAX),
   call: ({ store, how, key, value }) =>
     (STORES.includes(store) ? undefined : `${store} is neither a bucket nor a table`) ??
     (CALL_HOWS.includes(how) ? undefined : `${how} is no kind of call`) ??
-    keyFault(key) ??
-    textFault("the value", value, 0, VALUE_LENGTH_MAX),
+    validateKey(key) ??
+    validateText("the value", value, 0, VALUE_LENGTH_MAX),
 };
 
-function quorumFault(what: string, given = 1): string | undefined {
-  return numberFault(what, given, 1, QUORUM_MAX);
+function validateQuorum(what: string, given = 1): string | undefined {
+  return validateNumber(what, given, 1, QUORUM_MAX);
 }
 
-function numberFault(what: string, given: number, min: number, max: number): string | undefined {
+function validateNumber(what: string, given: number, min: number, max: number): string | undefined {
   return Number.isInteger(given) && given >= min && given <= max
     ? undefined
     : `${what} is ${given}, but must be a whole number from ${min} to ${max}`;
 }
 
 /** `min` and `max` are numbers of characters. */
-export function textFault(what: string, text: string, min: number, max: number): string | undefined {
+export function validateText(what: string, text: string, min: number, max: number): string | undefined {
   if (text.length < min || text.length > max)
     return `${what} has ${text.length} characters, but must have ${min} to ${max}`;
   return lengthOf(text) === undefined ? `${what} is not text` : undefined;
 }
 
-function keyFault(key: string): string | undefined {
+function validateKey(key: string): string | undefined {
   const bytes = lengthOf(key);
   return bytes === undefined || bytes < 1 || bytes > KEY_BYTES_MAX
     ? `a key must be text of 1 to ${KEY_BYTES_MAX} bytes`
     : undefined;
 }
 
-function nameFault(name: string): string {
+function validateName(name: string): string {
   return `${name} is no name for a node: a lower-case letter, then letters and digits, ${NAME_LENGTH_MAX} at most`;
 }
 
-function sideFault(side: readonly string[]): string | undefined {
+function validateSide(side: readonly string[]): string | undefined {
   return side.length >= 1 && side.length <= SIDE_MAX ? undefined : `a side must have 1 to ${SIDE_MAX} nodes`;
 }
 
-function swapsFault(swaps: readonly TokenSwap[]): string | undefined {
+function validateSwaps(swaps: readonly TokenSwap[]): string | undefined {
   if (swaps.length < 1 || swaps.length > SWAPS_MAX) return `a plan must swap 1 to ${SWAPS_MAX} pairs of tokens`;
-  const faults = swaps.flat().map((token) => numberFault("a token", token, 0, PARTITIONS_MAX - 1));
+  const faults = swaps.flat().map((token) => validateNumber("a token", token, 0, PARTITIONS_MAX - 1));
   return faults.find((fault) => fault !== undefined);
 }
 
-function overlapFault(side: readonly string[], other: readonly string[]): string | undefined {
+function validateOverlap(side: readonly string[], other: readonly string[]): string | undefined {
   const both = side.find((node) => other.includes(node));
   return both === undefined ? undefined : `${both} is on both sides`;
 }

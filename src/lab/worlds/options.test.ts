@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { type LabOptions, defaultLabOptions, optionsFault } from "./options.ts";
+import { type LabOptions, defaultLabOptions, validateOptions } from "./options.ts";
 
 test("invalid options are explained in words", () => {
-  expect(optionsFault(defaultLabOptions)).toBeUndefined();
+  expect(validateOptions(defaultLabOptions)).toBeUndefined();
   const node = { name: "a", capacity: 1, zone: "a" };
   const faults: readonly (readonly [Partial<LabOptions>, RegExp])[] = [
     [{ seed: -1 }, /seed/],
@@ -19,5 +19,5 @@ test("invalid options are explained in words", () => {
     [{ parameters: { ...defaultLabOptions.parameters, n: 0 } }, /n is 0/],
   ];
   for (const [change, fault] of faults)
-    expect(optionsFault({ ...defaultLabOptions, ...change }), JSON.stringify(change)).toMatch(fault);
+    expect(validateOptions({ ...defaultLabOptions, ...change }), JSON.stringify(change)).toMatch(fault);
 });

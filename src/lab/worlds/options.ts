@@ -5,7 +5,7 @@
 
 import { type ClusterParameters, parametersFault } from "../../core/protocol/config.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { CAPACITY_MAX, ZONE_LENGTH_MAX, isNodeName, textFault } from "./actions.ts";
+import { CAPACITY_MAX, ZONE_LENGTH_MAX, isNodeName, validateText } from "./actions.ts";
 
 export interface StartingNode {
   readonly name: string;
@@ -46,7 +46,7 @@ export const defaultLabOptions: LabOptions = {
 };
 
 /** What is wrong with the options, in words; undefined if nothing is. */
-export function optionsFault(options: LabOptions): string | undefined {
+export function validateOptions(options: LabOptions): string | undefined {
   const { seed, nodes, parameters, latencyMs, jitterMs, removeAfterMs, reapAfterMs } = options;
   const isWhole = (number: number, max: number): boolean => Number.isInteger(number) && number >= 0 && number <= max;
   if (!isWhole(seed, SEED_MAX)) return `the seed is ${seed}, but must be a whole number from 0 to ${SEED_MAX}`;
@@ -59,7 +59,7 @@ export function optionsFault(options: LabOptions): string | undefined {
     names.add(name);
     if (!isWhole(capacity, CAPACITY_MAX))
       return `the capacity of ${name} is ${capacity}, but must be 0 to ${CAPACITY_MAX}`;
-    const zoneFault = textFault(`the zone of ${name}`, zone, 1, ZONE_LENGTH_MAX);
+    const zoneFault = validateText(`the zone of ${name}`, zone, 1, ZONE_LENGTH_MAX);
     if (zoneFault !== undefined) return zoneFault;
   }
   if (nodes.every(({ capacity }) => capacity === 0)) return "no node has capacity";

@@ -15,7 +15,7 @@ import {
   unclaimed,
   withHolder,
 } from "../../core/membership/membership.ts";
-import { drawTokens } from "../../core/ring/placement.ts";
+import { generateTokens } from "../../core/ring/placement.ts";
 import { Ring } from "../../core/ring/ring.ts";
 import { claimsAfterJoin } from "../../core/ring/token-claims.ts";
 import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
@@ -43,7 +43,7 @@ export function standingView(parameters: ClusterParameters, nodes: readonly Stan
       capacity,
       zone,
       holders: noHolders(partitions),
-      tokens: drawTokens(parameters, capacity, view.members, random),
+      tokens: generateTokens(parameters, capacity, view.members, random),
       protocolMin: PROTOCOL_MIN,
       protocolMax: PROTOCOL_VERSION,
       hidden: false,

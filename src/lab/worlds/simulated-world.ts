@@ -27,11 +27,11 @@ import { Reaping } from "../../core/tombstones/reaping.ts";
 import { Simulator } from "../../sim/world/simulator.ts";
 import { type NetworkProfile, calmNetwork } from "../../sim/world/virtual-network.ts";
 import { calmStorage } from "../../sim/world/virtual-storage.ts";
-import { ACTION_KINDS, type LabAction, type PutContext, actFault, describeAct, isRequest } from "./actions.ts";
+import { ACTION_KINDS, type LabAction, type PutContext, validateAction, describeAct, isRequest } from "./actions.ts";
 import type { Calls } from "../tables/calls.ts";
 import { LatestMap } from "../trace/bounded-map.ts";
 import { LoadGenerator, type LoadEnvironment, type Answer } from "./load-generator.ts";
-import { type LabOptions, type StartingNode, optionsFault } from "./options.ts";
+import { type LabOptions, type StartingNode, validateOptions } from "./options.ts";
 import { SimulationObserver } from "./simulation-observer.ts";
 import { standingView } from "./preformed-view.ts";
 import { WatchedWorld } from "./watched-world.ts";
@@ -82,7 +82,7 @@ export class SimulatedWorld extends WatchedWorld {
    * a run without calls is the same either way.
    */
   constructor(options: LabOptions, WithCalls?: typeof Calls) {
-    const fault = optionsFault(options);
+    const fault = validateOptions(options);
     if (fault !== undefined) throw new LabError("invalid", `No such world can be made: ${fault}.`);
     const { latencyMs, jitterMs } = options;
     super(new SimulationObserver(false));
@@ -158,7 +158,7 @@ export class SimulatedWorld extends WatchedWorld {
   }
 
   act(act: LabAction): void {
-    const fault = actFault(act);
+    const fault = validateAction(act);
     if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
     const perform = this.#prepared(act);
     if (!isRequest(act) && act.do !== "call") this.watch.tellWorld(describeAct(act));
@@ -247,7 +247,7 @@ export class SimulatedWorld extends WatchedWorld {
       }
       case "join": {
         const via = this.idOf(act.via);
-        this.#demandNew(act.name);
+        this.#assertNew(act.name);
         const { name, capacity, zone, light } = act;
         return () => this.#add({ name, config: { ...this.#config, capacity, zone }, seeds: [via], light });
       }
@@ -286,7 +286,7 @@ export class SimulatedWorld extends WatchedWorld {
         const state = this.watch.stateOf(node);
         if (state === "wiped" || state === "gone" || this.#simulator.isLight(node))
           throw refusal("not-so", `${act.node} has no disk`);
-        this.#demandNew(act.successor);
+        this.#assertNew(act.successor);
         const id = nodeIdOf(act.successor);
         return () => {
           this.#nodes.set(act.successor, id);
@@ -419,7 +419,7 @@ export class SimulatedWorld extends WatchedWorld {
     return node;
   }
 
-  #demandNew(name: string): void {
+  #assertNew(name: string): void {
     if (this.#nodes.has(name)) throw refusal("invalid", `There is a node ${name} already`);
     if (this.#nodes.size >= NODES_EVER_MAX)
       throw refusal("too-many", `A world has ${NODES_EVER_MAX} nodes at most, over all its time`);

@@ -14,7 +14,7 @@ import { partitionOf, positionOf } from "../../core/ring/address.ts";
 import { type PlacementStrategy, parametersFrom } from "../../core/protocol/config.ts";
 import { type Key, type NodeId, PARTITIONS_MAX } from "../../core/protocol/identifiers.ts";
 import { type Member, type View, allHolders, mergeView, unclaimed } from "../../core/membership/membership.ts";
-import { drawTokens, placementOf } from "../../core/ring/placement.ts";
+import { generateTokens, placementOf } from "../../core/ring/placement.ts";
 import { claimsAfterJoin } from "../../core/ring/token-claims.ts";
 import { finishEncoding, startEncoding } from "../../wire/primitives.ts";
 import { writeClaims, writeMembers } from "../../wire/values.ts";
@@ -79,7 +79,7 @@ export function clusterOf(placement: PlacementStrategy, partitions: number, toke
       capacity: 1,
       zone: node.slice(0, 8),
       holders: allHolders(partitions),
-      tokens: drawTokens(parameters, 1, view.members, random),
+      tokens: generateTokens(parameters, 1, view.members, random),
       protocolMin: PROTOCOL_MIN,
       protocolMax: PROTOCOL_VERSION,
       hidden: false,

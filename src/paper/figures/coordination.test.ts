@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import { PAPER_TABLE_2, drawWay, formatCoordination, measureCoordination } from "./coordination.ts";
+import { PAPER_TABLE_2, sampleWay, formatCoordination, measureCoordination } from "./coordination.ts";
 
 const REQUESTS = 8_000;
 
@@ -32,7 +32,7 @@ test("the same seed gives the same figures, and another seed gives others", () =
 
 test("message latencies have the documented distribution", () => {
   const prng = Prng.fromNumber(1);
-  const ways = Array.from({ length: 100_000 }, () => drawWay(prng)).sort((a, b) => a - b);
+  const ways = Array.from({ length: 100_000 }, () => sampleWay(prng)).sort((a, b) => a - b);
   const mean = ways.reduce((sum, ms) => sum + ms, 0) / ways.length;
   expect(ways[0]).toBeGreaterThanOrEqual(0.25);
   expect(ways.at(-1)).toBeLessThan(0.25 * 2 ** 9);

@@ -62,7 +62,7 @@ export const PAPER_TABLE_2: Readonly<Record<Coordination, Record<"reads" | "writ
  * 1/4, up to 8. The mean is 0.56 ms, and one message in a thousand takes at least 8 ms, like queues and
  * pauses in a data centre. The values are exact in binary.
  */
-export function drawWay(prng: Prng): Millis {
+export function sampleWay(prng: Prng): Millis {
   let ms = LEAST_MS;
   for (let k = 0; k < DOUBLINGS_MAX && prng.below(4) === 0; k++) ms *= 2;
   return ms * (1 + prng.below(1_024) / 1_024);
@@ -75,7 +75,7 @@ export function measureCoordination(coordination: Coordination, requests: number
   let [begun, messages] = [0, 0];
   const simulator = new Simulator(seed, {
     makeNode: (options, light) => (light ? new LightClient(options) : new DynamoNode(options)),
-    network: { ...calmNetwork, reordering: true, drawMs: drawWay },
+    network: { ...calmNetwork, reordering: true, drawMs: sampleWay },
     storage: { ...calmStorage, commitMs: { min: 0.5, max: 1.5 }, readMs: { min: 0.25, max: 0.75 } },
     observer: {
       stepped: (_, __, effects) => {
@@ -122,7 +122,7 @@ export function measureCoordination(coordination: Coordination, requests: number
     };
     if (light !== undefined) return send(light, answered);
     const member = prng.pick(members)!;
-    const travel = (arrive: () => void): void => simulator.after(drawWay(prng), arrive);
+    const travel = (arrive: () => void): void => simulator.after(sampleWay(prng), arrive);
     travel(() => send(member, (result) => travel(() => answered(result))));
   }
 

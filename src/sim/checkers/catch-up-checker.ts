@@ -97,7 +97,7 @@ export class CatchUpChecker {
     for (const write of stores.get(ticket) ?? [])
       if (write.store === "meta") {
         const partitions = write.meta.view?.claims.length ?? 0;
-        for (const claim of write.meta.caughtUp ?? []) this.#judge(node, watching, claim, partitions);
+        for (const claim of write.meta.caughtUp ?? []) this.#evaluate(node, watching, claim, partitions);
       } else if (write.store === "records" && write.record !== null)
         this.#tell(watching, write.address, write.record.set);
       // A record that was reaped or handed over is gone, even if a restored peer brings it back later.
@@ -125,7 +125,7 @@ export class CatchUpChecker {
     versions.push({ set, at: watching.toldCount++ });
   }
 
-  #judge(node: NodeId, { had, judged }: Watching, { peer, log, since }: CaughtUp, count: number): void {
+  #evaluate(node: NodeId, { had, judged }: Watching, { peer, log, since }: CaughtUp, count: number): void {
     const theirs = this.#nodes.get(peer);
     if (theirs === undefined || count === 0) return;
     const before = judged.get(peer);

@@ -61,7 +61,7 @@ export class DormancyChecker {
       else if (note.what === "dormant") declared.push(note.node);
       else if (note.what === "returned" && this.#isForgotten(node)) this.#count("returned after being forgotten");
     }
-    for (const member of declared) this.#judge(node, member, row, at);
+    for (const member of declared) this.#evaluate(node, member, row, at);
   }
 
   #isForgotten(node: NodeId): boolean {
@@ -71,7 +71,7 @@ export class DormancyChecker {
     });
   }
 
-  #judge(by: NodeId, node: NodeId, { awakeSince, reachedAt }: Row, at: Millis): void {
+  #evaluate(by: NodeId, node: NodeId, { awakeSince, reachedAt }: Row, at: Millis): void {
     const simulator = this.#simulator;
     this.#wholeSince = Infinity;
     const demand = (holds: boolean, why: string): void => {

@@ -89,7 +89,7 @@ export class FollowChecker {
     if (node === undefined) return void this.#simulator.after(1_000, () => this.#begin());
     const following: Following = {
       node,
-      window: this.#drawWindow(),
+      window: this.#sampleWindow(),
       request: -1,
       known: new Map(),
       complete: false,
@@ -106,7 +106,7 @@ export class FollowChecker {
     });
   }
 
-  #drawWindow(): KeyWindow {
+  #sampleWindow(): KeyWindow {
     const prng = this.#prng;
     const key = prng.pick([...this.#history.keys.keys()]);
     if (key !== undefined && prng.chance(0.3)) return { prefix: key, isOneKey: true };

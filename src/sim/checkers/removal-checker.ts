@@ -45,11 +45,11 @@ export class RemovalChecker {
       else if (note.what === "peer-down" && row.reachedAt.get(note.peer) === Infinity) row.reachedAt.set(note.peer, at);
       else if (note.what === "member-live") row.routedAt.set(note.peer, Infinity);
       else if (note.what === "member-absent") row.routedAt.set(note.peer, at);
-      else if (note.what === "grace-over") this.#judge(node, note.node, row, at);
+      else if (note.what === "grace-over") this.#evaluate(node, note.node, row, at);
     }
   }
 
-  #judge(by: NodeId, node: NodeId, { awakeSince, reachedAt, routedAt }: Row, at: Millis): void {
+  #evaluate(by: NodeId, node: NodeId, { awakeSince, reachedAt, routedAt }: Row, at: Millis): void {
     const lastOf = (peer: NodeId) => Math.max(reachedAt.get(peer) ?? -Infinity, routedAt.get(peer) ?? -Infinity);
     const simulator = this.#simulator;
     const { removeAfterMs } = simulator.configOf(by);

@@ -31,7 +31,7 @@ export interface LightPlan {
   readonly share: number;
 }
 
-export function drawLights(prng: Prng, until: Millis): LightPlan {
+export function sampleLights(prng: Prng, until: Millis): LightPlan {
   if (!prng.chance(WITH_LIGHTS)) return { opens: [], config: {}, faults: [], share: 0 };
   const opens = Array.from({ length: prng.between(1, LIGHTS_MAX) }, () => prng.below(prng.chance(0.5) ? 3_000 : until));
   const config = { linksMax: prng.pick([1, 2, 64])!, viewRefreshMs: prng.pick([2_000, 10_000, 60_000])! };

@@ -38,7 +38,7 @@ export class RebalancingOperator {
 
   onStep(node: NodeId, effects: readonly Effect[]): void {
     for (const effect of effects)
-      if (effect.kind === "note" && effect.note.what === "tokens-swapped") this.#judge(node);
+      if (effect.kind === "note" && effect.note.what === "tokens-swapped") this.#evaluate(node);
   }
 
   #plan(): void {
@@ -62,7 +62,7 @@ export class RebalancingOperator {
     });
   }
 
-  #judge(node: NodeId): void {
+  #evaluate(node: NodeId): void {
     const simulator = this.#simulator;
     const before = this.#planned.get(node);
     const after = simulator.viewOf(node);

@@ -69,7 +69,7 @@ export function isSessionKey(key: Key): boolean {
 }
 
 /** `long`: for a long run, in which clients pause longer. */
-export function drawWorkload(prng: Prng, long = false): Workload {
+export function sampleWorkload(prng: Prng, long = false): Workload {
   const keys = (bucket: string, count: number): Key[] =>
     Array.from({ length: count }, (_, i) => `${bucket}/${i}` as Key);
   const percent = (from: number, to: number): number => prng.between(from, to) / 100;

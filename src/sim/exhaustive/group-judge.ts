@@ -55,7 +55,7 @@ function isMajority({ now, old = now }: Seats, agrees: (node: NodeId) => boolean
 }
 
 /** An immutable value. */
-export class GroupJudge {
+export class ExploredGroupChecker {
   /** Its fingerprint. */
   readonly marks: readonly [number, number];
   readonly #facts: Facts;
@@ -85,7 +85,12 @@ export class GroupJudge {
     return Object.fromEntries(this.counters.map(([era, { version }]) => [era, version]));
   }
 
-  afterStep(node: NodeId, before: GroupView, after: GroupView, viewOf: (node: NodeId) => GroupView): GroupJudge {
+  afterStep(
+    node: NodeId,
+    before: GroupView,
+    after: GroupView,
+    viewOf: (node: NodeId) => GroupView,
+  ): ExploredGroupChecker {
     const { running } = after;
     if (running === undefined || running === before.running) return this;
     const { era, term, leads, committed, base, entries, hasRows, counter } = running;
@@ -128,7 +133,7 @@ export class GroupJudge {
     return this.#with(facts);
   }
 
-  afterWrite(operation: string, result: TableResult): GroupJudge {
+  afterWrite(operation: string, result: TableResult): ExploredGroupChecker {
     const facts = this.#facts;
     if (result.outcome === "written") {
       const commit = facts.commits[result.report.era]?.find((each) => each.operation === operation);
@@ -177,7 +182,7 @@ export class GroupJudge {
     };
   }
 
-  #with(facts: Facts): GroupJudge {
-    return facts === this.#facts ? this : new GroupJudge(this.#erasMax, facts);
+  #with(facts: Facts): ExploredGroupChecker {
+    return facts === this.#facts ? this : new ExploredGroupChecker(this.#erasMax, facts);
   }
 }

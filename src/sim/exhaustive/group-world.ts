@@ -19,7 +19,7 @@ import type { LeftItem, RecoveryPlan, TableAsk, TableResult } from "../../core/t
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Explorable } from "./explorer.ts";
 import { type Fingerprint, Numbering } from "./fingerprint.ts";
-import { type Floor, GroupJudge } from "./group-judge.ts";
+import { type Floor, ExploredGroupChecker } from "./group-judge.ts";
 import { type GroupDisk, type GroupEvent, plainMember } from "./group-node.ts";
 import {
   type GroupNodes,
@@ -101,7 +101,7 @@ interface State {
   readonly slowDisks?: readonly Place[] | undefined;
   strays: number;
   timers: number;
-  judge: GroupJudge;
+  judge: ExploredGroupChecker;
   /** Of the last request that ended. It makes no state different. */
   result: TableResult | undefined;
 }
@@ -140,7 +140,7 @@ export class GroupWorld implements Explorable<State, Action> {
   initial(): State {
     const { isUnfounded, before = [], scripts, slowDisks, strays = 0, timers = 0 } = this.#options;
     const recoveries = [...before, ...scripts.flat()].filter((step) => step.do === "recover").length;
-    let state = this.#started(new GroupJudge(1 + recoveries), []);
+    let state = this.#started(new ExploredGroupChecker(1 + recoveries), []);
     if (isUnfounded !== true) {
       state = this.#calmly(state, [{ do: "define", at: 0 }]);
       // From their disks, so that a node is made again in few steps.
@@ -357,7 +357,7 @@ export class GroupWorld implements Explorable<State, Action> {
 
   // Nodes and links
 
-  #started(judge: GroupJudge, disks: readonly GroupDisk[]): State {
+  #started(judge: ExploredGroupChecker, disks: readonly GroupDisk[]): State {
     const { leaseMs = 0, hasNewcomer = false } = this.#options;
     const founders = hasNewcomer ? this.#members.slice(0, -1) : this.#members;
     const nodes = this.#places.map((place) => {

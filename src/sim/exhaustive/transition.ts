@@ -313,7 +313,7 @@ export class Transition implements Watched {
     const node = this.#ledger.ids[place]!;
     if (request >= READS_FROM) {
       this.#reading--;
-      if (result.outcome === "got") this.#judge(node, this.#ledger.keys[request - READS_FROM]!, result);
+      if (result.outcome === "got") this.#evaluate(node, this.#ledger.keys[request - READS_FROM]!, result);
       return;
     }
     const client = Math.floor(request / STEPS_PER_CLIENT_MAX);
@@ -325,7 +325,7 @@ export class Transition implements Watched {
       throw new InvariantViolation("answered", `${letterOf(place)} answered client ${client + 1} twice`);
     let { seen } = state;
     if (result.outcome === "got") {
-      this.#judge(node, key, result);
+      this.#evaluate(node, key, result);
       const ofKey = this.#state.known.history.of(key);
       const bits = ofKey.seenIn(result.set);
       const { needed, counted, ownersAnswered } = result.report;
@@ -383,7 +383,7 @@ export class Transition implements Watched {
     });
   }
 
-  #judge(node: NodeId, key: Key, { set }: ClientResult & { readonly outcome: "got" }): void {
+  #evaluate(node: NodeId, key: Key, { set }: ClientResult & { readonly outcome: "got" }): void {
     this.#state.known = this.#ledger.knownAfter(
       this.#state.known,
       `got ${key} ${this.#ledger.numbering.of(set)}`,

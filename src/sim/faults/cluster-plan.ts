@@ -38,7 +38,7 @@ export interface ClusterPlan {
   readonly large: boolean;
 }
 
-export function drawCluster(prng: Prng): ClusterPlan {
+export function sampleCluster(prng: Prng): ClusterPlan {
   const large = prng.chance(LARGE);
   const count = large ? prng.between(LARGE_NODES_MIN, 18) : prng.between(1, 11);
   const founderCapacity = prng.chance(0.25) ? 0 : 1;
@@ -79,11 +79,11 @@ export function drawCluster(prng: Prng): ClusterPlan {
     : parametersFrom(asked);
   const limited = {
     ...config,
-    ...drawLimits(prng),
-    ...drawAdmission(prng),
-    ...drawLog(prng),
-    ...drawViewLimits(prng),
-    ...drawHistory(prng),
+    ...sampleLimits(prng),
+    ...sampleAdmission(prng),
+    ...sampleLog(prng),
+    ...sampleViewLimits(prng),
+    ...sampleHistory(prng),
   };
   return { parameters, founderCapacity, joins, config: limited, workloadFrom, faultsUntil, usesCodec, large };
 }
@@ -92,7 +92,7 @@ export function drawCluster(prng: Prng): ClusterPlan {
  * How much background work yields to client requests: hardly ever in some clusters, always in others. The
  * minimum must still be enough to finish it.
  */
-function drawAdmission(prng: Prng): Partial<Config> {
+function sampleAdmission(prng: Prng): Partial<Config> {
   return {
     foregroundTargetMs: prng.pick([2, 20, 50, 500])!,
     backgroundPerSecond: prng.pick([40, 1_000])!,
@@ -103,7 +103,7 @@ function drawAdmission(prng: Prng): Partial<Config> {
 /**
  * In one cluster of six, nodes accept only a few requests from each other. Background work must still finish in time.
  */
-function drawLimits(prng: Prng): Partial<Config> {
+function sampleLimits(prng: Prng): Partial<Config> {
   if (!prng.chance(1 / 6)) return {};
   return {
     peerRequestsPerSecond: prng.between(1, 10),
@@ -117,14 +117,14 @@ function drawLimits(prng: Prng): Partial<Config> {
  * Draws the log of recent writes: none, one that soon overflows, or (mostly) one that holds everything. With
  * a small log there is often room for only a few hints, so that the log is needed at all.
  */
-function drawLog(prng: Prng): Partial<Config> {
+function sampleLog(prng: Prng): Partial<Config> {
   const recentWritesMax = prng.pick([0, 16, 65_536, 65_536])!;
   const fewHints = recentWritesMax === 16 && prng.chance(0.6);
   return { recentWritesMax, ...(fewHints ? { hintsMax: prng.between(1, 5) } : {}) };
 }
 
 /** In four clusters of ten, members answer only a few view requests of light clients. */
-function drawViewLimits(prng: Prng): Partial<Config> {
+function sampleViewLimits(prng: Prng): Partial<Config> {
   if (!prng.chance(0.4)) return {};
   return {
     peerViewsPerSecond: prng.between(1, 2),
@@ -138,7 +138,7 @@ function drawViewLimits(prng: Prng): Partial<Config> {
  * Half of the clusters keep replaced records of the bucket `carts`, some only for seconds, some with hardly
  * any space for them.
  */
-function drawHistory(prng: Prng): Partial<Config> {
+function sampleHistory(prng: Prng): Partial<Config> {
   if (!prng.chance(0.5)) return {};
   return {
     history: { carts: { keepMs: prng.pick([5_000, 60_000, 3_600_000])! } },

@@ -5,7 +5,7 @@ import { LightClient } from "../../core/light-client.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
 import { Budget } from "./durability-budget.ts";
 import { DurabilityChecker } from "../checkers/durability-checker.ts";
-import { drawCluster } from "./cluster-plan.ts";
+import { sampleCluster } from "./cluster-plan.ts";
 import { History } from "../clients/client-history.ts";
 import { LightClients } from "../clients/light-clients.ts";
 import { FaultInjector } from "./fault-injector.ts";
@@ -19,7 +19,7 @@ test("while the computer sleeps, light clients are frozen, and none is opened or
     network: calmNetwork,
     storage: calmStorage,
   });
-  const plan = drawCluster(Prng.fromNumber(1));
+  const plan = sampleCluster(Prng.fromNumber(1));
   const founder = simulator.add({ name: "a", config: defaultConfig, found: plan.parameters, seeds: [] });
   const history = new History();
   const budget = new Budget(simulator, history, new DurabilityChecker(simulator, history));

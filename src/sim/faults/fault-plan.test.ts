@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import { describeFault, drawFaultPlan, faultClasses } from "./fault-plan.ts";
+import { describeFault, sampleFaultPlan, faultClasses } from "./fault-plan.ts";
 
-const plans = Array.from({ length: 400 }, (_, i) => drawFaultPlan(Prng.fromNumber(i + 1), 5_000, 60_000));
+const plans = Array.from({ length: 400 }, (_, i) => sampleFaultPlan(Prng.fromNumber(i + 1), 5_000, 60_000));
 
 test("each fault class is on in about half of the seeds", () => {
   for (const name of faultClasses) {
@@ -23,12 +23,12 @@ test("faults are in order of time, and the end of the plan waits for a sleeping 
 });
 
 test("leaving out a fault class does not change the others", () => {
-  const whole = drawFaultPlan(Prng.fromNumber(7), 5_000, 60_000);
+  const whole = sampleFaultPlan(Prng.fromNumber(7), 5_000, 60_000);
   const lines = whole.actions.map(describeFault);
   expect(lines.length).toBeGreaterThan(3);
   for (const name of whole.classes) {
     if (name === "suspends") continue;
-    const plan = drawFaultPlan(Prng.fromNumber(7), 5_000, 60_000, [name]);
+    const plan = sampleFaultPlan(Prng.fromNumber(7), 5_000, 60_000, [name]);
     expect(plan.classes.has(name)).toBe(false);
     expect(lines).toEqual(expect.arrayContaining(plan.actions.map(describeFault)));
   }

@@ -131,7 +131,7 @@ export interface FaultFocus {
 }
 
 /** Draws the faults of a run between `from` and `until`, leaving out the classes in `without`. */
-export function drawFaultPlan(
+export function sampleFaultPlan(
   prng: Prng,
   from: Millis,
   until: Millis,
@@ -141,9 +141,9 @@ export function drawFaultPlan(
   const drawn = faultClasses.filter(() => prng.chance(0.5));
   const chosen = focus === undefined ? drawn : [...focus.classes];
   const classes = new Set(chosen.filter((name) => !without.includes(name)));
-  const { actions, endsAt } = drawActions(prng.fork(), classes, from, until, focus?.hurry ?? 1);
-  const network = drawNetwork(prng.fork(), classes);
-  const storage = drawStorage(prng.fork(), classes);
+  const { actions, endsAt } = sampleActions(prng.fork(), classes, from, until, focus?.hurry ?? 1);
+  const network = sampleNetwork(prng.fork(), classes);
+  const storage = sampleStorage(prng.fork(), classes);
   return {
     classes,
     network: focus?.sluggish === true ? { ...network, latencyMs: SLUGGISH_MS } : network,
@@ -163,7 +163,7 @@ function share(prng: Prng, classes: Classes, on: FaultClass, most: number): numb
   return classes.has(on) ? (most * strength) / 100 : 0;
 }
 
-function drawNetwork(prng: Prng, classes: Classes): NetworkProfile {
+function sampleNetwork(prng: Prng, classes: Classes): NetworkProfile {
   const jitterMs = classes.has("jitter") ? prng.between(1, 200) : 1;
   return {
     latencyMs: { min: prng.pick([0.25, 1, 5])!, max: prng.pick([2, 10, 40, 150])! },
@@ -180,7 +180,7 @@ function drawNetwork(prng: Prng, classes: Classes): NetworkProfile {
   };
 }
 
-function drawStorage(prng: Prng, classes: Classes): StorageProfile {
+function sampleStorage(prng: Prng, classes: Classes): StorageProfile {
   return {
     commitMs: { min: 0.25, max: prng.pick([2, 10, 50, 300])! },
     readMs: { min: 0.25, max: prng.pick([2, 10, 50])! },
@@ -269,7 +269,7 @@ const recurring: readonly Recurring[] = [
   },
 ];
 
-function drawActions(
+function sampleActions(
   prng: Prng,
   classes: Classes,
   from: Millis,

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import { drawCluster } from "./cluster-plan.ts";
-import { faultClasses, drawFaultPlan } from "./fault-plan.ts";
-import { alwaysOf, drawFocus, seedsOfTheme, themes } from "./focused-faults.ts";
-import { drawWorkload } from "../clients/workload.ts";
+import { sampleCluster } from "./cluster-plan.ts";
+import { faultClasses, sampleFaultPlan } from "./fault-plan.ts";
+import { alwaysOf, sampleFocus, seedsOfTheme, themes } from "./focused-faults.ts";
+import { sampleWorkload } from "../clients/workload.ts";
 
 function focusOf(seed: number) {
-  return drawFocus(seed, drawCluster(Prng.fromNumber(seed)));
+  return sampleFocus(seed, sampleCluster(Prng.fromNumber(seed)));
 }
 
 const focused = Array.from({ length: 500 }, (_, i) => i + 1).flatMap((seed) => focusOf(seed) ?? []);
@@ -29,11 +29,11 @@ test("a focused seed has only fault classes of its theme, overlapping quorums, a
     const { n, r, w, partitions } = plan.parameters;
     expect(r + w).toBeGreaterThan(n);
     expect(partitions).toBeGreaterThan(plan.joins.length + 1);
-    const workload = focus.narrow(drawWorkload(Prng.fromNumber(n)));
+    const workload = focus.narrow(sampleWorkload(Prng.fromNumber(n)));
     expect(workload.hotKeys.length + workload.coldKeys.length + workload.sessionKeys.length).toBeLessThanOrEqual(
       theme.keys?.[1] ?? 12,
     );
-    const faults = drawFaultPlan(Prng.fromNumber(partitions), 0, 60_000, [], { classes, hurry });
+    const faults = sampleFaultPlan(Prng.fromNumber(partitions), 0, 60_000, [], { classes, hurry });
     expect([...faults.classes].sort()).toEqual([...classes].sort());
   }
 });
@@ -41,7 +41,7 @@ test("a focused seed has only fault classes of its theme, overlapping quorums, a
 test("a smaller `hurry` gives more faults of the same classes", () => {
   const classes = new Set(faultClasses);
   const count = (hurry: number): number =>
-    drawFaultPlan(Prng.fromNumber(7), 0, 60_000, [], { classes, hurry }).actions.length;
+    sampleFaultPlan(Prng.fromNumber(7), 0, 60_000, [], { classes, hurry }).actions.length;
   expect(count(0.25)).toBeGreaterThan(2 * count(1));
 });
 

@@ -11,7 +11,7 @@ import { Prng } from "../../base/prng.ts";
 import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Note } from "../../core/protocol/effect.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import { type ClusterPlan, drawCluster } from "./cluster-plan.ts";
+import { type ClusterPlan, sampleCluster } from "./cluster-plan.ts";
 import type { FaultClass } from "./fault-plan.ts";
 import type { Workload } from "../clients/workload.ts";
 
@@ -176,12 +176,12 @@ export function seedsOfTheme(name: ThemeName, from: number): { readonly first: n
 
 /** The cluster of a seed, without running it. */
 export function clusterOfSeed(seed: number): ClusterPlan {
-  const usual = drawCluster(Prng.fromNumber(seed).fork().fork());
-  return drawFocus(seed, usual)?.plan ?? usual;
+  const usual = sampleCluster(Prng.fromNumber(seed).fork().fork());
+  return sampleFocus(seed, usual)?.plan ?? usual;
 }
 
 /** Undefined for four seeds in five. */
-export function drawFocus(seed: number, usual: ClusterPlan): Focus | undefined {
+export function sampleFocus(seed: number, usual: ClusterPlan): Focus | undefined {
   if (seed % FOCUSED !== FOCUSED - 1) return undefined;
   const prng = Prng.fromNumber(seed ^ FOCUS);
   // The themes take turns, so that none is missing for long.
@@ -192,7 +192,7 @@ export function drawFocus(seed: number, usual: ClusterPlan): Focus | undefined {
   const keys = Array.from({ length: prng.between(...(theme.keys ?? FEW_KEYS)) }, (_, i) => `carts/${i}` as Key);
   const getProbability = prng.between(30, 70) / 100;
   const isAway = theme.crowd !== undefined && prng.chance(0.6);
-  const { plan, crowdAt = 0 } = drawPlan(prng, usual, theme, isAway);
+  const { plan, crowdAt = 0 } = samplePlan(prng, usual, theme, isAway);
   const ambush = {
     how: prng.pick(theme.crowd === undefined ? TO_ONE : IN_CROWDS)!,
     what: prng.pick(theme.crowd === undefined ? ambushed : BY_CROWDS)!,
@@ -238,7 +238,7 @@ export function drawFocus(seed: number, usual: ClusterPlan): Focus | undefined {
   };
 }
 
-function drawPlan(
+function samplePlan(
   prng: Prng,
   usual: ClusterPlan,
   { copies = [2, 3, 3, 3, 5], crowd, sluggish = false, config: own = {} }: Theme,

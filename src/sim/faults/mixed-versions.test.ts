@@ -20,7 +20,7 @@ import {
   ONE_VERSION,
   type OlderVersion,
   canGoBack,
-  drawVersions,
+  sampleVersions,
   isOlder,
   olderConfig,
 } from "./mixed-versions.ts";
@@ -32,7 +32,7 @@ import { calmStorage } from "../world/virtual-storage.ts";
 describe("the plan", () => {
   test("mixes in version 1 or 3 in two seeds of five, most of them with older nodes from the start", () => {
     const plans = Array.from({ length: 2_000 }, (_, seed) =>
-      drawVersions(Prng.fromNumber(seed), 10, 0, 60_000, seed % 2 === 0),
+      sampleVersions(Prng.fromNumber(seed), 10, 0, 60_000, seed % 2 === 0),
     );
     const mixed = plans.filter((plan) => plan.isMixed);
     const shareOf = (version: number) => mixed.filter((plan) => plan.olderVersion === version).length / plans.length;
@@ -48,7 +48,7 @@ describe("the plan", () => {
 
   test("never makes the node older through which light clients join", () => {
     for (let seed = 0; seed < 500; seed++)
-      expect(drawVersions(Prng.fromNumber(seed), 5, 0, 60_000, true).older[0]).not.toBe(true);
+      expect(sampleVersions(Prng.fromNumber(seed), 5, 0, 60_000, true).older[0]).not.toBe(true);
   });
 });
 

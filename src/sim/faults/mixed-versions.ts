@@ -82,7 +82,13 @@ export const ONE_VERSION: VersionPlan = {
 };
 
 /** `nodes`: how many there will be, the founder first. `withLights`: whether there are light clients. */
-export function drawVersions(prng: Prng, nodes: number, from: Millis, until: Millis, withLights: boolean): VersionPlan {
+export function sampleVersions(
+  prng: Prng,
+  nodes: number,
+  from: Millis,
+  until: Millis,
+  withLights: boolean,
+): VersionPlan {
   const olderVersion = prng.chance(WITH_VERSION_1) ? 1 : prng.chance(WITH_VERSION_3) ? 3 : undefined;
   if (olderVersion === undefined) return ONE_VERSION;
   const share = prng.pick(OLDER)!;

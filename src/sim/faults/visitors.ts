@@ -29,7 +29,7 @@ export interface VisitorPlan {
 }
 
 /** Undefined for a seed in which members stay in the ring however long they are away, as in the paper. */
-export function drawVisitors(seed: number, { workloadFrom, faultsUntil }: ClusterPlan): VisitorPlan | undefined {
+export function sampleVisitors(seed: number, { workloadFrom, faultsUntil }: ClusterPlan): VisitorPlan | undefined {
   const prng = Prng.fromNumber(seed ^ VISITORS).fork();
   if (!prng.chance(WITH_DORMANCY)) return undefined;
   const config = {

@@ -4,7 +4,7 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import { drawSeedPlan } from "../seed-plan.ts";
+import { sampleSeedPlan } from "../seed-plan.ts";
 
 /** Sorting all seeds by cost would begin with many clusters of two nodes, in which little can go wrong. */
 const WINDOW = 50;
@@ -28,7 +28,7 @@ export function quickFirst(first: number, count: number, step = 1): number[] {
 
 /** For as long as there are faults, every node talks to every other and clients send requests. */
 function costOf(seed: number): number {
-  const { cluster, workload } = drawSeedPlan(seed, Prng.fromNumber(seed).fork(), {});
+  const { cluster, workload } = sampleSeedPlan(seed, Prng.fromNumber(seed).fork(), {});
   const requestsPerSecond = (1_000 * workload.callers) / (workload.thinkMsMax / 2 + REQUEST_MS);
   return ((1 + cluster.joins.length) ** 2 + REQUEST_COST * requestsPerSecond) * cluster.faultsUntil;
 }

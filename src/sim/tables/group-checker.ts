@@ -24,7 +24,7 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { Ballots, isMajority } from "./ballots.ts";
 import { BranchChecker } from "./branch-checker.ts";
-import { type Call, HistoryJudge, momentAt, placeOf } from "./history-judge.ts";
+import { type Call, HistoryChecker, momentAt, placeOf } from "./history-judge.ts";
 import { LogTree, type Logged, contains, differenceOf, placeText } from "./log-tree.ts";
 import { type ModelItem, type ModelState, find, nameOfItem } from "./table-model.ts";
 import { formatAsk } from "./table-transcript.ts";
@@ -43,8 +43,8 @@ interface Seen {
 }
 
 export class GroupChecker {
-  readonly #judge = new HistoryJudge();
-  readonly tree = new LogTree(this.#judge);
+  readonly #evaluate = new HistoryChecker();
+  readonly tree = new LogTree(this.#evaluate);
   readonly ballots: Ballots;
   /** Table messages and transactions so far. */
   activity = 0;
@@ -97,7 +97,7 @@ export class GroupChecker {
     this.#hasOlderBuild ||= simulator.configOf(node).protocolMax < 4;
     if (event.kind === "client-table") {
       const { ask, request } = event;
-      const call = this.#judge.begin(ask, `#${request} (${formatAsk(ask)}) at ${simulator.nameOf(node)}`);
+      const call = this.#evaluate.begin(ask, `#${request} (${formatAsk(ask)}) at ${simulator.nameOf(node)}`);
       this.#calls.set(`${node} ${request}`, { ...call, at: simulator.now });
       if (ask.kind === "recover") this.#plans.push(ask.plan);
     }
@@ -214,7 +214,7 @@ export class GroupChecker {
     if (call === undefined) throw new InvariantViolation("answered", `${this.#name(node)} answered #${request} twice`);
     this.#calls.delete(`${node} ${request}`);
     if (this.#mayBeOfBranch(result)) return;
-    this.#judge.end(call, result);
+    this.#evaluate.end(call, result);
     if (result.outcome !== "read" || call.ask.kind !== "get" || result.report.proof === "copy") return;
     const { state } = momentAt(this.tree.committed.get(result.report.era), result.report.index)!;
     const slowest = call.at + Math.min(...[...this.#skews.values()].map(({ least }) => least));

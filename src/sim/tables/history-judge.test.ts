@@ -3,7 +3,7 @@ import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { FoundItem, ItemWrite, TableAsk, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import { type Call, HistoryJudge, type Moment } from "./history-judge.ts";
+import { type Call, HistoryChecker, type Moment } from "./history-judge.ts";
 import { NO_TABLES, afterChanges } from "./table-model.ts";
 
 const ERA = "era";
@@ -63,7 +63,7 @@ function search(open: readonly Request[], counters: Counters): boolean {
 }
 
 /** Eight requests that take effect one after another, each at some time between its question and its answer. */
-function drawHistory(prng: Prng): { readonly requests: Request[]; readonly states: readonly Counters[] } {
+function sampleHistory(prng: Prng): { readonly requests: Request[]; readonly states: readonly Counters[] } {
   const states = [EMPTY];
   const requests = Array.from({ length: 8 }, (_, i): Request => {
     const kind = prng.pick(["get", "get", "get", "add", "add", "claim", "delete"] as const)!;
@@ -123,7 +123,7 @@ function resultOf({ kind, keys, seen, index = 0, isRefused }: Request): TableRes
 
 /** The log commits as late as it can: when an answer needs it. */
 function passes(requests: readonly Request[]): boolean {
-  const judge = new HistoryJudge();
+  const judge = new HistoryChecker();
   const calls = new Map<Request, Call>();
   const events = requests.flatMap((request) => [request.from, request.until].map((at) => ({ at, request })));
   let last = START;
@@ -149,7 +149,7 @@ function passes(requests: readonly Request[]): boolean {
 
 describe("compared with a search of all orders, in 10,000 histories of 8 requests", () => {
   const prng = Prng.fromNumber(1);
-  const histories = Array.from({ length: 10_000 }, () => drawHistory(prng));
+  const histories = Array.from({ length: 10_000 }, () => sampleHistory(prng));
 
   test("the judge accepts every true history", () => {
     expect(histories.filter(({ requests }) => !passes(requests) || !search(requests, EMPTY))).toEqual([]);
@@ -179,7 +179,7 @@ describe("the judge finds", () => {
   });
 
   test("an operation that is applied twice in one log, but not one that is in two rival logs", () => {
-    const judge = new HistoryJudge();
+    const judge = new HistoryChecker();
     judge.begin(put, "it");
     judge.apply(START, 1, "x");
     const rival = judge.apply(START, 1, "x");
@@ -187,17 +187,17 @@ describe("the judge finds", () => {
   });
 
   test("a write that takes effect after all its calls were told that it would not", () => {
-    const judge = new HistoryJudge();
+    const judge = new HistoryChecker();
     judge.end(judge.begin(put, "it"), noMajority(false));
     expect(() => judge.apply(START, 1, "x")).toThrow(/^refused: /);
-    const lenient = new HistoryJudge();
+    const lenient = new HistoryChecker();
     lenient.end(lenient.begin(put, "it"), noMajority(true));
     lenient.end(lenient.begin(put, "it"), noMajority(false));
     expect(lenient.apply(START, 1, "x").changes).toHaveLength(1);
   });
 
   test("a cursor that has passed a change in silence", () => {
-    const judge = new HistoryJudge();
+    const judge = new HistoryChecker();
     judge.begin(put, "put");
     judge.commit(ERA, judge.apply(START, 1, "x"));
     const call = judge.begin({ kind: "changes", table: "t", since: `${ERA}:1:0` }, "it");

@@ -63,7 +63,7 @@ export function momentAt<M extends { readonly index: number; readonly before: M 
   return moment;
 }
 
-export class HistoryJudge {
+export class HistoryChecker {
   readonly #committed = new Map<string, Moment>();
   /** Replaced, not changed in place: calls keep it. */
   #shown: Moments = new Map();
@@ -155,7 +155,7 @@ export class HistoryJudge {
       fail(call, `was told that the failed condition is ${failed ?? "none"}, but it is ${moment.failed ?? "none"}`);
     if (ask.kind === "write" && items.length > 0) {
       const expected = ask.writes.map(({ table, item }) => find(moment.state, table, item));
-      demandSame(call, items.map(describeItem), expected.map(describeItem), `after entry ${moment.index}`);
+      assertSame(call, items.map(describeItem), expected.map(describeItem), `after entry ${moment.index}`);
     }
     this.#show(report.era, moment);
   }
@@ -178,7 +178,7 @@ export class HistoryJudge {
     const isHidden = (found: ModelItem | undefined, i: number): boolean =>
       ask.isEventual && items[i]?.version === 0 && state.tables.get(found?.table ?? "")?.expires !== undefined;
     const expected = page.map((found, i) => describeItem(isHidden(found, i) ? undefined : found));
-    demandSame(call, items.map(describeItem), expected, when);
+    assertSame(call, items.map(describeItem), expected, when);
     if (ask.kind === "query" && items.length > ask.limit) fail(call, `got more than ${ask.limit} items`);
     if (next !== undefined) this.#pageEnds.set(next, page.at(-1)?.key[1] ?? 0);
   }
@@ -227,7 +227,7 @@ export function placeOf(cursor: string): { readonly era: string; readonly index:
   return { era, index: Number(index) };
 }
 
-function demandSame(call: Call, told: readonly string[], expected: readonly string[], when: string): void {
+function assertSame(call: Call, told: readonly string[], expected: readonly string[], when: string): void {
   if (told.join() !== expected.join()) fail(call, `was told ${listed(told)}, but it was ${listed(expected)} ${when}`);
 }
 

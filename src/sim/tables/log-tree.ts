@@ -11,7 +11,7 @@ import type { KnownSeats } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import { type Item, TABLE_NAME, type TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import { type HistoryJudge, type Moment, momentAt } from "./history-judge.ts";
+import { type HistoryChecker, type Moment, momentAt } from "./history-judge.ts";
 import { type ModelItem, type ModelState, afterChanges, describeItem, nameOfItem } from "./table-model.ts";
 
 export interface Logged extends Moment, LogPlace {
@@ -30,13 +30,13 @@ export const contains = (last: Logged | undefined, entry: Logged): boolean => mo
 export class LogTree {
   /** The last committed entry of each era. */
   readonly committed = new Map<string, Logged>();
-  readonly #judge: HistoryJudge;
+  readonly #evaluate: HistoryChecker;
   readonly #logged = new Map<string, Logged>();
   /** Entries in the memory of nodes that have been compared already. */
   readonly #compared = new WeakSet<Entry>();
 
-  constructor(judge: HistoryJudge) {
-    this.#judge = judge;
+  constructor(judge: HistoryChecker) {
+    this.#evaluate = judge;
   }
 
   at(era: string, { index, term }: LogPlace): Logged | undefined {
@@ -50,7 +50,7 @@ export class LogTree {
     const first: Logged = { ...step, ...base, before, seats, entry: undefined, madeAt: now };
     this.#logged.set(`${era} ${base.term} ${base.index}`, first);
     this.committed.set(era, first);
-    this.#judge.commit(era, first);
+    this.#evaluate.commit(era, first);
   }
 
   /** Takes in the entries of this log that are new to its node. Returns those that are new to all. */
@@ -82,7 +82,7 @@ export class LogTree {
       );
     const fresh: Logged[] = [];
     for (let at = entry; at !== last; at = at.before!) fresh.unshift(at);
-    for (const each of fresh) this.#judge.commit(era, each);
+    for (const each of fresh) this.#evaluate.commit(era, each);
     this.committed.set(era, entry);
     return fresh;
   }
@@ -95,7 +95,7 @@ export class LogTree {
     const moment =
       operation === undefined
         ? afterChanges(before.state, expired)
-        : this.#judge.apply(before, index, operation, failure !== undefined);
+        : this.#evaluate.apply(before, index, operation, failure !== undefined);
     const seats = entry.seats === undefined ? before.seats : { ...entry.seats, index };
     const logged = { ...moment, index, term, before, seats, entry, madeAt };
     this.#logged.set(`${era} ${term} ${index}`, logged);

@@ -144,7 +144,7 @@ export class TableCallers {
     const prng = this.#prng;
     this.#simulator.after(afterMs + 1 + prng.below(this.#plan.thinkMsMax), () => {
       const stays = node !== undefined && this.#nodes().includes(node) && prng.chance(0.8);
-      const ask = prng.chance(this.#plan.readProbability) ? this.#drawRead() : this.#drawWrite();
+      const ask = prng.chance(this.#plan.readProbability) ? this.#sampleRead() : this.#sampleWrite();
       this.#call(stays ? node : prng.pick(this.#nodes()), ask);
     });
   }
@@ -211,7 +211,7 @@ export class TableCallers {
     return { room: this.#prng.pick(["a", "7"])!, at: this.#prng.pick(SORT_KEYS)! };
   }
 
-  #drawRead(): TableAsk {
+  #sampleRead(): TableAsk {
     const prng = this.#prng;
     const isEventual = prng.chance(0.15);
     const kind = prng.below(10);
@@ -225,7 +225,7 @@ export class TableCallers {
     return { kind: "query", table: "chat", partition, from, to, isReverse: prng.chance(0.5), limit, isEventual };
   }
 
-  #drawWrite(): TableAsk {
+  #sampleWrite(): TableAsk {
     const prng = this.#prng;
     const [table, item, value] = ["stock", this.#key(), ++this.#values] as const;
     const id = item["id"] as number;

@@ -6,7 +6,7 @@
 import { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { TableVotes } from "../../core/tables/table-request.ts";
-import { type ClusterPlan, drawCluster } from "../faults/cluster-plan.ts";
+import { type ClusterPlan, sampleCluster } from "../faults/cluster-plan.ts";
 import { faultClasses } from "../faults/fault-plan.ts";
 
 export const BUCKET_CALLERS_MAX = 2;
@@ -64,7 +64,7 @@ export interface TablePlan {
   readonly seed: number;
 }
 
-export function drawTablePlan(seed: number, mode: TableMode, without: readonly string[]): TablePlan {
+export function sampleTablePlan(seed: number, mode: TableMode, without: readonly string[]): TablePlan {
   const prng = Prng.fromNumber(seed ^ TABLES);
   const isFast = mode === "fast-clocks";
   const drawn = tableFaultClasses.filter((name) => prng.chance(0.4) || (isFast && name === "cut-off-leaders"));
@@ -95,6 +95,6 @@ export function drawTablePlan(seed: number, mode: TableMode, without: readonly s
 export function smallCluster(seed: number, usual: ClusterPlan): ClusterPlan {
   const prng = Prng.fromNumber(seed ^ SMALL_CLUSTERS);
   let plan = usual;
-  while (plan.large) plan = drawCluster(prng.fork());
+  while (plan.large) plan = sampleCluster(prng.fork());
   return plan;
 }

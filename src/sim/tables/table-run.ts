@@ -97,7 +97,7 @@ export class TableRun {
   onCore(core: readonly NodeId[]): void {
     const nodes = this.#callers.members.filter((node) => core.includes(node));
     // Copies of two branches may turn out to have no majority when they compare their histories.
-    if (!this.#checker.mayBranch() && this.#hasMajority(nodes)) this.#demandService(nodes, "in the healthy core");
+    if (!this.#checker.mayBranch() && this.#hasMajority(nodes)) this.#assertService(nodes, "in the healthy core");
   }
 
   /** Call it about once a second after all has healed: a member with a seat cannot leave until there is a leader. */
@@ -160,7 +160,7 @@ export class TableRun {
 
   // Service
 
-  #demandService(nodes: readonly NodeId[], where: string): void {
+  #assertService(nodes: readonly NodeId[], where: string): void {
     for (const ask of [this.#callers.add(), this.#callers.get()]) this.#demand(this.#prng.pick(nodes)!, ask, where);
   }
 
@@ -210,7 +210,7 @@ export class TableRun {
       () => simulator.partition([[leader]]),
       () => simulator.sleep(leader, 2 * SERVED_MS),
     ])!();
-    this.#demandService(others, "after the leader's end");
+    this.#assertService(others, "after the leader's end");
     yield* this.#awaitService();
   }
 

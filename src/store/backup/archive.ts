@@ -37,7 +37,7 @@ import type {
   SkippedKey,
 } from "../../api.ts";
 import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
-import { InvalidArgumentError, wordsFor } from "../../driver/arguments.ts";
+import { InvalidArgumentError, describeValue } from "../../driver/arguments.ts";
 import { isBytes } from "../../driver/request.ts";
 import { callAside } from "../../driver/request-errors.ts";
 import { planRestore } from "./restored-key.ts";
@@ -171,7 +171,7 @@ async function* bytesOf(source: ArchiveSource): AsyncGenerator<Uint8Array> {
 
 function notASource(what: string, given: unknown): InvalidArgumentError {
   return new InvalidArgumentError(
-    `${what} ${wordsFor(given)}. Nothing was restored. ` +
+    `${what} ${describeValue(given)}. Nothing was restored. ` +
       "Pass a Blob, a Uint8Array, or a function that returns the Uint8Arrays anew at each call.",
   );
 }
@@ -287,7 +287,7 @@ function restorerOf(host: StoreHost, archive: ArchiveManifestInfo, options: Rest
     if ("versions" in plan) {
       // All of them have the same context, so that none of them replaces another.
       for (const { value, operation, at } of plan.versions) {
-        host.demandOpen();
+        host.assertOpen();
         const write = { value, context: plan.context, operation: operation as OperationId, at, w };
         await host.driver().put(target, write, first, undefined, signal);
         counts.versions++;

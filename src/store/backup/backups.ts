@@ -2,7 +2,7 @@
 
 import type { RewindOptions, Store } from "../../api.ts";
 import { EXPORT, RESTORE, REWIND, STOPPABLE, isNotShared } from "../call-options.ts";
-import { NUMBER, TEXT, takeArgument, takeOptions } from "../../driver/arguments.ts";
+import { NUMBER, TEXT, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { checkQuorum } from "../../driver/request.ts";
 import type { StoreHost } from "../parts.ts";
@@ -16,33 +16,33 @@ export function backupCalls(host: StoreHost): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
     const nothing = "Nothing was changed.";
-    const options = takeOptions<RewindOptions>(call, given, REWIND, nothing, isNotShared);
+    const options = parseOptions<RewindOptions>(call, given, REWIND, nothing, isNotShared);
     checkQuorum("w", options.w, host.n());
-    host.demandOpen();
+    host.assertOpen();
     const moment = at instanceof Date ? at.getTime() : at;
     return [
-      takeArgument<string>("The bucket to rewind", bucket, TEXT, nothing),
-      takeArgument<number>("The moment to rewind to", moment, NUMBER, nothing),
+      parseArgument<string>("The bucket to rewind", bucket, TEXT, nothing),
+      parseArgument<number>("The moment to rewind to", moment, NUMBER, nothing),
       options,
     ] as const;
   };
   return {
     export(given) {
-      const options = takeOptions("export", given, EXPORT, "Nothing was exported.", isNotShared);
+      const options = parseOptions("export", given, EXPORT, "Nothing was exported.", isNotShared);
       checkQuorum("w", options.w, host.n());
-      host.demandOpen();
+      host.assertOpen();
       return (async function* () {
         yield* (await archives()).exportArchive(host, options);
       })();
     },
     async verifyArchive(source, given) {
-      const { signal } = takeOptions("verifyArchive", given, STOPPABLE);
+      const { signal } = parseOptions("verifyArchive", given, STOPPABLE);
       return (await archives()).verifyArchive(source, signal);
     },
     async restore(source, given) {
-      const options = takeOptions("restore", given, RESTORE, "Nothing was restored.", isNotShared);
+      const options = parseOptions("restore", given, RESTORE, "Nothing was restored.", isNotShared);
       checkQuorum("w", options.w, host.n());
-      host.demandOpen();
+      host.assertOpen();
       return (await archives()).restoreArchive(host, source, options);
     },
     async previewRewind(bucket, at, given) {

@@ -97,7 +97,7 @@ async function bringBack(host: StoreHost, { key, then }: Look, signal: AbortSign
   let at = -Infinity;
   // All of them have the context of the same read, so that none of them replaces another.
   for (const value of values) {
-    host.demandOpen();
+    host.assertOpen();
     const operation = toHex(host.parts().random(16)) as OperationId;
     at = Math.max(host.wall(), at + 1);
     await host.driver().put(key, { value, context: set.clock, operation, at, w: undefined }, first, undefined, signal);

@@ -45,7 +45,7 @@ export interface BucketHost extends RequestHost, MergeRules {
   /** Runs `work` while no other tab of this browser runs work on the key, or when half its time is over. */
   inTurnOfTabs<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Throws unless the store is open. */
-  demandOpen(): void;
+  assertOpen(): void;
 }
 
 export function bucketHost(
@@ -57,7 +57,7 @@ export function bucketHost(
   }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "closed"> & Pick<DeliveryHost, "undeliverable">,
   closed: AbortSignal,
 ): BucketHost {
-  const { parts, driver, wall, random, demandOpen } = storeHost;
+  const { parts, driver, wall, random, assertOpen } = storeHost;
   const requests: RequestHost = {
     ...calls,
     self: () => parts().node,
@@ -80,7 +80,7 @@ export function bucketHost(
     store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node;
   return {
     ...requests,
-    demandOpen,
+    assertOpen,
     firstOwner,
     operations: new OperationUses({
       ...requests,

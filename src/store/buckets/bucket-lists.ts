@@ -4,7 +4,7 @@ import type { BucketOptions, Entry, ListOptions, Listing, Live, LiveValue } from
 import { FollowLimitError, IncompleteListError } from "../../base/errors.ts";
 import { listOptions } from "../call-options.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { takeNoOptions } from "../../driver/arguments.ts";
+import { rejectOptions } from "../../driver/arguments.ts";
 import { expiring } from "../expiry.ts";
 import { LiveSource, reportAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
@@ -44,7 +44,7 @@ export class BucketLists<Value> {
           await new Promise<void>((resolve) => (wake = resolve));
           signal?.throwIfAborted();
         }
-        this.#host.demandOpen();
+        this.#host.assertOpen();
         const { windows, state, unreached, cutShort } = keys;
         const limited = windows.find(({ isLimited }) => isLimited);
         if (limited !== undefined) throw new FollowLimitError(limited.prefix);
@@ -68,7 +68,7 @@ export class BucketLists<Value> {
 
   live(given: unknown, further: unknown): Live<unknown> {
     // `keys.map(bucket.live)` passes a number here, which is not taken for options.
-    takeNoOptions("live", further);
+    rejectOptions("live", further);
     if (typeof given === "string" || typeof given === "number")
       return this.#live.of(`key ${given}`, () => this.#liveValue(given));
     const options = listOptions("live", given);

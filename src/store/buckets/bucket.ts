@@ -9,8 +9,8 @@ import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } 
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Clock, descends, joinClocks } from "../../core/replica/dvvset.ts";
-import { FUNCTION, TEXT, takeArgument } from "../../driver/arguments.ts";
-import { takeValue } from "../../driver/request.ts";
+import { FUNCTION, TEXT, parseArgument } from "../../driver/arguments.ts";
+import { parseValue } from "../../driver/request.ts";
 import { expiring } from "../expiry.ts";
 import { decodeContext, encodeContext } from "../../wire/context.ts";
 import type { BucketHost } from "./bucket-host.ts";
@@ -28,13 +28,13 @@ export function makeBucket<Value>(
   name: string,
   given: Partial<BucketOptions<Value>> | undefined,
 ): Bucket<Value> {
-  takeArgument("The bucket's name", name, TEXT, "Nothing was sent.");
+  parseArgument("The bucket's name", name, TEXT, "Nothing was sent.");
   const options = bucketOptions(given);
   const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...quorums } = options;
   const versions = new VersionReader(host, name, options);
   const lists = new BucketLists(host, name, options, versions);
   /** Copies the bytes, because the codec may use its buffer again. */
-  const encode = (value: Value): Uint8Array => takeValue(codec.encode(value));
+  const encode = (value: Value): Uint8Array => parseValue(codec.encode(value));
 
   /** A caller's time limit begins with the call. */
   const optionsOf = (call: RequestCall, given: unknown): RequestOptions & Timed => {
@@ -215,7 +215,7 @@ export function makeBucket<Value>(
     },
     async update(key, change, given) {
       const [forms, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
-      takeArgument("The change of update", change, FUNCTION, "Nothing was sent.");
+      parseArgument("The change of update", change, FUNCTION, "Nothing was sent.");
       const work = async () => update(steps, await addressOf(forms, asked), change, asked);
       return host.inTurn(forms.fresh, asked.endsAt, () => host.inTurnOfTabs(forms.fresh, asked.endsAt, work));
     },

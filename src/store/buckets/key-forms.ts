@@ -7,7 +7,7 @@ import type { BucketOptions } from "../../api.ts";
 import { InvalidKeyError } from "../../base/errors.ts";
 import { clientKey } from "../canary.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { wordsFor } from "../../driver/invalid-argument.ts";
+import { describeValue } from "../../driver/invalid-argument.ts";
 
 export interface KeyForms {
   /** Where to look for the key, in this order. The form as typed comes first, in case several exist. */
@@ -19,7 +19,7 @@ export interface KeyForms {
 /** Throws an `InvalidKeyError` unless the key is text or a number. Objects would all share "[object Object]". */
 export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknown>["keys"]): KeyForms {
   if (typeof key !== "string" && !(typeof key === "number" && Number.isFinite(key)))
-    throw new InvalidKeyError(`A key of a bucket is text, but this is ${wordsFor(key)}. Nothing was sent.`);
+    throw new InvalidKeyError(`A key of a bucket is text, but this is ${describeValue(key)}. Nothing was sent.`);
   const text = String(key);
   const fresh = clientKey(`${bucket}/${keys === "composed" ? text.normalize("NFC") : text}`);
   if (keys !== "composed") return { all: [fresh], fresh };

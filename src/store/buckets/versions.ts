@@ -6,7 +6,7 @@ import { UnknownMergeError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
 import { CODEC } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../core/membership/buckets.ts";
-import { FUNCTION, takeArgument } from "../../driver/arguments.ts";
+import { FUNCTION, parseArgument } from "../../driver/arguments.ts";
 import { expiryOf } from "../expiry.ts";
 
 export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt"> &
@@ -22,8 +22,8 @@ export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt"> &
  */
 export function mergeOf<Value>(codec: Codec<Value>, reconcile: (siblings: readonly Value[]) => Value): Merge {
   const nothing = "No merge was made.";
-  takeArgument("The first argument of mergeOf", codec, CODEC, nothing);
-  takeArgument("The second argument of mergeOf", reconcile, FUNCTION, nothing);
+  parseArgument("The first argument of mergeOf", codec, CODEC, nothing);
+  parseArgument("The second argument of mergeOf", reconcile, FUNCTION, nothing);
   return (siblings) => codec.encode(reconcile(siblings.map((bytes) => codec.decode(bytes))));
 }
 

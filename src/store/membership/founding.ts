@@ -76,7 +76,7 @@ export class Founding {
   /** Founds, or returns how long to wait before the next look; 0 means never. */
   async #look(): Promise<Millis> {
     const { clock, claimFounding = () => Promise.resolve(() => Promise.resolve()) } = this.#parts;
-    const [situation, patienceMs] = this.#judge();
+    const [situation, patienceMs] = this.#evaluate();
     if (situation !== this.#situation) {
       this.#situation = situation;
       this.#since = clock.now();
@@ -90,7 +90,7 @@ export class Founding {
   }
 
   /** The present situation, and how long it must last before this node founds. */
-  #judge(): readonly [Situation, Millis] {
+  #evaluate(): readonly [Situation, Millis] {
     const { transport, node: self } = this.#parts;
     // Without a server, the claim decides.
     if (transport.seedState === "connecting") return ["no-server", SERVER_MS];

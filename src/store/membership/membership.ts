@@ -7,7 +7,7 @@ import type { MembershipChange } from "../../core/membership/membership-change.t
 import { NEWCOMER } from "../../core/membership/membership-plan.ts";
 import { parametersFrom } from "../../core/protocol/config.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { OBJECT, TEXTS, takeArgument, takeOptions } from "../../driver/arguments.ts";
+import { OBJECT, TEXTS, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
@@ -32,18 +32,18 @@ export class StoreMembership {
 
   async plan(given: OperatorChange, options?: { timeoutMs?: number }): Promise<MembershipPlan> {
     const change = operatorChange(given);
-    const { timeoutMs = PLAN_TIMEOUT_MS } = takeOptions("plan", options, TIMED);
-    this.#host.demandOpen();
+    const { timeoutMs = PLAN_TIMEOUT_MS } = parseOptions("plan", options, TIMED);
+    this.#host.assertOpen();
     const [code, leftMs] = await loadedWithin(this.#host.parts().clock, timeoutMs, changePlans());
     return code.planChange(this.#host, change, leftMs);
   }
 
   /** Returns the kind of the change that was committed. */
   async commit(plan: MembershipPlan, options?: { force?: boolean }): Promise<OperatorChange["kind"]> {
-    const { planned, swaps } = takeArgument<MembershipPlan>("The plan to commit", plan, OBJECT, NOTHING_CHANGED);
+    const { planned, swaps } = parseArgument<MembershipPlan>("The plan to commit", plan, OBJECT, NOTHING_CHANGED);
     const change = operatorChange(plan.change);
-    const { force = false } = takeOptions("commit", options, FORCING, NOTHING_CHANGED, isNotShared);
-    this.#host.demandOpen();
+    const { force = false } = parseOptions("commit", options, FORCING, NOTHING_CHANGED, isNotShared);
+    this.#host.assertOpen();
     if (change.kind === "join") throw new MembershipChangeError({ code: "unknown-node", node: NEWCOMER });
     await this.#change(
       change.kind === "move" ? { kind: "move", planned, swaps: plainCopy(swaps) } : nodeChange(change, planned, force),
@@ -57,14 +57,14 @@ export class StoreMembership {
 
   async remove(node: string, options?: { force?: boolean }): Promise<void> {
     const change = operatorChange({ kind: "remove", node });
-    const { force = false } = takeOptions("remove", options, FORCING, NOTHING_CHANGED, isNotShared);
-    this.#host.demandOpen();
+    const { force = false } = parseOptions("remove", options, FORCING, NOTHING_CHANGED, isNotShared);
+    this.#host.assertOpen();
     await this.#change(nodeChange(change as OperatorChange & { kind: "remove" }, undefined, force));
   }
 
   async goOnWithout(given: readonly string[]): Promise<void> {
-    const nodes = takeArgument<string[]>("The list of nodes to go on without", given, TEXTS, NOTHING_CHANGED);
-    this.#host.demandOpen();
+    const nodes = parseArgument<string[]>("The list of nodes to go on without", given, TEXTS, NOTHING_CHANGED);
+    this.#host.assertOpen();
     const node = this.#driver.inspect();
     if (node?.view === undefined && nodes.length === 0) {
       this.#driver.found(parametersFrom(this.#host.parts().expects ?? {}));

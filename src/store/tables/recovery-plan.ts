@@ -3,7 +3,7 @@
 import type { RecoveryPlan } from "../../api.ts";
 import { InvalidTableRequestError } from "../../base/errors.ts";
 import type { RecoveryPlan as RecoveryFacts, Seat } from "../../core/tables/table-request.ts";
-import { FLAG, type Kinds, NUMBER, TEXT, kind, takeArgument } from "../../driver/arguments.ts";
+import { FLAG, type Kinds, NUMBER, TEXT, kind, parseArgument } from "../../driver/arguments.ts";
 import { NOTHING, WHOLE } from "./table-arguments.ts";
 import { voteWords } from "./table-errors.ts";
 
@@ -33,7 +33,7 @@ export function recoveryPlan(facts: RecoveryFacts): RecoveryPlan {
 export function factsOf(plan: Readonly<Record<string, unknown>>): RecoveryFacts {
   const taken = Object.entries(FACTS).map(([name, fits]) => [
     name,
-    takeArgument(`The \`${name}\` of the plan`, plan[name], fits, NOTHING),
+    parseArgument(`The \`${name}\` of the plan`, plan[name], fits, NOTHING),
   ]);
   const facts = Object.fromEntries(taken) as RecoveryFacts;
   if (!facts.isNeeded) throw notNeeded();

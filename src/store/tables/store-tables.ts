@@ -5,7 +5,7 @@
 
 import type { Store } from "../../api.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
-import { MILLIS, isPlain, kind, takeArgument } from "../../driver/arguments.ts";
+import { MILLIS, isPlain, kind, parseArgument } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
 import { isJson } from "../json.ts";
@@ -52,7 +52,7 @@ export class StoreTables {
   }
 
   table(name: string): ReturnType<Store["table"]> {
-    takeArgument("The name of a table", name, NAME, "Nothing was sent.");
+    parseArgument("The name of a table", name, NAME, "Nothing was sent.");
     if (!this.#tables.has(name)) this.#tables.set(name, new StoreTable(name, this));
     return this.#tables.get(name) as ReturnType<Store["table"]>;
   }

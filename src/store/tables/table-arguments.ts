@@ -34,9 +34,9 @@ import {
   isPlain,
   kind,
   oneOf,
-  takeArgument,
-  takeOptions,
-  wordsFor,
+  parseArgument,
+  parseOptions,
+  describeValue,
 } from "../../driver/arguments.ts";
 import { isJson } from "../json.ts";
 
@@ -115,12 +115,12 @@ export function optionsOf<Options extends object>(call: string, given: unknown, 
   for (const [name, advice] of Object.entries(LACKING))
     if (isPlain(given) && given[name] !== undefined)
       throw new InvalidArgumentError(`Tables have no \`${name}\`. ${NOTHING} ${advice}`);
-  return takeOptions(call, given, kinds, NOTHING, "refused");
+  return parseOptions(call, given, kinds, NOTHING, "refused");
 }
 
 export function settingsOf(given: unknown): TableSettings {
-  const settings = optionsOf("setTable", takeArgument("The settings of a table", given, RECORD, NOTHING), SETTINGS);
-  takeArgument("The setting `partition` of a table", settings.partition, ATTRIBUTE, NOTHING);
+  const settings = optionsOf("setTable", parseArgument("The settings of a table", given, RECORD, NOTHING), SETTINGS);
+  parseArgument("The setting `partition` of a table", settings.partition, ATTRIBUTE, NOTHING);
   const names = [settings.partition, settings.sort, settings.expires].filter((name) => name !== undefined);
   if (new Set(names).size < names.length)
     throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Give each setting its own.`);
@@ -131,18 +131,18 @@ export function settingsOf(given: unknown): TableSettings {
 
 /** Throws unless it is a plain object of JSON within the limits of an item. `what` begins the error's sentence. */
 export function itemOf(what: string, given: unknown): Item {
-  takeArgument(what, given, RECORD, NOTHING);
-  demandJson(what, given);
-  demandSize(given, ITEM_BYTES_MAX);
+  parseArgument(what, given, RECORD, NOTHING);
+  assertJson(what, given);
+  assertSize(given, ITEM_BYTES_MAX);
   return given as Item;
 }
 
-function demandSize(value: unknown, bytesMax: number): void {
+function assertSize(value: unknown, bytesMax: number): void {
   const bytes = utf8Length(JSON.stringify(value));
   if (bytes > bytesMax) throw new ValueTooLargeError(bytes, bytesMax);
 }
 
-function demandJson(what: string, value: unknown): asserts value is Json {
+function assertJson(what: string, value: unknown): asserts value is Json {
   const names: string[] = [];
   const around: unknown[] = [];
   let parts = 0;
@@ -156,7 +156,7 @@ function demandJson(what: string, value: unknown): asserts value is Json {
     if (part === undefined) refuse("is undefined", "Leave it out, or use null. An update deletes with `remove`.");
     if (!isJson(part))
       refuse(
-        `is ${typeof part === "bigint" ? "a BigInt" : wordsFor(part).replace("type Object", "a class")}, ` +
+        `is ${typeof part === "bigint" ? "a BigInt" : describeValue(part).replace("type Object", "a class")}, ` +
           "which JSON would change or lose",
         "Use text, finite numbers, lists and plain objects.",
       );
@@ -174,7 +174,7 @@ function demandJson(what: string, value: unknown): asserts value is Json {
 }
 
 /** Other nodes would drop a request with more, and the call would end in a timeout. */
-function demandFewAttributes(what: string, count: number): void {
+function assertFewAttributes(what: string, count: number): void {
   if (count > ATTRIBUTES_MAX)
     throw new InvalidArgumentError(
       `${what} names ${count} attributes, over the limit of ${ATTRIBUTES_MAX}. ${NOTHING} ` +
@@ -183,12 +183,12 @@ function demandFewAttributes(what: string, count: number): void {
 }
 
 function changeOf(given: unknown): ItemChange {
-  const change = optionsOf("a change", takeArgument("The change of an update", given, RECORD, NOTHING), CHANGE);
+  const change = optionsOf("a change", parseArgument("The change of an update", given, RECORD, NOTHING), CHANGE);
   const { set = {}, add = {}, remove = [] } = change;
   itemOf("The `set` of an update", set);
-  demandFewAttributes("The `remove` of an update", remove.length);
+  assertFewAttributes("The `remove` of an update", remove.length);
   for (const [name, amount] of Object.entries(add))
-    takeArgument(`The amount to add to \`${name}\``, amount, kind("a finite number", Number.isFinite), NOTHING);
+    parseArgument(`The amount to add to \`${name}\``, amount, kind("a finite number", Number.isFinite), NOTHING);
   const names = new Set<string>();
   for (const name of [...Object.keys(set), ...Object.keys(add), ...new Set(remove)]) {
     if (names.has(name))
@@ -202,8 +202,8 @@ function changeOf(given: unknown): ItemChange {
 
 function conditionOf(given: unknown): ItemWrite["condition"] {
   if (given === undefined || given === "absent" || given === "present") return given;
-  takeArgument("The condition", given, { ...RECORD, wanted: '"absent", "present" or a plain object' }, NOTHING);
-  demandFewAttributes("The condition", Object.keys(given as object).length);
+  parseArgument("The condition", given, { ...RECORD, wanted: '"absent", "present" or a plain object' }, NOTHING);
+  assertFewAttributes("The condition", Object.keys(given as object).length);
   return Object.entries(given as object).map(([attribute, wanted]): AttributeTest => {
     const what = `The condition on \`${attribute}\``;
     const advice =
@@ -218,8 +218,8 @@ function conditionOf(given: unknown): ItemWrite["condition"] {
       // To leave it out would let a write happen that the caller wants refused.
       if (value === undefined)
         throw new InvalidArgumentError(`${what} is undefined. ${NOTHING} Use \`{ exists: false }\` for a missing one.`);
-      demandJson(what, value);
-      takeArgument(`\`${name}\` in the condition on \`${attribute}\``, value, TESTS[name as "is"], NOTHING);
+      assertJson(what, value);
+      parseArgument(`\`${name}\` in the condition on \`${attribute}\``, value, TESTS[name as "is"], NOTHING);
     }
     const test: AttributeTest = { attribute, ...Object.fromEntries(tests) };
     if (test.atLeast !== undefined && test.atMost !== undefined && typeof test.atLeast !== typeof test.atMost)
@@ -243,7 +243,7 @@ export function writeOf(
     item: itemOf(kind === "put" ? "The item" : "The key", item),
     change: kind === "update" ? changeOf(change) : undefined,
     condition: conditionOf(condition),
-    version: version === undefined ? undefined : takeArgument("The `version`", version, WHOLE, NOTHING),
+    version: version === undefined ? undefined : parseArgument("The `version`", version, WHOLE, NOTHING),
   };
   return hasPath(write) ? { ...write, knowsPaths: true } : write;
 }
@@ -251,7 +251,7 @@ export function writeOf(
 /** `owner` is what the tables of this store have as theirs. A table of another store may be of another cluster. */
 function nameOf(table: unknown, owner: object): string {
   const own = kind("what `table` of this store has returned", (given) => isPlain(given) && given["owner"] === owner);
-  return takeArgument<{ name: string }>("The `table`", table, own, NOTHING).name;
+  return parseArgument<{ name: string }>("The `table`", table, own, NOTHING).name;
 }
 
 function stepsOf(call: string, given: unknown): unknown[] {
@@ -259,8 +259,8 @@ function stepsOf(call: string, given: unknown): unknown[] {
     throw new InvalidArgumentError(
       `The list of ${call} has ${given.length} entries, but must have 1 to ${TRANSACTION_ITEMS_MAX}. ${NOTHING}`,
     );
-  return Array.from(takeArgument<unknown[]>(`The first argument of ${call}`, given, LIST, NOTHING), (step) =>
-    takeArgument(`An entry of ${call}`, step, RECORD, NOTHING),
+  return Array.from(parseArgument<unknown[]>(`The first argument of ${call}`, given, LIST, NOTHING), (step) =>
+    parseArgument(`An entry of ${call}`, step, RECORD, NOTHING),
   );
 }
 
@@ -287,10 +287,10 @@ export function readsOf(given: unknown, owner: object): { table: string; key: It
 }
 
 /** A request travels in one message. */
-export function demandSendable(ask: unknown): void {
-  demandSize(ask, PAGE_BYTES_MAX);
+export function assertSendable(ask: unknown): void {
+  assertSize(ask, PAGE_BYTES_MAX);
 }
 
 export function partitionOf(given: unknown): KeyPart {
-  return takeArgument("The partition key of a query", given, KEY_PART, NOTHING);
+  return parseArgument("The partition key of a query", given, KEY_PART, NOTHING);
 }

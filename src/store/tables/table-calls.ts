@@ -20,7 +20,7 @@ import {
   type VoteCount,
   cursorAt,
 } from "../../core/tables/table-request.ts";
-import { oneOf, takeArgument } from "../../driver/arguments.ts";
+import { oneOf, parseArgument } from "../../driver/arguments.ts";
 import type { StoreHost } from "../parts.ts";
 import { OperationIds } from "./operation-ids.ts";
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
@@ -32,7 +32,7 @@ import {
   REQUEST,
   TRANSACT,
   WRITE,
-  demandSendable,
+  assertSendable,
   itemOf,
   optionsOf,
   partitionOf,
@@ -84,7 +84,7 @@ export class TableCalls {
 
   async together(reads: unknown, given: unknown): Promise<Got<unknown>[]> {
     const ask = { kind: "get", keys: readsOf(reads, this.#owner), isEventual: false } as const;
-    demandSendable(ask);
+    assertSendable(ask);
     const { items, report } = await this.#ask<"read">(ask, optionsOf("together", given, REQUEST));
     return items.map((found) => gotOf(found, report));
   }
@@ -156,7 +156,7 @@ export class TableCalls {
 
   async recover(plan: Readonly<Record<string, unknown>>, given: unknown): Promise<void> {
     const options = optionsOf<RequestOptions & { accept?: string }>("commit", given, { ...REQUEST, accept: LOSS });
-    takeArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read its \`summary\` first.`);
+    parseArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read its \`summary\` first.`);
     await this.#ask({ kind: "recover", plan: factsOf(plan) }, options);
   }
 
@@ -196,7 +196,7 @@ export class TableCalls {
   ): Promise<Outcome<"written">> {
     const begun = this.#operations.begin(options.operation);
     const ask = { kind: "write", writes, operation: begun.operation, since: begun.since } as const;
-    demandSendable(ask);
+    assertSendable(ask);
     const result = await this.#send(ask, options.signal, end);
     if (result.outcome !== "failed") {
       const written = result as Outcome<"written">;
@@ -228,7 +228,7 @@ export class TableCalls {
 
   /** Asks again within the time limit while this page opens closed tabs that have missing votes. */
   async #send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
-    this.#host.demandOpen();
+    this.#host.assertOpen();
     const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
     const send = () => driver.table(ask, Math.max(0, end - clock.now()), signal);
     let result = await send();
