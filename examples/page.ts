@@ -1,4 +1,4 @@
-/** What the five pages share: their style, new keys, errors, and the footer with the invite. */
+/** Shared by the five example pages: styles, key generation, error display, and the footer with the invite. */
 
 import { generate } from "lean-qr";
 import { inviteLink, type Store } from "tabring";
@@ -7,7 +7,7 @@ import "./style.css";
 /** A unique key that sorts by time. Pages on plain http have no `crypto.randomUUID`. */
 export const newKey = (): string => [Date.now(), ...crypto.getRandomValues(new Uint32Array(2))].join("-");
 
-/** Shows the state of the store, and a link and a QR code that invite others. Returns a function that stops. */
+/** Shows the store's status, and an invite as a link and a QR code. Returns a function that stops the updates. */
 export function showFooter(store: Store): () => void {
   const footer = document.querySelector("footer")!;
   footer.innerHTML = `<details><summary>Invite others</summary><canvas role="img" aria-label="QR code"></canvas>
@@ -25,7 +25,7 @@ export function showFooter(store: Store): () => void {
   return store.on("status", showState);
 }
 
-/** Tabring's errors say what happened and what to do, so the page shows them as they are, until the next click. */
+/** Tabring's errors say what happened and what to do, so the page shows them verbatim until the next click. */
 function showErrors(): void {
   const alert = document.querySelector("[role=alert]")!;
   const show = (error: unknown) => (alert.textContent = error instanceof Error ? error.message : String(error));
@@ -34,9 +34,9 @@ function showErrors(): void {
   addEventListener("click", () => show(""));
 }
 
-// A server that renders a component also imports this file, and has no page.
+// This file is also imported during server-side rendering, where there is no document.
 if (typeof document !== "undefined") {
   showErrors();
-  // Browsers do not reload a page when somebody pastes an invite that differs only behind the "#".
+  // Browsers do not reload the page when a pasted invite link differs only after the "#".
   addEventListener("hashchange", () => location.reload());
 }

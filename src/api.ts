@@ -1,10 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * The public types of a store. `Store` is what `openStore` returns; `api/` has the types of its arguments and results.
- * `store.ts` implements it.
+ * The public types of a store. `openStore` returns a `Store`, and `api/` has the types of its arguments and results.
+ * `store.ts` has the implementation.
  *
- * A store checks and copies its arguments when you call it, and returns copies. You may change both afterwards. An
- * argument of a wrong type is refused with an `InvalidArgumentError`, which is a TypeError, and the call has no effect.
+ * A store validates and copies its arguments during the call and returns copies, so you may modify both afterwards. An
+ * argument of the wrong type causes an `InvalidArgumentError`, which is a TypeError, and the call has no effect.
  */
 
 import type {
@@ -57,16 +57,17 @@ export type * from "./api/statistics.ts";
 export type * from "./api/status.ts";
 export type * from "./api/tables.ts";
 
-/** One node of a cluster, in this tab. */
+/** This tab's node of a cluster, and the entry point for reading and writing data. Returned by `openStore`. */
 export interface Store extends AsyncDisposable {
-  /** What others need to open the same cluster. `inviteLink` makes a link of it. */
+  /** The details that others need to open the same cluster. Pass them to `inviteLink` to create a link. */
   readonly invite: Invite;
-  /** The state of this node and of its cluster, as far as it knows. The event `status` reports changes. */
+  /** The state of this node, and its current view of the cluster. The `status` event reports changes. */
   readonly status: StoreStatus;
   /**
-   * Reads the values of a key, as bytes. Concurrent writes leave several (siblings): reconcile them, and write the
-   * result with the context of this read. Rejects with a `QuorumError` if fewer than r nodes answer in time. `bucket`
-   * gives values of your own type instead.
+   * Reads the values of a key as bytes. Concurrent writes leave several values (siblings): reconcile them, then write
+   * the result with the context of this read. Use `bucket` to work with typed values instead of bytes.
+   *
+   * Rejects with a `QuorumError` if fewer than r nodes reply in time.
    *
    * ```ts
    * const { values, context } = await store.get("carts/ada");
@@ -74,9 +75,11 @@ export interface Store extends AsyncDisposable {
    */
   get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult>;
   /**
-   * Writes a value, and resolves when w nodes have stored it. Give it the context of the read that it follows, so that
-   * it replaces what you have read. Rejects with a `QuorumError` if fewer than w nodes acknowledge it in time; the
-   * write may still take effect then.
+   * Writes a value, and resolves when w nodes have stored it. Pass the context of the preceding read so that the write
+   * replaces the versions you read.
+   *
+   * Rejects with a `QuorumError` if fewer than w nodes acknowledge the write in time. The write may still take effect
+   * in that case.
    *
    * ```ts
    * await store.put("carts/ada", new TextEncoder().encode("Emma"), { context });
@@ -84,7 +87,7 @@ export interface Store extends AsyncDisposable {
    */
   put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult>;
   /**
-   * Deletes a key, like a `put` without a value. A tombstone stays in its place.
+   * Deletes a key by writing a tombstone. Otherwise behaves like `put`.
    *
    * ```ts
    * await store.delete("carts/ada", { context });
@@ -92,8 +95,8 @@ export interface Store extends AsyncDisposable {
    */
   delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult>;
   /**
-   * The keys that begin with `name/`, with values of your own type. Without options, values are JSON, and the newest
-   * one is what you read; see `BucketOptions`.
+   * Returns a typed view of the keys that start with `name/`. By default, values are stored as JSON and a read returns
+   * the newest value. See {@link BucketOptions} for the alternatives.
    *
    * ```ts
    * const notes = store.bucket<string>("notes");
@@ -103,14 +106,18 @@ export interface Store extends AsyncDisposable {
    */
   bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value>;
   /**
-   * How many writes of this browser have not reached their quorum: the rows of the outbox. Writes of a key that follow
-   * each other count once. They spread when other nodes answer, and with a `cache` the count survives a reload. Other
-   * tabs of this browser count as nodes; see `StoreStatus.oneZone`.
+   * The number of writes from this browser that have not reached their quorum yet (pending writes in the outbox).
+   * Consecutive writes to one key count once. Pending writes are replicated when other nodes become reachable, and with
+   * the `cache` option the count survives a reload. Other tabs of this browser count as nodes; see {@link
+   * StoreStatus.oneZone}.
    */
   readonly unspread: Live<number>;
   /**
-   * Opens a channel for messages that no node stores, such as cursors. Light clients have channels too. Throws an
-   * `InvalidArgumentError` unless the name has 1 to 256 characters, and a `NotReadyError` if the store is closed.
+   * Opens a channel for ephemeral messages, such as cursor positions. No node stores them. Channels also work on light
+   * clients.
+   *
+   * Throws an `InvalidArgumentError` unless the name has 1 to 256 characters, and a `NotReadyError` if the store is
+   * closed.
    *
    * ```ts
    * const chat = store.channel<string>("chat");
@@ -120,12 +127,12 @@ export interface Store extends AsyncDisposable {
    */
   channel<Message>(name: string): Channel<Message>;
   /**
-   * Sets the defaults for requests to one bucket, in the whole cluster. The new settings replace the old ones. It
-   * resolves when this node has stored them; gossip brings them to the others, and each node uses what it knows. If two
-   * nodes set them at the same time, one of the two wins everywhere. A bucket has no n of its own: the cluster's holds.
+   * Sets a bucket's request defaults for the whole cluster, replacing its previous settings. Resolves when this node
+   * has stored them. Other nodes learn them through gossip, and use the previous settings until then. If two nodes set
+   * them concurrently, the same one wins everywhere. The replication factor n cannot be set per bucket.
    *
-   * Rejects with an `InvalidBucketError` if the name contains a "/" or more than 64 characters, a setting is out of
-   * range, or 256 buckets are set already. Rejects with a `NotReadyError` if this node is not a member yet.
+   * Rejects with an `InvalidBucketError` if the name contains a "/" or is longer than 64 characters, a setting is out
+   * of range, or 256 buckets are already configured. Rejects with a `NotReadyError` if this node is not a member yet.
    *
    * ```ts
    * await store.setBucket("catalogue", { r: 1, w: 3 });
@@ -133,7 +140,7 @@ export interface Store extends AsyncDisposable {
    */
   setBucket(name: string, settings: BucketSettings): Promise<void>;
   /**
-   * The buckets that `setBucket` has set, by name, as far as this node knows.
+   * Returns the buckets configured with `setBucket` that this node knows of, sorted by name.
    *
    * ```ts
    * for (const { name, properties } of store.buckets()) console.log(name, properties.policy);
@@ -141,11 +148,11 @@ export interface Store extends AsyncDisposable {
    */
   buckets(): readonly BucketEntry[];
   /**
-   * Creates a table, and resolves when it exists for all nodes. Every tab may call it at its start: the same settings
-   * again change nothing. A name has 1 to 64 characters of a-z, A-Z, 0-9, `_`, `.` and `-`.
+   * Creates a table, and resolves when it exists for all nodes. The call is idempotent, so every tab can make it at
+   * startup. A name has 1 to 64 characters from a-z, A-Z, 0-9, `_`, `.` and `-`.
    *
-   * Rejects with an `InvalidTableRequestError` if the table exists with other settings or there are 64 tables, and with
-   * a `NoMajorityError` if too few votes can be reached.
+   * Rejects with an `InvalidTableRequestError` if the table exists with different settings or there are already 64
+   * tables, and with a `NoMajorityError` if a majority of the votes cannot be reached.
    *
    * ```ts
    * await store.setTable("messages", { partition: "room", sort: "at" });
@@ -153,8 +160,8 @@ export interface Store extends AsyncDisposable {
    */
   setTable(name: string, settings: TableSettings, options?: RequestOptions): Promise<void>;
   /**
-   * A table that `setTable` has created, on this node or another. Unlike a bucket it has one history, so a write can
-   * have a condition. In return it works only where more than half of its votes can be reached.
+   * Returns a table that was created with `setTable` on any node. Unlike a bucket, a table has a single history, so it
+   * supports conditional writes. In exchange, it works only where a majority of its votes can be reached.
    *
    * ```ts
    * const users = store.table<{ name: string; born: number }>("users");
@@ -163,8 +170,8 @@ export interface Store extends AsyncDisposable {
    */
   table<Item extends object = Record<string, unknown>>(name: string): Table<Item>;
   /**
-   * Writes 1 to 32 different items of any tables, all or none, and answers for each. Rejects like the calls of a
-   * `Table`.
+   * Atomically writes 1 to 32 distinct items in any tables, and returns a result for each. Either all writes are
+   * applied or none is. Rejects with the same errors as the methods of {@link Table}.
    *
    * ```ts
    * const [{ written }] = await store.transact([
@@ -178,7 +185,8 @@ export interface Store extends AsyncDisposable {
     options?: TransactOptions,
   ): Promise<{ -readonly [At in keyof Items]: Written<Items[At]> }>;
   /**
-   * Reads 1 to 32 items of any tables, strongly, as they all were at one moment. Rejects like the calls of a `Table`.
+   * Reads 1 to 32 items from any tables as one strongly consistent snapshot (a read-only transaction). Rejects with the
+   * same errors as the methods of {@link Table}.
    *
    * ```ts
    * const [stock, order] = await store.together([
@@ -192,8 +200,9 @@ export interface Store extends AsyncDisposable {
     options?: RequestOptions,
   ): Promise<{ -readonly [At in keyof Items]: Got<Items[At]> }>;
   /**
-   * The writes that the tables have continued without, after a recovery or a restored backup, as far as nodes have
-   * come back with them. None is restored by itself, and each is kept for 30 days. Rejects like the calls of a `Table`.
+   * Lists the writes that were dropped from the tables' history by a recovery or a restored backup. A write is listed
+   * only after a node that has it has returned. Such writes are kept for 30 days and are never reapplied automatically.
+   * Rejects with the same errors as the methods of {@link Table}.
    *
    * ```ts
    * for (const { table, key, item } of await store.leftBehind()) console.log(table, key, item ?? "deleted");
@@ -201,7 +210,7 @@ export interface Store extends AsyncDisposable {
    */
   leftBehind(options?: RequestOptions): Promise<LeftItem[]>;
   /**
-   * The members of the cluster, as this node sees them.
+   * Returns the members of the cluster, as this node sees them.
    *
    * ```ts
    * const away = store.nodes().filter(({ reachability }) => reachability === "down");
@@ -209,7 +218,7 @@ export interface Store extends AsyncDisposable {
    */
   nodes(): readonly NodeInfo[];
   /**
-   * The nodes that are asked for a key, in this order. Empty until this node has met its cluster.
+   * Returns the nodes that are contacted for a key, in order. The array is empty until this node has met its cluster.
    *
    * ```ts
    * const owners = store.preferenceList("carts/ada").filter(({ role }) => role === "owner");
@@ -217,7 +226,8 @@ export interface Store extends AsyncDisposable {
    */
   preferenceList(key: string | Uint8Array): readonly PreferenceEntry[];
   /**
-   * For a picture of the ring: the first owner of each partition, and which partitions a node holds.
+   * Returns the data for drawing the ring: the first owner of each partition, and a function that tests whether a node
+   * holds a partition.
    *
    * ```ts
    * const tokens = store.ring().owners.filter((node) => node === store.status.node).length;
@@ -225,8 +235,8 @@ export interface Store extends AsyncDisposable {
    */
   ring(): { readonly owners: readonly NodeId[]; holds(node: NodeId, partition: Partition): boolean };
   /**
-   * What requests through this node have seen since it was opened: latencies up to the 99.9th percentile, failures,
-   * siblings, and requests by the minute. A restart begins at zero.
+   * Returns metrics for the requests made through this node since it was opened: latencies up to the 99.9th percentile,
+   * failures, siblings, and requests per minute. A restart resets them.
    *
    * ```ts
    * console.table(store.statistics());
@@ -234,9 +244,10 @@ export interface Store extends AsyncDisposable {
    */
   statistics(): StatisticsFigures;
   /**
-   * The statistics of all members, one by one and together. It waits up to 5 seconds by default, and lists members that
-   * do not answer instead of failing. Rejects with a `NotReadyError` if the store is closed or the code for this cannot
-   * be loaded.
+   * Collects the metrics of all members, both per member and combined. Waits up to 5 seconds by default. Members that
+   * do not reply are listed in the result and do not cause an error.
+   *
+   * Rejects with a `NotReadyError` if the store is closed or the code for this method cannot be loaded.
    *
    * ```ts
    * const { merged, silent } = await store.clusterStatistics({ timeoutMs: 2_000 });
@@ -244,13 +255,13 @@ export interface Store extends AsyncDisposable {
    */
   clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics>;
   /**
-   * Starts a canary: it puts a small value and gets it again in every interval, and so measures the store as a client
-   * sees it. The interval is 1,000 to 3,600,000 milliseconds, 10,000 by default. If a canary is running already, it is
-   * returned.
+   * Starts a canary, which periodically writes a small value and reads it back to measure the store from a client's
+   * point of view. The interval is 1,000 to 3,600,000 milliseconds, and defaults to 10,000. If a canary is already
+   * running, returns that canary.
    *
-   * The canary uses one key for each node, in the bucket `$canary`, which is closed to other requests. Its requests
-   * count in this node's statistics. A light client cannot have one: it gets a new id at each opening, and would leave
-   * a key behind each time.
+   * The canary uses one key per node in the reserved bucket `$canary`, and its requests count in this node's
+   * statistics. A light client cannot run a canary, because it gets a new id each time it opens and would leave a key
+   * behind each time.
    *
    * ```ts
    * const canary = store.startCanary();
@@ -259,8 +270,8 @@ export interface Store extends AsyncDisposable {
    */
   startCanary(options?: { intervalMs?: number }): Canary;
   /**
-   * Previews a recovery of the tables, for when half of their votes or more are gone for good. The plan names the
-   * missing votes and what may be lost. It changes nothing.
+   * Previews a recovery of the tables, which is needed when half or more of their votes are permanently lost. The plan
+   * lists the missing votes and what may be lost. Planning changes nothing.
    *
    * ```ts
    * const { isNeeded, summary } = await store.plan({ kind: "recover" });
@@ -268,9 +279,11 @@ export interface Store extends AsyncDisposable {
    */
   plan(change: { readonly kind: "recover" }, options?: RequestOptions): Promise<RecoveryPlan>;
   /**
-   * Previews a membership change, and changes nothing. It waits for other nodes to report the size of their data, up to
-   * 10 seconds by default. Rejects with a `MembershipChangeError` if this node has not met its cluster yet, and with a
-   * `NotReadyError` if its code cannot be loaded.
+   * Previews a membership change without applying it. Waits for other nodes to report the size of their data, up to 10
+   * seconds by default.
+   *
+   * Rejects with a `MembershipChangeError` if this node has not met its cluster yet, and with a `NotReadyError` if the
+   * code for this method cannot be loaded.
    *
    * ```ts
    * const { keys, bytes } = await store.plan({ kind: "join", capacity: 2 });
@@ -278,9 +291,11 @@ export interface Store extends AsyncDisposable {
    */
   plan(change: OperatorChange, options?: { timeoutMs?: number }): Promise<MembershipPlan>;
   /**
-   * Lets the tables go on without the missing votes, from the newest copy that can be reached. Writes that were
-   * answered may be lost, so this never happens by itself. Rejects with an `InvalidTableRequestError`, and changes
-   * nothing, if no recovery is needed or the plan is out of date.
+   * Recovers the tables from the newest reachable copy, without the missing votes. Acknowledged writes may be lost, so
+   * a recovery never happens automatically.
+   *
+   * Rejects with an `InvalidTableRequestError`, and changes nothing, if no recovery is needed or the plan is out of
+   * date.
    *
    * ```ts
    * const plan = await store.plan({ kind: "recover" });
@@ -289,11 +304,11 @@ export interface Store extends AsyncDisposable {
    */
   commit(plan: RecoveryPlan, options: RequestOptions & { readonly accept: "loss" }): Promise<void>;
   /**
-   * Carries out a plan. Rejects with a `MembershipChangeError`, and changes nothing, if the ring has changed since the
-   * plan was made or the change is not safe.
+   * Applies a membership plan. Rejects with a `MembershipChangeError`, and changes nothing, if the ring has changed
+   * since the plan was made or the change is unsafe.
    *
-   * `force` removes a node even if it still answers, or if too few other nodes have its data. Data that only this node
-   * has is then lost, unless it comes back.
+   * `force` removes a node even if it is still reachable, or if too few other nodes have its data. Data that only the
+   * removed node has is then lost, unless that node returns.
    *
    * ```ts
    * await store.commit(await store.plan({ kind: "move" }));
@@ -301,9 +316,11 @@ export interface Store extends AsyncDisposable {
    */
   commit(plan: MembershipPlan, options?: { force?: boolean }): Promise<void>;
   /**
-   * Leaves the cluster for good. This node hands its data to other nodes, deletes its own copies and closes; then the
-   * promise resolves. `status` shows the progress. If a new owner of the data cannot be reached, this node waits for
-   * it. Rejects with a `MembershipChangeError` if no other node can take over.
+   * Leaves the cluster permanently. This node transfers its data to other nodes, deletes its own copies and closes, and
+   * then the promise resolves. `status` shows the progress. If a new owner of the data is unreachable, this node waits
+   * for that owner.
+   *
+   * Rejects with a `MembershipChangeError` if no other node can take over.
    *
    * ```ts
    * await store.leave({ signal: AbortSignal.timeout(60_000) });
@@ -311,9 +328,11 @@ export interface Store extends AsyncDisposable {
    */
   leave(options?: { signal?: AbortSignal }): Promise<void>;
   /**
-   * Removes a member that will not come back, and other nodes take over its tokens. If it does come back, it hands its
-   * data to the owners and can join again as a new node. Rejects with a `MembershipChangeError` if the node is unknown
-   * or still answers, or if too few other nodes have its data. `force` is explained at `commit`.
+   * Removes a member that is not expected to return. Other nodes take over its tokens. If the member does return, it
+   * transfers its data to the owners and can rejoin as a new node.
+   *
+   * Rejects with a `MembershipChangeError` if the node is unknown or still reachable, or if too few other nodes have
+   * its data. See `commit` for the `force` option.
    *
    * ```ts
    * const lost = store.nodes().find(({ reachability }) => reachability === "down");
@@ -322,13 +341,15 @@ export interface Store extends AsyncDisposable {
    */
   remove(node: string, options?: { force?: boolean }): Promise<void>;
   /**
-   * Continues without members that will not come back, when this node waits for them or its reads fail without them.
-   * They are removed, and this node continues with the data that is here. Partitions of which they had the only copy
-   * are lost, unless they come back. `inspector.view.waitsFor` lists the nodes and the number of such partitions.
+   * Forcibly removes members that will not return. Use it when this node is waiting for them, or when reads fail
+   * without them. This node continues with the data that is available. Partitions that only the removed members held
+   * are lost, unless those members return. `inspector.view.waitsFor` lists the members and the number of such
+   * partitions.
    *
-   * With an empty list, a node that has never met its cluster founds it anew. Should the old cluster still exist, the
-   * two become one when they meet. This never happens by itself. Rejects with a `MembershipChangeError`, and changes
-   * nothing, if one of the nodes answers.
+   * With an empty array, a node that has never met its cluster creates the cluster again. If the old cluster still
+   * exists, the two merge when they meet. This never happens automatically.
+   *
+   * Rejects with a `MembershipChangeError`, and changes nothing, if any of the nodes is reachable.
    *
    * ```ts
    * const away = store.nodes().filter(({ reachability }) => reachability === "down");
@@ -337,12 +358,12 @@ export interface Store extends AsyncDisposable {
    */
   goOnWithout(nodes: readonly string[]): Promise<void>;
   /**
-   * Exports the cluster's data as a stream of bytes, while it stays in use. For each partition the archive contains
-   * every write that was acknowledged before its export began, or a later one that replaced it. The export waits for a
-   * slow reader, and keeps only a few pages in memory. The archive has the buckets' keys, and no tables.
+   * Exports the cluster's data as a stream of bytes while the cluster stays in use. For each partition, the archive
+   * contains every write acknowledged before the export of that partition began, or a later write that replaced it. The
+   * stream applies backpressure and keeps only a few pages in memory. The archive includes buckets but not tables.
    *
-   * Throws an `IncompleteGatheringError` if too few members answer, a `NotReadyError` or an `OverloadedError`. What was
-   * read until then has no end and cannot be restored.
+   * Throws an `IncompleteGatheringError` if too few members reply, a `NotReadyError` or an `OverloadedError`. After an
+   * error, the bytes read so far are an incomplete archive and cannot be restored.
    *
    * ```ts
    * const chunks: Uint8Array[] = [];
@@ -351,7 +372,7 @@ export interface Store extends AsyncDisposable {
    */
   export(options?: ExportOptions): AsyncIterable<Uint8Array>;
   /**
-   * Checks a whole archive and returns its description. Throws an `ArchiveError` that says what is wrong.
+   * Verifies an entire archive and returns its manifest. Rejects with an `ArchiveError` that describes the problem.
    *
    * ```ts
    * console.log(await store.verifyArchive(archive));
@@ -359,13 +380,13 @@ export interface Store extends AsyncDisposable {
    */
   verifyArchive(source: ArchiveSource, options?: { signal?: AbortSignal }): Promise<ArchiveManifestInfo>;
   /**
-   * Checks a whole archive and then writes its values with ordinary puts, into this or another cluster, under the same
-   * keys or in another bucket. Siblings are restored as siblings, with their original times. Deleted keys come back,
-   * and keys that have another value keep it; `deleted` and `existing` change that. The report names the keys
-   * that were skipped, and why.
+   * Verifies an entire archive, then writes its values with ordinary puts. The target can be the same or a different
+   * cluster, and the same keys or a different bucket. Siblings are restored as siblings, with their original
+   * timestamps. By default, deleted keys are restored and keys with a different value keep that value; see the
+   * `deleted` and `existing` options. The report lists the skipped keys with their reasons.
    *
-   * Throws an `ArchiveError` before it writes anything, or the error of a put. Then run it again: a second run
-   * completes the first and repeats nothing.
+   * Rejects with an `ArchiveError` before writing anything, or with the error of a failed put. A restore is safe to
+   * retry: a second run completes the first without repeating any write.
    *
    * ```ts
    * const { broughtBack, skipped } = await store.restore(archive);
@@ -373,10 +394,10 @@ export interface Store extends AsyncDisposable {
    */
   restore(source: ArchiveSource, options?: RestoreOptions): Promise<RestoreReport>;
   /**
-   * Reports what `rewind` would do, and writes nothing. `at` is a wall clock time in milliseconds since 1970.
+   * Reports what `rewind` would do, without writing anything. `at` is a wall-clock time in milliseconds since 1970.
    *
-   * Throws a `MomentNotCoveredError` if the bucket keeps no history or not enough of it (the error says how far it
-   * reaches), and an `IncompleteGatheringError` if too few members answer.
+   * Rejects with a `MomentNotCoveredError` if the bucket's history does not cover that time (the error says how far
+   * back it reaches), and with an `IncompleteGatheringError` if too few members reply.
    *
    * ```ts
    * console.log(await store.previewRewind("prices", Date.now() - 60_000));
@@ -384,27 +405,28 @@ export interface Store extends AsyncDisposable {
    */
   previewRewind(bucket: string, at: number, options?: RewindOptions): Promise<RewindPreview>;
   /**
-   * Gives the keys of a bucket the values that they had at an earlier moment. Keys that did not exist then are deleted.
-   * It uses ordinary puts with the context of a read, so a concurrent write stays as a sibling, and you can rewind the
-   * rewind. `at` is compared with the clocks of the writers: if one was wrong by a minute, so is the result for its
-   * writes.
+   * Resets the keys of a bucket to their values at an earlier time (point-in-time recovery). Keys that did not exist at
+   * that time are deleted. The rewind uses ordinary puts with the context of a read, so a concurrent write survives as
+   * a sibling, and the rewind itself can be rewound. `at` is compared with the writers' clocks: if a writer's clock was
+   * off by a minute, the result for its writes is off by a minute too.
    *
-   * It reads the whole bucket before the first write. Throws like `previewRewind`, or the error of a put; then run it
-   * again.
+   * The whole bucket is read before the first write. Rejects like `previewRewind`, or with the error of a failed put,
+   * in which case you should run it again.
    *
    * ```ts
    * await store.rewind("prices", Date.now() - 60_000);
    * ```
    */
   rewind(bucket: string, at: number, options?: RewindOptions): Promise<RewindReport>;
-  /** Injects faults into this node, for demonstrations and tests. */
+  /** Fault injection for this node, for demonstrations and tests. */
   readonly faults: FaultControls;
-  /** Shows the inside of this node to tools. */
+  /** Access to this node's internal state, for tools. */
   readonly inspector: StoreInspector;
   /**
-   * Calls a listener for each event of this name, until you call the returned function or the signal aborts. An error
-   * in a listener does not affect the store or other listeners. The platform reports it like any error of an event
-   * listener: `error` at the window, `uncaughtException` in Node.
+   * Adds an event listener, and returns a function that removes it. Aborting `signal` also removes it.
+   *
+   * An exception in a listener does not affect the store or other listeners. The platform reports it like any other
+   * listener exception: as an `error` event on the window, or as `uncaughtException` in Node.
    *
    * ```ts
    * store.on("status", ({ state, reason }) => console.log(state, reason));
@@ -416,10 +438,14 @@ export interface Store extends AsyncDisposable {
     options?: { signal?: AbortSignal },
   ): () => void;
   /**
-   * Resolves when this node is a member and another member answers it. If none answers within some seconds, it resolves
-   * too. Rejects with a `ParametersDifferError` if the cluster has other parameters, and with a `WrongSecretError` if
-   * the server's node or all members that are there have refused the secret. Rejects with a `NobodyThereError` if no
-   * member has answered after 15 seconds. The node goes on looking, and you may call `ready` again.
+   * Resolves when this node is a member and can reach another member. If this node is a member but no other member
+   * replies within a few seconds, it resolves anyway.
+   *
+   * Rejects with:
+   * - a `ParametersDifferError` if the cluster has different parameters;
+   * - a `WrongSecretError` if the server's node, or every member that is present, rejected the secret;
+   * - a `NobodyThereError` if no member was found within 15 seconds. The node keeps looking, so you can call `ready`
+   *   again.
    *
    * ```ts
    * await store.ready().catch((error: Error) => (document.body.textContent = error.message));
@@ -427,8 +453,8 @@ export interface Store extends AsyncDisposable {
    */
   ready(options?: { signal?: AbortSignal }): Promise<void>;
   /**
-   * Stops this node. It stays a member and keeps its data, and the next `openStore` of this cluster continues as the
-   * same node. A second call does nothing.
+   * Stops this node. The node remains a member and keeps its data, and the next `openStore` for this cluster resumes as
+   * the same node. Calling `close` again has no effect.
    *
    * ```ts
    * await store.close();

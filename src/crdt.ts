@@ -1,6 +1,6 @@
 /**
- * `tabring/crdt`: counters and sets that many devices change at once. Callers see a total or a plain Set. The history
- * that merges need is kept beside that object, so only values from this file can be stored.
+ * `tabring/crdt`: counters and sets that many devices can change concurrently. Callers see a total or a plain Set. The
+ * history needed for merging is kept in a side table, so only values created by this module can be stored.
  */
 
 import type { BucketOptions } from "./api.ts";
@@ -13,16 +13,17 @@ import * as sets from "./reconcile/observed-remove-set.ts";
 import { OwnActors } from "./reconcile/own-actors.ts";
 import * as counters from "./reconcile/up-down-counter.ts";
 
-/** A number that many devices add to. Change it with `add`. */
+/** A number that many devices can change concurrently. Change it with {@link add}. */
 export interface Counter {
+  /** The sum of all additions. */
   readonly total: number;
 }
 
-/** A change for `update`. It fits every set whose items may be of this type. */
+/** A function to pass to `update`. It works with any set whose items can be of type `Item`. */
 export type SetChange<Item> = <Present = never>(set: ReadonlySet<Present> | undefined) => ReadonlySet<Present | Item>;
 
 /**
- * A key in a bucket of counters or sets holds another kind of value. It was left unchanged.
+ * A key in a bucket of counters or sets holds a different kind of value. The value was left unchanged.
  *
  * ```ts
  * import { WrongKindError, counter } from "tabring/crdt";
@@ -36,27 +37,27 @@ export class WrongKindError extends TabringError {
     super(
       "wrong-kind",
       `The stored value is not a ${wanted}. It was left unchanged. ` +
-        `Give ${wanted}s a bucket of their own, or delete the key.`,
+        `Keep ${wanted}s in a separate bucket, or delete the key.`,
     );
   }
 }
 
-/** One kind of value, and the history behind each value of it. */
+/** Describes one CRDT type, and maps each of its values to that value's history. */
 interface Mergeable<Value extends object, History> {
   readonly name: string;
-  /** The calls that change such a value, for error texts. */
+  /** The functions that change such a value, for error messages. */
   readonly changes: string;
   readonly histories: WeakMap<Value, History>;
   readonly empty: History;
   readonly show: (history: History) => Value;
-  /** False if the caller has changed the object. */
+  /** False if the caller has mutated the value, so that it no longer matches its history. */
   readonly shows: (value: Value, history: History) => boolean;
   readonly merge: (a: History, b: History) => History;
   readonly toJson: (history: History) => Json;
   readonly fromJson: (json: unknown) => History | undefined;
 }
 
-/** A class, so that a plain bucket refuses it. That bucket would store the total without its history. */
+/** This is a class so that a JSON bucket rejects it instead of storing the total without its history. */
 class SharedCounter implements Counter {
   readonly total: number;
   constructor(total: number) {
@@ -90,14 +91,15 @@ const SETS: Mergeable<ReadonlySet<sets.SetItem>, sets.ObservedSet> = {
 
 const NOTHING = "Nothing was sent.";
 const WHOLE = kind("a whole number", Number.isSafeInteger);
-const ITEM = kind("text or a finite number", sets.isItem);
+const ITEM = kind("a string or a finite number", sets.isItem);
 
 const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8))));
 
 /**
- * The options for a bucket of counters: additions from all devices add up, also those made offline. Reads reject with a
- * `WrongKindError` if a key holds something else, and writes with an `InvalidArgumentError` unless `add` made the
- * value.
+ * Returns the options for a bucket of counters. Additions from all devices are summed, including those made offline.
+ *
+ * Reads reject with a `WrongKindError` if a key holds a different kind of value. Writes reject with an
+ * `InvalidArgumentError` unless the value was produced by `add`.
  *
  * ```ts
  * import { counter } from "tabring/crdt";
@@ -112,8 +114,8 @@ export function counter(): BucketOptions<Counter> {
 }
 
 /**
- * A change for `update` that adds to a counter; a missing one starts at 0. `by` may be negative. Throws an
- * `InvalidArgumentError` unless `by` and the total are safe integers.
+ * Returns a function for `update` that adds `by` to a counter. A missing counter starts at 0, and `by` may be negative.
+ * Throws an `InvalidArgumentError` unless both `by` and the total are safe integers.
  *
  * ```ts
  * import { add, counter } from "tabring/crdt";
@@ -126,14 +128,15 @@ export function add(by: number): (count: Counter | undefined) => Counter {
   return changeOf(COUNTERS, ["add", by], (shares) => {
     const next = counters.added(shares, by, actors);
     if (next !== undefined) return next;
-    throw new InvalidArgumentError(`Adding ${by} makes the counter too large to be exact. ${NOTHING} Use a new key.`);
+    throw new InvalidArgumentError(`Adding ${by} would exceed the safe integer range. ${NOTHING} Use a new key.`);
   });
 }
 
 /**
- * The options for a bucket of sets. An item that is included and excluded at the same time stays. Reads reject with a
- * `WrongKindError` if a key holds something else, and writes with an `InvalidArgumentError` unless `including` or
- * `excluding` made the value.
+ * Returns the options for a bucket of sets. If an item is added and removed concurrently, the addition wins.
+ *
+ * Reads reject with a `WrongKindError` if a key holds a different kind of value. Writes reject with an
+ * `InvalidArgumentError` unless the value was produced by `including` or `excluding`.
  *
  * ```ts
  * import { setOf } from "tabring/crdt";
@@ -148,8 +151,8 @@ export function setOf<Item extends string | number>(): BucketOptions<ReadonlySet
 }
 
 /**
- * A change for `update` that puts items into a set; a missing one starts empty. Throws an `InvalidArgumentError` unless
- * each item is text or a finite number.
+ * Returns a function for `update` that adds items to a set. A missing set starts empty. Throws an
+ * `InvalidArgumentError` unless each item is a string or a finite number.
  *
  * ```ts
  * import { including, setOf } from "tabring/crdt";
@@ -163,8 +166,8 @@ export function including<Item extends string | number>(...items: Item[]): SetCh
 }
 
 /**
- * A change for `update` that takes items out of a set. Throws an `InvalidArgumentError` unless each item is text or a
- * finite number.
+ * Returns a function for `update` that removes items from a set. Throws an `InvalidArgumentError` unless each item is a
+ * string or a finite number.
  *
  * ```ts
  * import { excluding, setOf } from "tabring/crdt";
@@ -188,7 +191,7 @@ function optionsOf<Value extends object, History>(type: Mergeable<Value, History
       },
     },
     reconcile: (siblings) => valueOf(type, siblings.map((value) => historyOf(type, value)).reduce(type.merge)),
-    // Last-write-wins from `setBucket` would drop concurrent changes.
+    // Override any last-write-wins policy from `setBucket`, which would drop concurrent changes.
     policy: "siblings",
     overwrites: "seen",
     offline: "keep",
@@ -196,7 +199,7 @@ function optionsOf<Value extends object, History>(type: Mergeable<Value, History
   };
 }
 
-/** `intent` says what the change does, so that `update` can tell a retry from another change with the same id. */
+/** `intent` describes the change, so that `update` can distinguish a retry from another change with the same id. */
 function changeOf<Value extends object, History>(
   type: Mergeable<Value, History>,
   intent: readonly sets.SetItem[],
@@ -217,7 +220,7 @@ function historyOf<Value extends object, History>(type: Mergeable<Value, History
   const history = type.histories.get(value);
   if (history !== undefined && type.shows(value, history)) return history;
   throw new InvalidArgumentError(
-    `The value is not a ${type.name} as its bucket returns it, so it could not be merged. ${NOTHING} ` +
-      `Give the bucket the options for ${type.name}s, and pass ${type.changes} to \`update\`.`,
+    `The value is not an unmodified ${type.name} from its bucket, so it cannot be merged. ${NOTHING} ` +
+      `Open the bucket with the options for ${type.name}s, and pass ${type.changes} to \`update\`.`,
   );
 }

@@ -1,5 +1,5 @@
 /**
- * The public package: `openStore`, the types of a store, errors and codecs. Reconcilers that need other packages
+ * The main entry point: `openStore`, the store's types, errors and codecs. Reconcilers that depend on other packages
  * have their own entry points.
  */
 

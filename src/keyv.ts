@@ -1,9 +1,10 @@
 /**
- * `tabring/keyv`: an adapter that keeps the entries of Keyv 5 or 6 in a bucket.
+ * `tabring/keyv`: an adapter that stores the entries of Keyv 5 or 6 in a bucket.
  *
- * Keyv 5 writes its namespace into the adapter. Keyv 6 wraps the adapter in its bridge, which puts the namespace in
- * front of each key, turns deadlines into a `ttl`, and clears a namespace through `iterator`. Do not add all of `has`,
- * `setMany` and `deleteMany`: the bridge would then pass keys without their namespace, and miss the stored entries.
+ * Keyv 5 sets its namespace on the adapter. Keyv 6 wraps the adapter in a bridge, which prefixes each key with the
+ * namespace, converts expiry times to a `ttl`, and clears a namespace through `iterator`. Do not implement all three of
+ * `has`, `setMany` and `deleteMany`: the bridge would then pass keys without their namespace, and would not find the
+ * stored entries.
  */
 
 import type { KeyvStoreAdapter } from "keyv";
@@ -11,14 +12,17 @@ import type { Bucket, Store } from "./api.ts";
 import { NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
 import { TEXT, parseOptions } from "./driver/arguments.ts";
 
+/** Options for {@link keyvTabring}. */
 export interface KeyvOptions {
-  /** "keyv" by default. */
+  /** The bucket that holds the entries. Defaults to "keyv". */
   readonly bucket?: string;
 }
 
 /**
- * A storage adapter for Keyv 5 and 6, with `ttl`, namespaces and `iterator`. Make one for each Keyv. `disconnect`
- * leaves the store open. Throws an `InvalidArgumentError` if an argument is not valid; its calls reject like a
+ * Creates a storage adapter for Keyv 5 and 6 that supports `ttl`, namespaces and `iterator`. Create one adapter per
+ * Keyv instance. `disconnect` leaves the store open.
+ *
+ * Throws an `InvalidArgumentError` if an argument is invalid. The adapter's methods reject with the same errors as a
  * bucket's.
  *
  * ```ts
@@ -32,10 +36,10 @@ export interface KeyvOptions {
 export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions): KeyvStoreAdapter {
   const taken = parseOptions<KeyvOptions>("keyvTabring", options, { bucket: TEXT }, NO_ADAPTER, "refused");
   const bucket = adaptedBucket<unknown>(store, taken.bucket ?? "keyv");
-  // With `useKeyPrefix: false` the keys do not name their namespace, and `clear` must still find them.
+  // With `useKeyPrefix: false`, keys do not include their namespace, but `clear` must still find them.
   const prefixOf = (namespace = "") => `${encodeURIComponent(namespace)}/`;
   const addressOf = (key: string) => prefixOf(adapter.namespace) + key;
-  /** A delete reads first. Calls for its key that are made meanwhile wait, so that they keep their order. */
+  /** Deletes in flight. A delete reads first, so later calls for the same key wait for it to preserve their order. */
   const deletes = new Map<string, Promise<unknown>>();
   const inOrder = async <Result>(key: string, call: (open: Bucket<unknown>, address: string) => Promise<Result>) => {
     const address = addressOf(key);
@@ -45,14 +49,14 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
   // Each version of Keyv has its own name for the type of a stored entry.
   const get = async (key: string) => (await inOrder(key, (open, address) => open.get(address))).value as never;
   const adapter: KeyvStoreAdapter = {
-    // Keyv 5 offers `iterator` only if an adapter names a database that it knows. It uses the name for nothing else.
+    // Keyv 5 offers `iterator` only if the adapter names a database that Keyv knows. The name has no other effect.
     opts: { ...taken, dialect: "redis" },
-    // Errors reject their calls, so there are no events.
+    // Errors are reported by rejecting the call, so the adapter emits no events.
     on: () => adapter,
     get,
     // Without this method, Keyv 5 reports a failed read as a miss, and Keyv 6 reads one key after another.
     getMany: (keys) => Promise.all(keys.map(get)),
-    // Without this method, Keyv 5.5.0 puts its namespace in front of each key twice, and finds none.
+    // Without this method, Keyv 5.5.0 prefixes each key with the namespace twice and finds nothing.
     hasMany: (keys) => Promise.all(keys.map(async (key) => (await get(key)) !== undefined)),
     async set(key, value: unknown, ttl) {
       const expiry = typeof ttl === "number" && ttl !== 0 ? { expiresMs: Math.max(0, ttl) } : {};
@@ -66,7 +70,7 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
     clear: async () => deleteAll(await bucket, prefixOf(adapter.namespace)),
     async *iterator<Value>(namespace?: string) {
       const prefix = prefixOf(adapter.namespace);
-      // The namespace of Keyv 6 is the beginning of its keys. Its bridge drops other keys that begin alike.
+      // Keyv 6 puts its namespace at the start of each key. Its bridge filters out other keys with the same prefix.
       const start = namespace === adapter.namespace ? "" : (namespace ?? "");
       for (const { key, value } of await allEntries(await bucket, prefix + start))
         yield [key.slice(prefix.length), value as Awaited<Value>];
@@ -75,7 +79,7 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
   return adapter;
 }
 
-/** Whether the key had a value. */
+/** Deletes the key, and returns whether it had a value. */
 async function deleteKey(bucket: Bucket<unknown>, key: string): Promise<boolean> {
   const { value, values, reached } = await bucket.get(key);
   // A key that is known to be missing needs no tombstone.

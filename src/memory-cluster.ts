@@ -1,4 +1,4 @@
-/** For tests: clusters of stores with memory links and disks, and a clock that the test moves. */
+/** For tests: clusters of stores with in-memory links and disks, and a clock that the test advances. */
 
 import { Prng } from "./base/prng.ts";
 import { defaultParameters } from "./core/protocol/config.ts";
@@ -30,15 +30,15 @@ export class MemoryCluster {
   readonly hub = new MemoryHub();
   readonly stores: TabringStore[] = [];
   readonly disks = new Map<number, MemoryDisk>();
-  /** The cache and the outbox of each member. A light client gets them through `partsOf`. */
+  /** The cache and outbox of each member. Use `partsOf` to give them to a light client. */
   readonly devices = new Map<number, MemoryDevice>();
-  /** Nodes that have departed and deleted their data, in this order. */
+  /** The nodes that have departed and deleted their data, in order of departure. */
   readonly discarded: number[] = [];
-  /** Replaces the disks in memory. */
+  /** Overrides the in-memory storage of a node. */
   storageOf: ((n: number) => Storage) | undefined;
-  /** Replaces other parts of a node, such as its zone. */
+  /** Overrides other parts of a node, such as its zone. */
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
-  /** Runs a node on the classes of a recorded build. Undefined stands for the current one. */
+  /** Runs a node with the classes of a recorded build. Return undefined to use the current build. */
   buildOf: ((n: number) => Build | undefined) | undefined;
   readonly #name: string;
   readonly #parameters: ClusterParameters;
@@ -50,7 +50,7 @@ export class MemoryCluster {
     this.#config = config;
   }
 
-  /** Opens nodes 1 to `size`. Node 1 founds the cluster. */
+  /** Opens nodes 1 to `size`. Node 1 creates the cluster. */
   static async of(
     size: number,
     name = "test",
@@ -63,7 +63,7 @@ export class MemoryCluster {
     return cluster;
   }
 
-  /** With an older `protocol` the others take the node for an older build. */
+  /** With an older `protocol`, the other nodes treat this node as an older build. */
   async open(n: number, light = false, protocol = PROTOCOL): Promise<TabringStore> {
     const store = await this.start(n, light, protocol);
     await this.clock.pass(5_000);
@@ -72,7 +72,7 @@ export class MemoryCluster {
 
   /** Like `open`, but no time passes. */
   async start(n: number, light = false, protocol = PROTOCOL): Promise<TabringStore> {
-    // A node that opens again must not draw its old operation ids.
+    // A reopened node must not generate its old operation ids again.
     const prng = Prng.fromNumber(this.disks.has(n) ? n + this.clock.time : n);
     const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
     const options = { self: nodeId(n), cluster: this.#name, secret: new Uint8Array(32), clock: this.clock, random };

@@ -1,9 +1,9 @@
 /**
- * `tabring/presence`: who is here, and what they are doing. Each node sends its whole state on a channel when it
- * changes, when somebody asks, and every few seconds, so that a lost message does no lasting harm.
+ * `tabring/presence`: who is online, and what they are doing. Each node sends its full state on a channel when the
+ * state changes, on request, and every few seconds, so a lost message has no lasting effect.
  *
- * States of another node: present, asked (it is silent, or a link to it is lost), gone. Silence is counted in ticks and
- * not by the clock, so that a page that has slept does not take everybody else for gone.
+ * A peer goes through three states: present, probed (it is silent, or a link to it was lost) and gone. Silence is
+ * measured in ticks rather than elapsed time, so that a page that was suspended does not consider all its peers gone.
  */
 
 import type { Channel, Live, Store } from "./api.ts";
@@ -16,30 +16,31 @@ import { LiveSource } from "./store/live.ts";
 import { ChannelLimitError } from "./store/channels.ts";
 import { throttle } from "./bindings/throttle.ts";
 
-/** Another page that is here. */
+/** Another page that is present in the room. */
 export interface Present<State> {
-  /** Its node, as in its `store.status.node`. A channel can send to it. */
+  /** The page's node id, as in its `store.status.node`. Use it to address channel messages to that page. */
   readonly node: string;
+  /** The state that the page shares. */
   readonly state: State;
 }
 
-/** This page's place in a room. `presence` makes it. */
+/** This page's membership in a room. Returned by {@link presence}. */
 export interface Presence<State> {
-  /** A copy of what the others are told. */
+  /** A copy of the state that this page shares with the others. */
   readonly state: State;
   /**
-   * Changes some properties of the state. Changes within 50 ms are sent together. Throws like `presence`, and then
-   * changes nothing. After `leave` nothing is sent.
+   * Updates some properties of the state. Updates within 50 ms are sent together, and nothing is sent after `leave`.
+   * Throws the same errors as `presence`, in which case the state is unchanged.
    *
    * ```ts
    * presence(store, { name: "Ada", typing: false }).set({ typing: true });
    * ```
    */
   set(change: Partial<State>): void;
-  /** The other pages in the room, in the order in which they came. Its state is "offline" while no member answers. */
+  /** The other pages in the room, in order of arrival. `others.state` is "offline" while no member is reachable. */
   readonly others: Live<readonly Present<State>[]>;
   /**
-   * Removes this page from the lists of the others, and empties its own. A second call does nothing.
+   * Removes this page from the other pages' lists, and empties its own list. Calling `leave` again has no effect.
    *
    * ```ts
    * presence(store, { name: "Ada" }).leave();
@@ -48,35 +49,36 @@ export interface Presence<State> {
   leave(): void;
 }
 
-const TOGETHER_MS: Millis = 50;
+const BATCH_MS: Millis = 50;
 const TICK_MS: Millis = 500;
 const REPEAT_TICKS = 8;
-const ASK_TICKS = 12;
+const PROBE_TICKS = 12;
 const GONE_TICKS = 20;
-/** A node to which a link was lost has this long to answer by another way. */
-const DOUBT_TICKS = 3;
-/** Leaves room in a message for ASKED_MAX ids. */
+/** After a link to a node is lost, the node has this many ticks to reply by another route. */
+const SUSPECT_TICKS = 3;
+/** Leaves room in a message for PROBED_MAX ids. */
 const STATE_BYTES_MAX = CHANNEL_BYTES_MAX - 1_024;
-const ASKED_MAX = 16;
+const PROBED_MAX = 16;
 const OTHERS_MAX = 1_024;
 const NOTHING = "Nothing was sent.";
 const STATE = kind("an object", isPlain);
-const ROOM = kind("text of at most 200 characters", (room) => typeof room === "string" && room.length <= 200);
+const ROOM = kind("a string of at most 200 characters", (room) => typeof room === "string" && room.length <= 200);
 
-interface Told {
-  /** Names one call of `presence`. A page that is reloaded, or runs a changed file again, makes another one. */
+interface PresenceMessage {
+  /** Identifies one call of `presence`. A reload or a hot module replacement produces a new id. */
   readonly id: string;
-  /** Null: it leaves. */
+  /** Null if the sender is leaving. */
   readonly state: object | null;
-  /** The ids that are to answer. */
+  /** The ids of the peers that should reply with their state. */
   readonly asks: "all" | readonly string[];
 }
 
 /**
- * Tells the others `state` until `leave` is called or the store closes. Nothing is stored. `room` keeps lists apart.
+ * Shares `state` with the other pages in a room until `leave` is called or the store closes. Nothing is stored. Use
+ * `room` to keep separate lists of participants.
  *
- * Throws an `InvalidArgumentError` if the state is no plain object or JSON would change it, a `ChannelLimitError` if it
- * has more than 15 KiB, and a `NotReadyError` if the store is closed.
+ * Throws an `InvalidArgumentError` if the state is not a plain object or would not survive a JSON round trip, a
+ * `ChannelLimitError` if it exceeds 15 KiB, and a `NotReadyError` if the store is closed.
  *
  * ```ts
  * const here = presence(store, { name: "Ada" });
@@ -92,13 +94,13 @@ export function presence<State extends object>(store: Store, state: State, room 
 class Room<State extends object> implements Presence<State> {
   readonly others = new LiveSource<readonly Present<State>[]>([], "live");
   readonly #host: ExtensionHost;
-  readonly #channel: Channel<Told>;
+  readonly #channel: Channel<PresenceMessage>;
   readonly #id: string;
   readonly #left = new AbortController();
   readonly #known = new Map<string, { readonly present: Present<State>; silentTicks: number }>();
   readonly #sendSoon: () => void;
   #state: State;
-  #asksAll = true;
+  #probesAll = true;
   #silentTicks = 0;
   #cancelTick = (): void => undefined;
 
@@ -106,12 +108,12 @@ class Room<State extends object> implements Presence<State> {
     this.#host = host;
     this.#state = state;
     this.#id = host.randomHex(8);
-    this.#sendSoon = throttle(host, TOGETHER_MS, () => this.#send());
+    this.#sendSoon = throttle(host, BATCH_MS, () => this.#send());
     this.#channel = store.channel(`$presence/${room}`);
-    this.#channel.on((told, node) => this.#onTold(told, node));
+    this.#channel.on((message, node) => this.#onMessage(message, node));
     const { signal } = this.#left;
-    host.on("linked", () => this.#askAll(), signal);
-    host.on("doubted", (node) => this.#doubt(node), signal);
+    host.on("linked", () => this.#probeAll(), signal);
+    host.on("doubted", (node) => this.#suspect(node), signal);
     host.over.addEventListener("abort", this.leave, { signal });
     const showStatus = ({ role, members, reachable }: Store["status"]): void => {
       const isLinked = role === "light" ? reachable > 0 : members === 1 || reachable > 1;
@@ -128,7 +130,7 @@ class Room<State extends object> implements Presence<State> {
   }
 
   readonly set = (change: Partial<State>): void => {
-    // Spreading would take a Map or a promise for an empty change.
+    // Validate the change first, because spreading would treat a Map or a promise as an empty change.
     copyOf(change);
     this.#state = copyOf({ ...this.#state, ...change });
     this.#sendSoon();
@@ -144,9 +146,9 @@ class Room<State extends object> implements Presence<State> {
     this.others.end();
   };
 
-  #onTold(told: unknown, node: string): void {
-    if (!isPlain(told)) return;
-    const { id, state, asks } = told;
+  #onMessage(message: unknown, node: string): void {
+    if (!isPlain(message)) return;
+    const { id, state, asks } = message;
     if (typeof id !== "string") return;
     const before = this.#known.get(id)?.present;
     if (!isPlain(state)) this.#known.delete(id);
@@ -159,10 +161,10 @@ class Room<State extends object> implements Presence<State> {
     this.#show();
   }
 
-  #doubt(node: string): void {
+  #suspect(node: string): void {
     for (const other of this.#known.values()) {
       if (other.present.node !== node) continue;
-      other.silentTicks = Math.max(other.silentTicks, GONE_TICKS - DOUBT_TICKS);
+      other.silentTicks = Math.max(other.silentTicks, GONE_TICKS - SUSPECT_TICKS);
       this.#sendSoon();
     }
   }
@@ -175,24 +177,24 @@ class Room<State extends object> implements Presence<State> {
   }
 
   #silent(): string[] {
-    return [...this.#known].flatMap(([id, { silentTicks }]) => (silentTicks >= ASK_TICKS ? [id] : []));
+    return [...this.#known].flatMap(([id, { silentTicks }]) => (silentTicks >= PROBE_TICKS ? [id] : []));
   }
 
-  #askAll(): void {
-    this.#asksAll = true;
+  #probeAll(): void {
+    this.#probesAll = true;
     this.#sendSoon();
   }
 
   #send(): void {
     if (this.#left.signal.aborted) return;
     const silent = this.#silent();
-    const asks = this.#asksAll || silent.length > ASKED_MAX ? "all" : silent;
-    this.#asksAll = false;
+    const asks = this.#probesAll || silent.length > PROBED_MAX ? "all" : silent;
+    this.#probesAll = false;
     this.#silentTicks = 0;
     this.#channel.send({ id: this.#id, state: this.#state, asks });
   }
 
-  /** Shows each node once, with its latest presence. */
+  /** Publishes the list of others, with only the latest presence of each node. */
   #show(): void {
     const all = [...new Map([...this.#known.values()].map(({ present }) => [present.node, present])).values()];
     const { current, state } = this.others;
@@ -207,6 +209,6 @@ function copyOf<State>(state: State): State {
   throw new ChannelLimitError(
     "size",
     `The state has ${bytes.length} bytes, over the limit of ${STATE_BYTES_MAX}. ` +
-      `${NOTHING} Keep large things in a bucket.`,
+      `${NOTHING} Store large values in a bucket.`,
   );
 }

@@ -1,4 +1,4 @@
-/** `tabring/react`: a provider that opens a store, and hooks that draw its data. For React 18 and 19. */
+/** `tabring/react`: a provider that opens a store, and hooks for rendering its data. Supports React 18 and 19. */
 
 "use client";
 
@@ -35,14 +35,14 @@ import { openStore } from "./open/open-store.ts";
 
 export type { Edit };
 
-/** A store outlives its provider by this long, so that a provider that is mounted again finds it open. */
+/** A store stays open this long after its provider unmounts, so that a remounted provider can reuse it. */
 const LINGER_MS = 1_000;
 
 /**
- * An effect that ends only when its component is unmounted. `<Activity>` also ends ordinary effects when it hides a
- * tree, but the hidden children keep their state and are still rendered, so their store must stay open. It does not end
- * insertion effects. Versions of React before `<Activity>` need an ordinary effect: they skip the cleanup of an
- * insertion effect if its component is unmounted behind a Suspense fallback.
+ * An effect that is cleaned up only when its component unmounts. `<Activity>` cleans up ordinary effects when it hides
+ * a tree, but hidden children keep their state and still render, so their store must stay open. Insertion effects are
+ * not cleaned up on hiding. React versions before `<Activity>` need an ordinary effect instead, because they skip the
+ * cleanup of an insertion effect when its component unmounts behind a Suspense fallback.
  */
 const useEffectUntilUnmounted = "Activity" in React ? useInsertionEffect : useEffect;
 
@@ -52,9 +52,9 @@ const withFunction = (wanted: string, name: string) =>
 const STORE = withFunction("an open store", "bucket");
 const LIVE = withFunction("a live value, such as `bucket.live(key)`", "subscribe");
 
-/** Give either `options` or `store`. */
+/** The props of {@link TabringProvider}. Pass either `options` or `store`. */
 export type TabringProviderProps = {
-  /** Shown while the store opens, and on a server. */
+  /** Rendered while the store is opening, and during server-side rendering. */
   readonly fallback?: ReactNode;
   readonly children?: ReactNode;
 } & (
@@ -62,7 +62,7 @@ export type TabringProviderProps = {
   | { readonly store: Store; readonly options?: undefined }
 );
 
-/** What the hooks below one provider share. */
+/** The state shared by all hooks under one provider. */
 interface Provided {
   readonly store: Store;
   readonly status: Live<StoreStatus>;
@@ -73,13 +73,12 @@ interface Provided {
 const Context = createContext<Provided | undefined>(undefined);
 
 /**
- * Opens one store for the components inside, and closes it when they are gone and their edits are saved. StrictMode,
- * hot reload, Suspense and a hidden `<Activity>` keep the store open. Another `cluster`, `secret` or `light` opens
- * another one; the other options are read when it opens. With `store` in place of `options`, it provides that store and
- * never closes it.
+ * Opens a store for its descendants, and closes it once they have unmounted and their edits are saved. The store stays
+ * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `cluster`, `secret` or `light`
+ * opens a new store; the other options are read only when a store opens. If you pass `store` instead of `options`, the
+ * provider uses that store and never closes it.
  *
- * Throws the errors of `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt
- * property.
+ * Throws errors from `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt prop.
  *
  * ```ts
  * import { createElement } from "react";
@@ -97,7 +96,7 @@ export function TabringProvider(props: TabringProviderProps): ReactNode {
 }
 
 /**
- * The store of the nearest `TabringProvider`. Throws an `InvalidArgumentError` if there is none.
+ * Returns the store of the nearest `TabringProvider`. Throws an `InvalidArgumentError` if there is no provider.
  *
  * ```ts
  * import { useStore } from "tabring/react";
@@ -110,7 +109,7 @@ export function useStore(): Store {
 }
 
 /**
- * The status of the store, kept up to date. Throws like `useStore`.
+ * Returns the store's status, and re-renders the component when it changes. Throws like `useStore`.
  *
  * ```ts
  * import { useStatus } from "tabring/react";
@@ -123,8 +122,8 @@ export function useStatus(): StoreStatus {
 }
 
 /**
- * A bucket that stays the same object while the component is drawn again. The options are read once for each name.
- * Throws like `useStore` and `store.bucket`.
+ * Returns a bucket whose identity is stable across renders. The options are read only once for each name. Throws like
+ * `useStore` and `store.bucket`.
  *
  * ```ts
  * import { counter } from "tabring/crdt";
@@ -139,9 +138,9 @@ export function useBucket<Value>(name: string, options?: Partial<BucketOptions<V
 }
 
 /**
- * The present value of anything live. The component is drawn again when the value or `live.state` changes. Pass the
- * same object each time: take buckets with options from `useBucket`. Throws an `InvalidArgumentError` if it is not
- * live.
+ * Returns the current value of a live value or list, and re-renders the component when the value or `live.state`
+ * changes. Pass the same object on every render; for a bucket with options, get the bucket from `useBucket`. Throws an
+ * `InvalidArgumentError` if the argument is not a live value.
  *
  * ```ts
  * import { useLive, useStore } from "tabring/react";
@@ -157,11 +156,14 @@ export function useLive<Value>(live: Live<Value>): Value {
 }
 
 /**
- * Like `useState`, for one key of a plain bucket. The value is undefined if the key has none, and while the state is
- * "loading". The setter takes a value, a function as for `update`, or undefined to delete the key. The edit is drawn at
- * once. The promise resolves when it is saved; if it rejects, like `put`, the stored value is drawn again.
+ * Like `useState`, but backed by one key of a bucket with default options. The value is undefined if the key has no
+ * value, and while the state is "loading".
  *
- * Throws like `useStore`, and an `InvalidArgumentError` if the bucket or the key is not text.
+ * The setter accepts a value, an updater function as for `update`, or undefined to delete the key. It re-renders
+ * immediately, and returns a promise that resolves when the edit is saved. If the promise rejects, with the same errors
+ * as `put`, the component reverts to the stored value.
+ *
+ * Throws like `useStore`, and an `InvalidArgumentError` if the bucket name or the key is not a string.
  *
  * ```ts
  * import { createElement } from "react";
@@ -181,7 +183,7 @@ export function useValue<Value>(
   // The hook resembles `useState`, so callers expect it to take an initial value.
   if (arguments[2] !== undefined)
     warnIgnored("useValue", "initial value", "For a default, write `const [value = 0] = useValue(bucket, key)`.");
-  // Buckets take a number as its digits. Without any key, `live` would be the whole list.
+  // Buckets convert a numeric key to a string. Without a key, `live` would return the whole list.
   if (typeof key !== "number") parseArgument("The key of useValue", key, TEXT, NOTHING);
   const edited = useMemo(
     () => values.of(JSON.stringify([bucket, key]), () => new EditedValue(store.bucket(bucket), key, writes)),
@@ -191,8 +193,8 @@ export function useValue<Value>(
 }
 
 /**
- * The entries of a plain bucket, sorted by key and kept up to date; empty while they load. An entry that has not
- * changed stays the same object. Throws like `useStore` and `bucket.live`.
+ * Returns the entries of a bucket with default options, sorted by key, and re-renders the component when they change.
+ * The array is empty while loading. Unchanged entries keep their identity. Throws like `useStore` and `bucket.live`.
  *
  * ```ts
  * import { useList } from "tabring/react";
@@ -213,21 +215,21 @@ function checkProps(props: TabringProviderProps): void {
   if (store === undefined) parseArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
   else parseArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
   if (store !== undefined && (options ?? undefined) !== undefined)
-    warnIgnored("TabringProvider", "options", "It provides its `store` as it is. Remove one of the two.");
+    warnIgnored("TabringProvider", "options", "The `store` property takes precedence. Remove one of the two.");
 }
 
 function useProvided(): Provided {
   const provided = useContext(Context);
   if (provided !== undefined) return provided;
   throw new InvalidArgumentError(
-    `A hook of Tabring has no store. ${NOTHING} Put a <TabringProvider> around the component that uses it.`,
+    `A Tabring hook has no provider. ${NOTHING} Put a <TabringProvider> around the component that uses it.`,
   );
 }
 
 function useOpened(options: OpenStoreOptions | LocalStoreOptions | undefined): Provided | undefined {
-  // Options are usually a new object at each drawing.
+  // The options are usually a new object on every render, so compare them by value.
   const name = JSON.stringify([options !== undefined, options?.cluster, options?.secret, options?.light === true]);
-  // A new object for each change of the name, so that a return to an earlier name never shows its closed store.
+  // Create a new object whenever the name changes, so that returning to an earlier name never yields its closed store.
   const wanted = useMemo(() => ({ options }), [name]);
   const [outcome, setOutcome] = useState<{ wanted: object; provided?: Provided; error?: unknown }>();
   useEffectUntilUnmounted(() => {

@@ -1,9 +1,9 @@
 /**
- * A store: one node of a cluster in this tab, and the calls that applications make. `api.ts` says what each call
- * promises. `put` and `get` check their arguments here, the driver (`driver/driver.ts`) hands them to the node
- * (`core/node.ts`), and the node coordinates the request or forwards it.
+ * The implementation of `Store`: this tab's node of a cluster, and the methods that applications call. `api.ts`
+ * documents each method. `put` and `get` validate their arguments here, the driver (`driver/driver.ts`) passes them to
+ * the node (`core/node.ts`), and the node coordinates or forwards the request.
  *
- * States: open, closed. After `close` the next `openStore` continues as the same node, with its data.
+ * A store is open or closed. After `close`, the next `openStore` resumes as the same node, with its data.
  */
 
 import type {
@@ -92,15 +92,18 @@ import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./sto
 import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
 
-const clusterFigures = onDemand("statistics", () => import("./store/cluster-figures.ts"));
+const loadClusterMetrics = onDemand("statistics", () => import("./store/cluster-figures.ts"));
 
-/** Changes of the status within this time are reported together. */
+/** Status changes within this interval are reported as one event. */
 const STATUS_MS = 30;
-/** How long `ready` waits for a link to another member, or for a member that does not refuse this node. */
-const READY_PATIENCE_MS = 4_000;
-/** How long `ready` waits for any member. A node that may found its cluster first makes sure that there is none. */
-const NOBODY_MS = 15_000;
-const FOUNDING_MS = 60_000;
+/** How long `ready` waits for a link to another member, or for a member that does not reject this node. */
+const LINK_TIMEOUT_MS = 4_000;
+/**
+ * How long `ready` waits to find any member. A node that may create the cluster waits BOOTSTRAP_TIMEOUT_MS instead,
+ * because it first has to make sure that no cluster exists.
+ */
+const GIVE_UP_TIMEOUT_MS = 15_000;
+const BOOTSTRAP_TIMEOUT_MS = 60_000;
 
 const NOTHING_CHANGED = "Nothing was changed.";
 
@@ -158,7 +161,7 @@ export class TabringStore implements Store {
     },
     this.#over.signal,
   );
-  /** A bucket without options is one object, and so are its live values: pages ask for them while they draw. */
+  /** Buckets without options are cached, so that they and their live values keep their identity across renders. */
   readonly #plainBuckets = new Map<string, unknown>();
   readonly unspread: Store["unspread"] = this.#buckets.device.outbox.count;
 
@@ -285,7 +288,7 @@ export class TabringStore implements Store {
   transact: Store["transact"] = (...given) => this.#tables.call("transact", ...given);
   together: Store["together"] = (...given) => this.#tables.call("together", ...given);
   leftBehind: Store["leftBehind"] = (options) => this.#tables.call("leftBehind", options);
-  /** For a server that is about to stop: hands its vote for the tables to another server, if there is one. */
+  /** For a server that is about to stop: transfers its vote for the tables to another server, if there is one. */
   resign = (): Promise<void> => (this.status.tables ? this.#tables.call("resign") : Promise.resolve());
 
   nodes(): readonly NodeInfo[] {
@@ -327,7 +330,7 @@ export class TabringStore implements Store {
   async clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics> {
     const { timeoutMs, signal } = parseOptions("clusterStatistics", options, CLUSTER_STATISTICS);
     this.#assertOpen();
-    const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, clusterFigures());
+    const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, loadClusterMetrics());
     return code.clusterStatistics(this.#driver, leftMs, signal);
   }
 
@@ -351,23 +354,23 @@ export class TabringStore implements Store {
     await this.#departed(signal);
   }
 
-  /** Resolves when other nodes hold all data of this one and the store is closed. */
+  /** Resolves when other nodes hold all of this node's data and the store is closed. */
   async #departed(signal?: AbortSignal): Promise<void> {
     const isClosing = (): boolean => {
       if (this.#closing === undefined && signal?.aborted === true)
-        throw abortError(signal, "The wait was cancelled. The node continues to leave.");
+        throw abortError(signal, "The wait was cancelled. The node is still leaving.");
       return this.#closing !== undefined;
     };
     await this.#until(isClosing, [signal]);
     await this.#closing;
     if (this.#departure === undefined)
       throw new NotReadyError(
-        `This node was closed before it had left: ${this.#closure.why}. ` +
-          "It continues to leave when the store is opened again.",
+        `This node was closed before it finished leaving: ${this.#closure.why}. ` +
+          "It resumes leaving when the store is opened again.",
       );
   }
 
-  /** Waits until `isOver` returns true or throws. Asks it again at each new status, and when a signal aborts. */
+  /** Waits until `isOver` returns true or throws. Calls it again on each status change and when a signal aborts. */
   async #until(isOver: () => boolean, signals: readonly (AbortSignal | undefined)[]): Promise<void> {
     while (!isOver())
       await new Promise<void>((resolve) => {
@@ -434,36 +437,39 @@ export class TabringStore implements Store {
 
   async ready(options?: { signal?: AbortSignal }): Promise<void> {
     const { signal } = parseOptions("ready", options, STOPPABLE);
-    const patience = new AbortController();
-    const hope = new AbortController();
+    const linkTimeout = new AbortController();
+    const giveUpTimeout = new AbortController();
     const isReady = (): boolean => {
       const { state, role, members, reachable } = this.status;
       if (state === "closed") throw new NotReadyError(`This node is closed: ${this.#closure.why}.`);
       if (signal?.aborted === true) throw abortError(signal, "The wait was cancelled.");
-      const isPatient = !patience.signal.aborted;
+      const isAwaitingLink = !linkTimeout.signal.aborted;
       if (state === "starting" || state === "waiting") {
-        if (hope.signal.aborted) throw this.#refusals.lastVerdict ?? new NobodyThereError(this.#refusals.whyNobody);
-        // A member may still be on its way into the room.
-        const refusal = isPatient ? undefined : this.#refusals.verdict;
+        if (giveUpTimeout.signal.aborted)
+          throw this.#refusals.lastVerdict ?? new NobodyThereError(this.#refusals.whyNobody);
+        // Until the link timeout, ignore rejections: a member that accepts this node may still join the room.
+        const refusal = isAwaitingLink ? undefined : this.#refusals.verdict;
         if (refusal !== undefined) throw refusal;
         return false;
       }
       const others = role === "light" ? reachable : reachable - 1;
-      return !isPatient || others > 0 || (members <= 1 && role !== "light");
+      return !isAwaitingLink || others > 0 || (members <= 1 && role !== "light");
     };
     const { clock } = this.#parts;
     const timers = [
-      clock.after(READY_PATIENCE_MS, () => patience.abort()),
-      clock.after(this.#founding === undefined ? NOBODY_MS : FOUNDING_MS, () => hope.abort()),
+      clock.after(LINK_TIMEOUT_MS, () => linkTimeout.abort()),
+      clock.after(this.#founding === undefined ? GIVE_UP_TIMEOUT_MS : BOOTSTRAP_TIMEOUT_MS, () =>
+        giveUpTimeout.abort(),
+      ),
     ];
-    await this.#until(isReady, [signal, patience.signal, hope.signal]).finally(() => {
+    await this.#until(isReady, [signal, linkTimeout.signal, giveUpTimeout.signal]).finally(() => {
       for (const cancel of timers) cancel();
     });
   }
 
   /**
-   * Creates the node, and a new one each time that a page is shown again. Listeners and buckets stay. `open` has to
-   * follow.
+   * Creates the node. Called again whenever the page is restored, in which case listeners and buckets are kept. Must be
+   * followed by `open`.
    */
   protected begin(parts: StoreParts): void {
     this.#closing = undefined;
@@ -519,7 +525,7 @@ export class TabringStore implements Store {
     this.inspector = inspectorOf(this.#driver);
   }
 
-  /** Opens disk and links. With `found`, founds the cluster unless there is one already; see `founding.ts`. */
+  /** Opens the disk and links. With `found`, creates the cluster unless it already exists; see `founding.ts`. */
   async open(found: ClusterParameters | undefined): Promise<void> {
     await Promise.all([this.#buckets.device.open(this.#parts.device), this.#driver.open()]);
     if (found === undefined) return;
@@ -531,7 +537,7 @@ export class TabringStore implements Store {
     return this.closeBecause("it was closed by the page");
   }
 
-  /** Closes the store. Its status then says why, and what became of the data on this disk. */
+  /** Closes the store. Its status then reports the reason, and what happened to the data on this disk. */
   closeBecause(why: string, data: Closure["data"] = "kept"): Promise<void> {
     this.#closing ??= (async () => {
       this.#closure = { why, data };
@@ -551,12 +557,15 @@ export class TabringStore implements Store {
     return this.#closing;
   }
 
-  /** Frees the disk at once. A departed node keeps its lock, or it could delete a database that another tab uses. */
+  /**
+   * Releases the disk immediately. A departed node keeps its lock, because it could otherwise delete a database that
+   * another tab has started to use.
+   */
   protected abandon(): void {
     if (this.#departure === undefined) this.#parts.abandon?.();
   }
 
-  /** Replaces the reason why this store is closed. */
+  /** Replaces the reason that the status gives for this store being closed. */
   protected explainClosing(why: string): void {
     this.#closure = { ...this.#closure, why };
     this.#queueStatus();
@@ -570,7 +579,7 @@ export class TabringStore implements Store {
     await this.close();
   }
 
-  /** Closed, and not only until its page comes back. */
+  /** True if the store is closed permanently, not just until its page is restored. */
   protected get isOver(): boolean {
     return this.#closing !== undefined;
   }
@@ -582,7 +591,7 @@ export class TabringStore implements Store {
   #assertOpen(): void {
     if (this.#departure !== undefined) throw new DepartedError(this.#closure.why);
     const { state, reason } = this.#closing === undefined ? {} : this.status;
-    if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for it (\`ready()\`).`);
+    if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for \`ready()\`, then retry.`);
     if (state !== undefined)
       throw new NotReadyError(`This node is closed: ${this.#closure.why}. Nothing was sent. Open the store again.`);
   }
@@ -600,7 +609,7 @@ export class TabringStore implements Store {
       this.#statusQueued = false;
       if (this.#closing === undefined) this.#refusals.askOthers();
       if (this.#closing === undefined) this.#buckets.onStatus();
-      // This also loads the calls for tables now, because the web server may be gone by the first one.
+      // This also preloads the code for tables, because the web server may be unreachable by the first call.
       if (this.#driver.tables) this.#tables.call("watchVotes").catch(() => undefined);
       this.#listeners.tell("status", this.status);
       this.#listeners.tell("membership", this.nodes());
@@ -608,7 +617,7 @@ export class TabringStore implements Store {
   }
 }
 
-/** Callers may pass anything. */
+/** Tolerates undefined, because the argument has not been validated yet. */
 function isRecovery(change: { readonly kind: string } | undefined): boolean {
   return change?.kind === "recover";
 }
@@ -621,7 +630,7 @@ function copyOfSibling({ dots, operation, at, value, checksum }: Sibling): Sibli
   return { dots: dots.map(copyOfDot), operation, at, value: value && new Uint8Array(value), checksum };
 }
 
-/** The caller's reason to abort, or an error with this text if the reason is none. */
+/** Returns the signal's abort reason if it is an Error, or else a NotReadyError with this message. */
 function abortError({ reason }: AbortSignal, text: string): Error {
   return reason instanceof Error ? reason : new NotReadyError(text);
 }

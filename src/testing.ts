@@ -1,4 +1,4 @@
-/** `tabring/testing`: a whole cluster in one process, for the tests of applications. */
+/** `tabring/testing`: runs a whole cluster in one process, for testing applications. */
 
 import type { Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
@@ -17,27 +17,27 @@ import {
 import { InvalidClusterOptionsError } from "./store/open-options.ts";
 
 const SIZE_MAX = 64;
-/** Fewer than in a page, so that a cluster is ready sooner. */
+/** Fewer partitions than the default, so that a cluster is ready sooner. */
 const PARTITIONS = 16;
-/** Time for a store that has opened to greet the others. */
+/** The time for a newly opened store to complete its handshakes with the others. */
 const GREETING_MS = 1_000;
-/** Time for news of a member to reach all others. */
+/** The time for a membership update to reach all nodes. */
 const GOSSIP_MS = 5_000;
-/** A member that is cut off cannot finish joining. */
+/** Bounds the wait for joins, because a member behind a network partition cannot finish joining. */
 const JOINING_MS = 120_000;
 
 const NOTHING = "Nothing was changed.";
 const SPAN = kind("a finite number of milliseconds, 0 or more", (ms) => Number.isFinite(ms) && (ms as number) >= 0);
-const GROUP = kind("a list of indexes, such as [0, 1]", Array.isArray);
+const GROUP = kind("an array of indexes, such as [0, 1]", Array.isArray);
 const PARAMETERS = { n: NUMBER, r: NUMBER, w: NUMBER, partitions: NUMBER, placement: NUMBER, tokensPerNode: NUMBER };
 
-/** Stores in one process, each like a device of its own. */
+/** A cluster of stores in one process, each of which behaves like a separate device. */
 export interface TestCluster extends AsyncDisposable {
-  /** The same stores as `openStore` returns. Close one to take its device away. */
+  /** The cluster's stores, with the same API as `openStore` returns. Close a store to take its device offline. */
   readonly stores: readonly Store[];
   /**
-   * Lets time pass for the stores, as fast as they can compute it. `Date` and your own timers are not moved. Rejects
-   * with an `InvalidArgumentError` unless `ms` is finite and 0 or more.
+   * Advances the stores' virtual clock, as fast as they can process their work. `Date` and your own timers are not
+   * affected. Rejects with an `InvalidArgumentError` unless `ms` is finite and not negative.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -48,8 +48,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   pass(ms: number): Promise<void>;
   /**
-   * Splits the network into groups, by index in `stores`, in place of any earlier cut. Stores that you do not name form
-   * one more group. Throws an `InvalidArgumentError` if an index is unknown or named twice.
+   * Partitions the network into groups, given as indexes into `stores`. Replaces any earlier partition. Stores that you
+   * do not list form one additional group. Throws an `InvalidArgumentError` if an index is unknown or listed twice.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -60,7 +60,7 @@ export interface TestCluster extends AsyncDisposable {
    */
   cut(...groups: readonly (readonly number[])[]): void;
   /**
-   * Ends the cut. The stores then need time to exchange what they have missed.
+   * Ends the network partition. The stores then need time to exchange the writes that they missed.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -73,8 +73,9 @@ export interface TestCluster extends AsyncDisposable {
    */
   heal(): void;
   /**
-   * Closes a store if it is open, and opens it again on the same disk, like a reload. The new store takes its place in
-   * `stores`. Rejects with an `InvalidArgumentError` if the index is unknown, and a `NotReadyError` after `close`.
+   * Closes a store if it is open and reopens it on the same disk, like a page reload. The new store replaces the old
+   * one in `stores`. Rejects with an `InvalidArgumentError` if the index is unknown, and with a `NotReadyError` after
+   * `close`.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -85,8 +86,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   restart(index: number): Promise<Store>;
   /**
-   * Adds a member or a light client to the end of `stores`. The options are those of `openStore`. Rejects with a
-   * `NotReadyError` after `close`.
+   * Adds a member or a light client at the end of `stores`. The options have the same meaning as in `openStore`.
+   * Rejects with a `NotReadyError` after `close`.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -97,7 +98,7 @@ export interface TestCluster extends AsyncDisposable {
    */
   add(options?: { readonly light?: boolean; readonly cache?: boolean }): Promise<Store>;
   /**
-   * Closes all stores and stops their clock. A second call does nothing.
+   * Closes all stores and stops their clock. Calling `close` again has no effect.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -110,9 +111,9 @@ export interface TestCluster extends AsyncDisposable {
 }
 
 /**
- * Opens a cluster of 1 to 64 members in this process, without a browser or a network. Await the calls of its stores as
- * usual: time leaps while they wait. Rejects with an `InvalidArgumentError` or an `InvalidClusterOptionsError` if the
- * size or the parameters are not valid.
+ * Opens a cluster of 1 to 64 members in this process, without a browser or a network. Await calls on its stores as
+ * usual: virtual time fast-forwards while a call is waiting. Rejects with an `InvalidArgumentError` or an
+ * `InvalidClusterOptionsError` if the size or the parameters are invalid.
  *
  * ```ts
  * import { testCluster } from "tabring/testing";
@@ -155,14 +156,14 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
       const groups = given.map((group) => parseArgument<unknown[]>("A group", group, GROUP, NOTHING).map(indexOf));
       const twice = groups.flat().find((index, at, all) => all.indexOf(index) < at);
       if (twice !== undefined)
-        throw new InvalidArgumentError(`The cut names store ${twice} twice. ${NOTHING} Put it into one group.`);
+        throw new InvalidArgumentError(`Store ${twice} is listed twice. ${NOTHING} Put each store in one group.`);
       nodes.cut(groups);
     },
     heal: () => nodes.cut([]),
     async restart(index) {
       const before = stores[indexOf(index)]!;
       await before.close();
-      // Two restarts at once open one store.
+      // Two concurrent restarts open only one store.
       return stores[index] === before ? open(index) : clock.pass(GREETING_MS).then(() => stores[index]!);
     },
     async add(options) {

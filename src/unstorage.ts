@@ -1,4 +1,4 @@
-/** `tabring/unstorage`: a driver that keeps the items of unstorage in a bucket, as the texts that it makes of them. */
+/** `tabring/unstorage`: a driver that stores unstorage's items in a bucket, as the strings that unstorage produces. */
 
 import type { Driver } from "unstorage";
 import type { Store } from "./api.ts";
@@ -7,28 +7,32 @@ import { ANY, TEXT, kind, parseOptions } from "./driver/arguments.ts";
 
 const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given === "number" && given >= 0);
 
-/** The options of all calls. unstorage acts on all but `ttl` itself, and passes them from one call to another. */
+/** The options accepted by every call. unstorage handles all but `ttl` itself, and forwards them between calls. */
 const CALL_OPTIONS = { ttl: SECONDS, maxDepth: ANY, nativeOnly: ANY, removeMeta: ANY, removeMata: ANY };
 
 /**
- * An application may pass the options of other drivers, so an unknown one gets only a warning. One that asks for an
- * expiry is refused, because the item would stay for ever.
+ * An application may pass options meant for other drivers, so an unknown option causes only a warning. An unknown
+ * expiry option is rejected, because ignoring it would keep the item forever.
  */
 function callOptions(call: string, given: unknown): { readonly ttl?: number } {
   const isRefused = (name: string) => call === "setItem" && /expir|ttl|maxage|^p?ex$/i.test(name);
   return parseOptions<{ readonly ttl?: number }>(call, given, CALL_OPTIONS, "Nothing was sent.", isRefused);
 }
 
+/** Options for the unstorage driver. */
 export interface UnstorageOptions {
+  /** The store, or the promise from `openStore`. */
   readonly store: Store | Promise<Store>;
-  /** "unstorage" by default. */
+  /** The bucket that holds the items. Defaults to "unstorage". */
   readonly bucket?: string;
 }
 
 /**
- * A driver for unstorage. `watch` reports the changes of all devices, and `setItem` takes a `ttl` in seconds. `dispose`
- * leaves the store open. Throws an `InvalidArgumentError` if an option is not valid; its calls reject like a bucket's,
- * and report unknown options.
+ * Creates a driver for unstorage. `watch` reports changes from all devices, `setItem` accepts a `ttl` in seconds, and
+ * `dispose` leaves the store open.
+ *
+ * Throws an `InvalidArgumentError` if an option is invalid. The driver's methods reject with the same errors as a
+ * bucket's, and report unknown options.
  *
  * ```ts
  * import tabring from "tabring/unstorage";
@@ -76,7 +80,7 @@ export default function tabring(options: UnstorageOptions): Driver {
       };
     },
     async dispose() {
-      // A watch that was asked for earlier starts first.
+      // Let any watch that was requested earlier start first, so that it is stopped too.
       await Promise.allSettled([bucket]);
       for (const stop of watches) stop();
       watches.clear();

@@ -1,11 +1,11 @@
-/** Types of modules that have none of their own. */
+/** Type declarations for modules that do not ship their own. */
 
 declare module "virtual:page-snippets" {
-  /** Of all pages, in their order; see `page-snippets.ts`. */
+  /** The snippets of all documentation pages, in order. See `tool/docs/page-snippets.ts`. */
   export const snippets: readonly {
     readonly page: string;
     readonly line: number;
-    /** Resolves with what the block declares. */
+    /** Runs the code block, and resolves with the variables that it declares. */
     readonly run: () => Promise<Readonly<Record<string, unknown>>>;
   }[];
 }
@@ -20,7 +20,7 @@ declare module "simple-peer/simplepeer.min.js" {
       readonly config: RTCConfiguration;
       readonly channelName: string;
       readonly channelConfig: RTCDataChannelInit;
-      /** The constructors that it uses instead of the page's own. */
+      /** The constructors that simple-peer uses instead of the page's globals. */
       readonly wrtc: {
         readonly RTCPeerConnection: typeof RTCPeerConnection;
         readonly RTCSessionDescription: typeof RTCSessionDescription;
@@ -29,13 +29,13 @@ declare module "simple-peer/simplepeer.min.js" {
     });
     /** Throws after `destroy`. */
     signal(data: unknown): void;
-    /** Throws after `destroy`, and whatever the channel throws. */
+    /** Throws after `destroy`, and rethrows any error from the data channel. */
     send(data: Uint8Array): void;
     destroy(): void;
     on(event: "signal", listener: (data: unknown) => void): this;
     on(event: "error", listener: (error: Error & { readonly code?: string }) => void): this;
     on(event: "close", listener: () => void): this;
-    /** Discards what the stream side reads. */
+    /** Discards the data that simple-peer's stream interface receives. */
     resume(): this;
   }
 }

@@ -1,8 +1,9 @@
 /**
- * `tabring/yjs`: a Yjs provider. Each change takes two ways. The store (`yjs/stored-document.ts`) keeps it and brings
- * it to every page in the end. A channel brings it sooner, if it fits into a message and is not lost.
+ * `tabring/yjs`: a Yjs provider. Each change travels by two paths. The store (`bindings/yjs/stored-document.ts`)
+ * persists it and eventually delivers it to every page. A channel delivers it sooner, if the change fits into a message
+ * and the message is not lost.
  *
- * States of a change: unsaved, being saved, saved on fewer nodes than a quorum, spread.
+ * A change goes through four states: unsaved, being saved, saved below quorum, and saved on a quorum.
  */
 
 import { Awareness } from "y-protocols/awareness";
@@ -21,20 +22,21 @@ import { StoredDocument, mergeAll, reportUnexpected } from "./bindings/yjs/store
 
 const SEND_MS: Millis = 25;
 const SAVE_MS: Millis = 200;
-/** How long the author of a change has to store it, before a page that has heard it does. */
+/** How long a page waits for the author of a received change to store it, before the page stores the change itself. */
 const ADOPT_MS: Millis = 3_000;
-/** Fits into a message as base64. */
+/** The largest update that fits into a channel message as base64. */
 const SENT_BYTES_MAX = 12_000;
 
-const NOTHING = "No provider was made.";
-const NAME = kind("text of 1 to 128 characters", (name) => typeof name === "string" && /^.{1,128}$/s.test(name));
-const DOC = kind("a Y.Doc of the only copy of Yjs in this page", (doc) => doc instanceof Y.Doc);
-const OPTIONS = { awareness: kind("an Awareness of y-protocols", (given) => given instanceof Awareness) };
+const NOTHING = "No provider was created.";
+const NAME = kind("a string of 1 to 128 characters", (name) => typeof name === "string" && /^.{1,128}$/s.test(name));
+const DOC = kind("a Y.Doc from the same copy of Yjs that Tabring imports", (doc) => doc instanceof Y.Doc);
+const OPTIONS = { awareness: kind("an Awareness from y-protocols", (given) => given instanceof Awareness) };
 
 /**
- * Keeps a Yjs document under a name in a store, and carries its changes and its awareness to the other pages. What the
- * document contains already is merged with what the store has. Throws an `InvalidArgumentError` for a wrong argument,
- * and a `NotReadyError` if the store is closed.
+ * Persists a Yjs document under a name in a store, and syncs its changes and awareness with other pages. Existing
+ * content of the document is merged with the stored content.
+ *
+ * Throws an `InvalidArgumentError` if an argument is invalid, and a `NotReadyError` if the store is closed.
  *
  * ```ts
  * import * as Y from "yjs";
@@ -46,16 +48,16 @@ const OPTIONS = { awareness: kind("an Awareness of y-protocols", (given) => give
  * ```
  */
 export class TabringProvider {
-  /** The document that it keeps. */
+  /** The document that this provider syncs. */
   readonly doc: Y.Doc;
-  /** Cursors and names, for the binding of an editor: the one that you gave, or one of its own. */
+  /** Cursors and names, for an editor binding. It is the instance you passed, or else one created by the provider. */
   readonly awareness: Awareness;
   /**
-   * Resolves when the document has what the reachable nodes have. Rejects with a `NotReadyError` if the provider or its
-   * store ends before.
+   * Resolves when the document has loaded everything that the reachable nodes have. Rejects with a `NotReadyError` if
+   * the provider is destroyed or its store closes first.
    */
   readonly synced: Promise<void>;
-  /** How many changes of this page are not on a quorum of nodes yet. */
+  /** The number of this page's changes that have not reached a quorum of nodes yet. */
   readonly unspread: Live<number>;
   readonly #count = new LiveSource(0, "live");
   readonly #store: Store;
@@ -67,7 +69,7 @@ export class TabringProvider {
   readonly #saveSoon: () => void;
   readonly #unsent: Uint8Array[] = [];
   readonly #unsaved: Uint8Array[] = [];
-  /** Updates that were not made here, and that the store may have already. */
+  /** Updates that were made elsewhere, which the store may already have. */
   readonly #foreign = new Set<Uint8Array>();
   readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
   #saving: Promise<void> = Promise.resolve();
@@ -89,12 +91,12 @@ export class TabringProvider {
     const before = doc.store.clients.size > 0 ? Y.encodeStateAsUpdate(doc) : undefined;
     doc.on("update", this.#onUpdate);
     doc.on("destroy", this.destroy);
-    this.#channel.on((text) => this.#onHeard(fromBase64(text)));
+    this.#channel.on((text) => this.#onReceived(fromBase64(text)));
     this.#stored = new StoredDocument(store, host, { name, gc: doc.gc, ended }, (update) => this.#apply(update));
     this.synced = this.#stored.load();
     const loaded = this.synced.catch(reportUnexpected);
     if (before !== undefined) {
-      // Only then is it known how much of it is new.
+      // Wait for the load, because only then is it known which of the existing content is new to the store.
       this.#saving = loaded;
       this.#onChange(before, false);
     }
@@ -108,8 +110,8 @@ export class TabringProvider {
   }
 
   /**
-   * Resolves when all changes so far are stored on at least one node, so that they survive a reload. Changes are saved
-   * without it too, at most five times a second. Rejects with a `NotReadyError` if the store closes before.
+   * Resolves when all changes so far are stored on at least one node, so that they survive a reload. Changes are also
+   * saved automatically, at most five times per second. Rejects with a `NotReadyError` if the store closes first.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -124,8 +126,8 @@ export class TabringProvider {
   }
 
   /**
-   * Stops the provider. Changes made before are still saved while the store is open. It is called when the document is
-   * destroyed or the store closes. A second call does nothing.
+   * Stops the provider. Earlier changes are still saved as long as the store is open. This method is called
+   * automatically when the document is destroyed or the store closes. Calling it again has no effect.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -136,7 +138,7 @@ export class TabringProvider {
   readonly destroy = (): void => {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort(
-      new NotReadyError("The provider or its store has ended. What was saved is safe. Make a new one."),
+      new NotReadyError("The provider or its store was closed. Saved changes are safe. Create a new provider."),
     );
     this.doc.off("update", this.#onUpdate);
     this.doc.off("destroy", this.destroy);
@@ -161,15 +163,15 @@ export class TabringProvider {
     this.#saveSoon();
   }
 
-  #onHeard(update: Uint8Array): void {
-    // Throws for anything else than an update, which must not get among those to be saved.
+  #onReceived(update: Uint8Array): void {
+    // Throws if the bytes are not a valid update, which keeps them out of the updates to be saved.
     Y.decodeUpdate(update);
     if (this.#foreign.size === 0) this.#adoptLater([update]);
     this.#foreign.add(update);
     this.#apply(update);
   }
 
-  /** The author of these updates may close its page before it has stored them. */
+  /** Saves these updates later if the store still lacks them, because their author may close its page before saving. */
   #adoptLater(updates: readonly Uint8Array[]): void {
     this.#host.after(ADOPT_MS, () => {
       const waiting = updates.filter((update) => this.#foreign.has(update));
@@ -192,7 +194,7 @@ export class TabringProvider {
 
   async #save(): Promise<void> {
     const changes = this.#changes;
-    // A change may build on one that was only heard. Without that one it could never be applied.
+    // A local change may depend on an update that arrived only by channel, and could never be applied without it.
     const updates = [...this.#stored.lacking([...this.#foreign]), ...this.#unsaved.splice(0)];
     this.#foreign.clear();
     changes.saving = changes.unsaved;

@@ -40,7 +40,7 @@ function Inspection({ id }: { id: string }) {
 }
 
 export function App() {
-  // A server that renders this component has no `location`, and the provider opens no store there.
+  // During server-side rendering there is no `location`, and the provider does not open a store.
   const invite = typeof location === "undefined" ? undefined : parseInvite(location.href);
   return (
     <TabringProvider options={invite ?? { cluster: "form" }}>

@@ -12,7 +12,7 @@ document.querySelector("form")!.onsubmit = () => {
   input.value = "";
 };
 
-// Rows stay in the page, so that somebody else's change does not take away a click or the focus.
+// Reuse existing rows, so that another user's change does not swallow a click or steal the focus.
 todos.live().subscribe((entries) => {
   const keys = new Set(entries.map(({ key }) => key));
   for (const row of list.querySelectorAll("li")) if (!keys.has(row.id)) row.remove();

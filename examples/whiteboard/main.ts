@@ -21,7 +21,7 @@ function draw(): void {
   }
 }
 
-/** In the canvas's own pixels, which are the same on every screen. */
+/** Returns the pointer's position in canvas pixels, which are the same on every screen. */
 function pointOf({ offsetX, offsetY }: PointerEvent): [number, number] {
   const scale = canvas.width / canvas.clientWidth;
   return [(offsetX * scale) | 0, (offsetY * scale) | 0];

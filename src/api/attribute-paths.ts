@@ -1,8 +1,8 @@
-/** The types of paths to nested attributes, for the conditions and changes of tables. */
+/** Types for paths to nested attributes, used in the conditions and updates of tables. */
 
 /**
- * Maps each path into an item to the type of its value: `{ "hold.by": string }` for `{ hold: { by: string } }`. Paths
- * with quoted names, and those of more than four steps, are accepted with any value.
+ * Maps each path within an item to the type of its value: `{ hold: { by: string } }` gives `{ "hold.by": string }`.
+ * Paths with quoted names or more than four segments accept any value.
  */
 export type NestedValues<Item> = {
   [Entry in TopEntries<Item> | [QuotedPath, unknown] as Entry[0]]: Entry[1];
@@ -14,7 +14,7 @@ type TopEntries<Item> = Item extends unknown
   ? { [Name in keyof Item & string]: Entries<Item[Name], Name, []> }[keyof Item & string]
   : never;
 
-/** A union of `[path, value]` for all that lies inside `Value`. The length of `Depth` ends the recursion. */
+/** A union of `[path, value]` for everything nested in `Value`. The length of `Depth` bounds the recursion. */
 type Entries<Value, Path extends string, Depth extends unknown[]> = unknown extends Value
   ? AnyInside<Path>
   : Value extends object
@@ -23,7 +23,7 @@ type Entries<Value, Path extends string, Depth extends unknown[]> = unknown exte
       : Value extends readonly (infer Element)[]
         ? EntryAndInside<Element, `${Path}[${bigint}]` | `${Path}.${bigint}`, Depth>
         : string extends keyof Value
-          ? // Any name may contain further steps, so a record of objects cannot tell the type of a value.
+          ? // A record's key may contain dots, so the value type is unknown unless the values are scalars.
             [`${Path}.${string}`, Value[keyof Value] extends Scalar ? Value[keyof Value] : unknown]
           : {
               [Name in keyof Value & Step]: EntryAndInside<Value[Name], `${Path}.${Name}`, Depth>;

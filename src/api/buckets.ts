@@ -1,4 +1,4 @@
-/** Buckets: keys under one name, with one type of value and their own defaults. */
+/** Types for buckets: groups of keys that share a name, a value type and request defaults. */
 
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
 import type { Entry, ListOptions, Listing, Live, LiveValue } from "./live.ts";
@@ -6,125 +6,144 @@ import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts
 
 export type { BucketEntry, BucketPolicy };
 
-/** Turns values into bytes and back. `json()` makes one. */
+/** Converts values to and from bytes. `json()` returns a codec for JSON. */
 export interface Codec<Value> {
-  /** The store copies the bytes at once, so the codec may use its buffer again. */
+  /** Encodes a value. The store copies the bytes immediately, so the codec may reuse its buffer. */
   encode(value: Value): Uint8Array;
-  /** Throws if the bytes are not a valid value. */
+  /** Decodes a value. Must throw if the bytes are not a valid value. */
   decode(bytes: Uint8Array): Value;
 }
 
 /**
- * If you leave out `codec`, values are JSON, and the bucket behaves as most people expect: `conflicts` is "newest",
- * `overwrites` is "seen", `offline` is "keep" and `keys` is "composed". With a codec these four are "throw", "nothing",
- * "fail" and "exact".
+ * Options for {@link Store.bucket}. Four defaults depend on whether you pass a `codec`.
+ *
+ * Without a codec, values are stored as JSON, `conflicts` is "newest", `overwrites` is "seen", `offline` is "keep" and
+ * `keys` is "composed". With a codec, these default to "throw", "nothing", "fail" and "exact".
  */
 export interface BucketOptions<Value> {
+  /** Converts the bucket's values to and from bytes. */
   readonly codec: Codec<Value>;
   /**
-   * Makes one value out of two or more siblings. It may change the values that it gets. If you leave it out, the policy
-   * that `setBucket` has set decides: the newest value by wall clock, or the result of the merge with that name.
+   * Merges two or more siblings into one value. The function may modify the values it receives. If omitted, the policy
+   * from `setBucket` applies: either the newest value by wall clock, or the result of the named merge.
    */
   readonly reconcile?: (siblings: readonly Value[]) => Value;
-  /** A default for requests through this object, like the next five. They come before what `setBucket` has set. */
+  /**
+   * The default `r` for requests through this object. Like `w`, `pr`, `pw`, `dw` and `policy` here, it overrides the
+   * setting from `setBucket`.
+   */
   readonly r?: number;
+  /** The default write quorum. See {@link PutOptions.w}. */
   readonly w?: number;
+  /** The default primary read quorum. See {@link GetOptions.pr}. */
   readonly pr?: number;
+  /** The default primary write quorum. See {@link PutOptions.pw}. */
   readonly pw?: number;
+  /** The default durable write quorum. See {@link PutOptions.dw}. */
   readonly dw?: number;
+  /** The default policy for concurrent writes. See {@link PutOptions.policy}. */
   readonly policy?: "siblings" | "last-write-wins";
   /**
-   * What `value` is if there are several and nothing else makes one of them.
-   * - throw: an `UnknownMergeError`.
-   * - newest: what was written last, by the clocks of the writers; undefined if that was a delete. The others stay in
-   *   `values`, and in the store until somebody writes who has seen them.
+   * How a read chooses `value` when there are siblings and no reconciler or policy merges them.
+   * - "throw": reject with an `UnknownMergeError`.
+   * - "newest": use the last write according to the writers' clocks, or undefined if that write was a delete. The other
+   *   siblings are still returned in `values`, and stay stored until a writer that has seen them replaces them.
    */
   readonly conflicts?: "throw" | "newest";
   /**
-   * What a put without a `context` replaces.
-   * - nothing: it stands beside what is there.
-   * - seen: what this store has read, shown or written of the key. If that is nothing, it reads first. What nobody here
-   *   has seen is never replaced.
+   * Which versions a put without a `context` replaces.
+   * - "nothing": none. The new value becomes a sibling of any existing values.
+   * - "seen": the versions of the key that this store has read, shown or written. If there are none, the put reads the
+   *   key first. Versions that this store has not seen are never replaced.
    *
-   * A delete without a `context` reads the key and removes all that it finds, unless you pass "nothing" yourself.
+   * A delete without a `context` reads the key and removes every version it finds, unless you explicitly pass
+   * "nothing".
    */
   readonly overwrites?: "nothing" | "seen";
   /**
-   * What happens if fewer nodes answer than a request asks for.
-   * - fail: a `QuorumError`.
-   * - keep: a read returns what there is. A write is kept on as many nodes as there are, at least one, and is handed on
-   *   later. `reached` says so. A request of a node that has just opened waits until the node is ready. If no
-   *   node answers, a store with a `cache` reads from it and queues writes in its outbox, and `local` says so. It never
-   *   does that for a call or a bucket object that names `r` or `w`, nor where `pr`, `pw` or `dw` is above 0.
+   * What happens when fewer nodes reply than a request requires.
+   * - "fail": the request rejects with a `QuorumError`.
+   * - "keep": a read returns the available data. A write is stored on the reachable nodes, at least one, and is
+   *   replicated later. In both cases `reached` is false. A request on a node that has just opened waits until the node
+   *   is ready.
+   *
+   * With "keep", if no node replies, a store with a `cache` reads from the cache, queues writes in its outbox, and sets
+   * `local` in the result. It never does so if the call or the bucket object specifies `r` or `w`, or if `pr`, `pw` or
+   * `dw` is above 0.
    */
   readonly offline?: "fail" | "keep";
-  /** With "composed", "café" is one key however its accent was typed. With "exact", each spelling is its own key. */
+  /**
+   * Unicode normalization of keys. With "composed", "café" is the same key however its accent was typed. With "exact",
+   * each encoding is a separate key.
+   */
   readonly keys?: "exact" | "composed";
 }
 
 /**
- * Makes one value out of the bytes of two or more siblings. It must give the same result in every store and for every
- * order of the siblings. `mergeOf` makes one from a codec and a function.
+ * Merges the bytes of two or more siblings into one value. It must return the same result in every store and for any
+ * order of the siblings. Use `mergeOf` to create one from a codec and a function.
  */
 export type Merge = (siblings: readonly Uint8Array[]) => Uint8Array;
 
 /**
- * The defaults that `setBucket` sets for all nodes. If you leave out `r` or `w`, the cluster's parameter holds; `pr`,
- * `pw` and `dw` are then 0.
+ * The cluster-wide request defaults for a bucket, as passed to {@link Store.setBucket}. `r` and `w` default to the
+ * cluster's parameters, and `pr`, `pw` and `dw` default to 0.
  */
 export interface BucketSettings {
-  /** 1 to n; see `GetOptions.r`. */
+  /** The read quorum, 1 to n. See {@link GetOptions.r}. */
   readonly r?: number;
-  /** 1 to n; see `PutOptions.w`. */
+  /** The write quorum, 1 to n. See {@link PutOptions.w}. */
   readonly w?: number;
-  /** 0 to n; see `GetOptions.pr`. */
+  /** The primary read quorum, 0 to n. See {@link GetOptions.pr}. */
   readonly pr?: number;
-  /** 0 to n; see `PutOptions.pw`. */
+  /** The primary write quorum, 0 to n. See {@link PutOptions.pw}. */
   readonly pw?: number;
-  /** 0 to n; see `PutOptions.dw`. */
+  /** The durable write quorum, 0 to n. See {@link PutOptions.dw}. */
   readonly dw?: number;
   /**
-   * Makes puts faster and less safe; false by default. All replicas but one acknowledge a put from memory and write it
-   * to disk a tenth of a second later. Puts that ask for `dw` are not buffered.
+   * Makes puts faster but less durable. All replicas except one acknowledge a put from memory, and write it to disk 100
+   * ms later. Puts that specify `dw` are not buffered. Defaults to false.
    *
-   * A tab that crashes loses what was in its buffer. An acknowledged put is lost if W tabs crash at the same moment
-   * and the one replica that flushes it has not finished. `report.inMemory` says how many acknowledgements came from
-   * memory. A tab that may have lost writes counts this at its next start (`buffer-lost`).
+   * A tab that crashes loses its buffer. An acknowledged put is lost if W tabs crash at the same moment, before the one
+   * replica that flushes the put has finished. `report.inMemory` is the number of acknowledgements that came from
+   * memory. A tab that may have lost writes counts the incident at its next start (`buffer-lost`).
    */
   readonly buffered?: boolean;
   /**
-   * What becomes of concurrent writes.
-   * - siblings (the default): all of them are kept, and the reader reconciles them.
-   * - last-write-wins: the later one by wall clock is kept.
-   * - merge:NAME: all of them are kept. Stores that were opened with a merge of this name read them as one value. NAME
-   *   has 1 to 32 characters of a-z, 0-9 and "-".
+   * How concurrent writes are resolved.
+   * - "siblings" (default): all of them are kept, and the reader reconciles them.
+   * - "last-write-wins": only the latest write by wall clock is kept.
+   * - "merge:NAME": all of them are kept, and stores opened with a merge of this name read them as one value. NAME has
+   *   1 to 32 characters from a-z, 0-9 and "-".
    */
   readonly policy?: BucketPolicy;
 }
 
+/** The result of {@link Bucket.get}. */
 export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
   /** The values of all siblings. */
   readonly values: readonly Value[];
-  /** The one value, reconciled if there are siblings; undefined if the key has none. */
+  /** The value, reconciled if there are siblings. Undefined if the key has no value. */
   readonly value: Value | undefined;
-  /** False if fewer nodes answered than were asked for, so that there may be something newer. */
+  /** False if the read did not reach its quorum, in which case a newer value may exist. */
   readonly reached: boolean;
   /**
-   * Present if no node has answered, or if this device's cache or outbox has added to their answer. Without a value it
-   * means that the device knows none, not that the key has none.
+   * True if no node replied, or if this device's cache or outbox contributed to the result. If there is no value, this
+   * means only that the device knows of none; the key may still exist in the cluster.
    */
   readonly local?: true;
 }
 
+/** The result of a write to a bucket. */
 export interface BucketPutResult extends PutResult {
-  /** False if fewer nodes have the write so far than it asked for. `Store.unspread` counts such writes. */
+  /** False if the write has not reached its quorum yet. {@link Store.unspread} counts such writes. */
   readonly reached: boolean;
-  /** Present if no node has acknowledged the write. It is saved in this device's outbox. */
+  /** True if no node has acknowledged the write. The write is saved in this device's outbox. */
   readonly local?: true;
 }
 
 /**
- * Keys under one name, with one type of value, one way to reconcile siblings and one set of defaults.
+ * A group of keys that share a name, a value type, a way to reconcile siblings and a set of request defaults.
  *
  * ```ts
  * const notes = store.bucket<string>("notes");
@@ -133,8 +152,8 @@ export interface BucketPutResult extends PutResult {
  */
 export interface Bucket<Value> {
   /**
-   * Reads a key. Rejects with a `QuorumError` if too few nodes answer, with an `UnknownMergeError` if there are several
-   * values and nothing makes one of them, and with what the codec throws.
+   * Reads a key. Rejects with a `QuorumError` if too few nodes reply, with an `UnknownMergeError` if there are siblings
+   * and no way to merge them, and with any error that the codec throws.
    *
    * ```ts
    * const { value = "nothing yet" } = await notes.get("today");
@@ -142,8 +161,8 @@ export interface Bucket<Value> {
    */
   get(key: string, options?: GetOptions): Promise<BucketGetResult<Value>>;
   /**
-   * Writes a value. Rejects with an `InvalidArgumentError` if JSON would change it, with a `ValueTooLargeError` above
-   * 1 MiB, and with a `QuorumError` if too few nodes store it.
+   * Writes a value. Rejects with an `InvalidArgumentError` if the value would not survive a JSON round trip, with a
+   * `ValueTooLargeError` if it exceeds 1 MiB, and with a `QuorumError` if too few nodes store it.
    *
    * ```ts
    * await notes.put("today", "buy tea");
@@ -151,8 +170,8 @@ export interface Bucket<Value> {
    */
   put(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Deletes a key: all values that a read finds now or, with a `context`, those that its read has seen. Rejects like
-   * `get` and `put`.
+   * Deletes a key. Without a `context`, removes all values that a read finds now. With a `context`, removes only the
+   * values seen by the read that returned the context. Rejects like `get` and `put`.
    *
    * ```ts
    * await notes.delete("yesterday");
@@ -160,9 +179,9 @@ export interface Bucket<Value> {
    */
   delete(key: string, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Writes a first value, unless the key has one or was deleted; then `created` is false. A key that has expired
-   * can be created again. All tabs may call it as they open: equal values count once, and any other write is shown
-   * before them. Rejects like `put`.
+   * Writes an initial value, unless the key already has a value or was deleted, in which case `created` is false. An
+   * expired key can be created again. Every tab can safely call this at startup: equal values count once, and any other
+   * write takes precedence over the initial value. Rejects like `put`.
    *
    * ```ts
    * await notes.create("welcome", "Tap here to write");
@@ -170,11 +189,14 @@ export interface Bucket<Value> {
    */
   create(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult & { readonly created: boolean }>;
   /**
-   * Reads the value, passes it to `change` (undefined if there is none) and writes the result with the context of the
-   * read. Changes of one key run one after another in all tabs of a browser. If another device wrote in between, and
-   * `conflicts` is "newest", the change is made again on what it wrote. To count on many devices at once, use a
-   * counter. The value keeps its deadline unless you pass `expiresMs`. Rejects like `get` and `put`, and with what
-   * `change` throws.
+   * Reads the value, passes it to `change` (undefined if there is none), and writes the result with the context of the
+   * read. The value keeps its expiry time unless you pass `expiresMs`.
+   *
+   * Updates of one key are serialized across all tabs of a browser. If another device writes in between and `conflicts`
+   * is "newest", `change` runs again on that device's value. To count on many devices concurrently, use a counter from
+   * `tabring/crdt`.
+   *
+   * Rejects like `get` and `put`, and with any error that `change` throws.
    *
    * ```ts
    * await store.bucket<number>("visits").update("today", (visits = 0) => visits + 1);
@@ -186,8 +208,8 @@ export interface Bucket<Value> {
     options?: PutOptions & GetOptions,
   ): Promise<{ value: Value; result: BucketPutResult }>;
   /**
-   * What is in the bucket now, sorted by key. Rejects with an `IncompleteListError` if too few nodes answer, unless
-   * `offline` is "keep": then it is what there is, and its `complete` is false.
+   * Lists the bucket's current entries, sorted by key. Rejects with an `IncompleteListError` if too few nodes reply,
+   * unless `offline` is "keep". In that case it returns the available entries, with `complete` set to false.
    *
    * ```ts
    * for (const { key, value } of await notes.list({ prefix: "2026-" })) console.log(key, value);
@@ -195,8 +217,9 @@ export interface Bucket<Value> {
    */
   list(options?: ListOptions & { readonly signal?: AbortSignal }): Promise<Listing<Value>>;
   /**
-   * One key, kept up to date: the nodes that have it tell of each change. A write of this page is there at once. You
-   * get the same object for the same key. Throws an `InvalidKeyError` if it is not a valid key.
+   * Returns a live value that tracks one key. The nodes that hold the key push each change, and this page's own writes
+   * appear immediately. Calls with the same key return the same object. Throws an `InvalidKeyError` if the key is
+   * invalid.
    *
    * ```ts
    * notes.live("today").subscribe((text) => (document.title = text ?? "nothing yet"));
@@ -204,8 +227,8 @@ export interface Bucket<Value> {
    */
   live(key: string): LiveValue<Value>;
   /**
-   * All keys, or those that the options name, kept up to date and sorted by key. A value that cannot be decoded or
-   * merged is left out, and its error is reported like an error of an event listener.
+   * Returns a live list of all entries, or of those that the options select, sorted by key. An entry that cannot be
+   * decoded or merged is omitted, and its error is reported like an error thrown by an event listener.
    *
    * ```ts
    * notes.live().subscribe((entries) => console.log(entries.length));
@@ -213,11 +236,11 @@ export interface Bucket<Value> {
    */
   live(options?: ListOptions): Live<readonly Entry<Value>[]>;
   /**
-   * Yields the present state and then every new one. It ends when the signal aborts or the store is closed. While too
-   * few nodes can tell of changes, it reads every `intervalMs`, 1,000 by default.
+   * Yields the key's current state and then each new state, until the signal aborts or the store closes. While too few
+   * nodes are reachable to push changes, it polls every `intervalMs` milliseconds (1,000 by default).
    *
-   * Throws errors that will not go away, such as an `InvalidKeyError` or an `UnknownMergeError`. If the codec or the
-   * reconciler throws, that state is skipped and the error is reported like an error of an event listener.
+   * Throws on permanent errors, such as an `InvalidKeyError` or an `UnknownMergeError`. If the codec or the reconciler
+   * throws, that state is skipped and the error is reported like an error thrown by an event listener.
    *
    * ```ts
    * for await (const { values } of notes.watch("today")) console.log(values);

@@ -1,8 +1,8 @@
-/** Messages that no node stores. */
+/** Types for channels, which carry ephemeral messages that no node stores. */
 
 /**
- * Messages to the other nodes that have a channel of this name open now. They may be lost, never arrive twice, and
- * arrive in the order of their sender.
+ * Exchanges messages with the other nodes that currently have a channel of the same name open. Delivery is at most
+ * once: a message may be lost, but is never duplicated. Messages from one sender arrive in order.
  *
  * ```ts
  * const cursors: Channel<{ x: number; y: number }> = store.channel("cursors");
@@ -10,10 +10,11 @@
  */
 export interface Channel<Message> {
   /**
-   * Sends a message to all other nodes, or to those in `to`. Throws a `ChannelLimitError` if it has more than 16 KiB as
-   * JSON, or if this channel sends more than 60 messages a second after a burst of 120. Throws an
-   * `InvalidArgumentError` for a value that JSON would change, and a `NotReadyError` after the channel or its store was
-   * closed.
+   * Sends a message to all other nodes, or only to the nodes in `to`.
+   *
+   * Throws a `ChannelLimitError` if the message exceeds 16 KiB as JSON, or if the channel exceeds 60 messages per
+   * second after a burst of 120. Throws an `InvalidArgumentError` if the message would not survive a JSON round trip,
+   * and a `NotReadyError` if the channel or its store is closed.
    *
    * ```ts
    * store.channel<string>("chat").send("hello");
@@ -21,8 +22,8 @@ export interface Channel<Message> {
    */
   send(message: Message, to?: readonly string[]): void;
   /**
-   * Calls the listener with each message and the node that sent it, until you call the returned function. Throws an
-   * `InvalidArgumentError` if the listener is no function.
+   * Adds a listener, which receives each message and the sender's node id. Returns a function that removes the
+   * listener. Throws an `InvalidArgumentError` if the listener is not a function.
    *
    * ```ts
    * const chat = store.channel<string>("chat");
@@ -33,7 +34,8 @@ export interface Channel<Message> {
    */
   on(listener: (message: Message, from: string) => void): () => void;
   /**
-   * Removes the listeners of this object. Other objects for the same name stay open. A second call does nothing.
+   * Closes this channel object and removes its listeners. Other objects for the same channel name stay open. Calling
+   * `close` again has no effect.
    *
    * ```ts
    * store.channel("chat").close();

@@ -7,32 +7,36 @@ import type { MessageFault } from "./faults.ts";
 import type { NodeInfo } from "./membership.ts";
 import type { StoreStatus } from "./status.ts";
 
+/** The events of a store and their payloads. Subscribe with {@link Store.on}. */
 export interface StoreEvents {
-  /** The status may have changed. */
+  /** Fires when the status may have changed. */
   status: StoreStatus;
-  /** The members, or what is known of them, may have changed. The event carries what `nodes()` returns. */
+  /** Fires when the members or their states may have changed. The payload is the result of `nodes()`. */
   membership: readonly NodeInfo[];
-  /** A get returned more than one sibling. */
+  /** Fires when a get returns more than one sibling. */
   siblings: { readonly key: string; readonly siblings: number };
   /**
-   * A put that this node coordinated, or its copy of the tables, points to a problem. `count` says how large it is.
-   * - many-siblings: the key has 25 siblings or more. Read it and write with the context of that read: at 100 siblings
-   *   puts are refused with a `TooManySiblingsError`. Repair is never refused.
-   * - long-clock: 64 or more writers are in the key's version vector.
-   * - clocks-differ: the last write wins in this bucket, and the put replaced a version that is dated `count`
-   *   milliseconds later than itself, more than ten seconds. One of the two writers has a wrong clock.
-   * - left-behind: the tables have continued without some writes of this node's copy. `leftBehind()` lists them.
-   * - diverged: this node has met a copy of the tables with another history, because a disk was restored from a
+   * Fires when this node detects a problem in a put that it coordinated, in its copy of the tables, or in its links.
+   *
+   * For these kinds, `key` is the affected key and `count` is the size of the problem:
+   * - "many-siblings": the key has 25 or more siblings. Read it and write with the context of that read, because at 100
+   *   siblings puts fail with a `TooManySiblingsError`. Repair is not subject to this limit.
+   * - "long-clock": the key's version vector has 64 or more writers.
+   * - "clocks-differ": in a last-write-wins bucket, a put replaced a version whose timestamp is `count` milliseconds
+   *   later than its own, which is more than ten seconds. One of the two writers has a wrong clock.
+   *
+   * For these kinds, `key` is the era of the tables and `count` is 1:
+   * - "left-behind": some writes in this node's copy were dropped from the tables' history. `leftBehind()` lists them.
+   * - "diverged": this node found a copy of the tables with a different history, because a disk was restored from a
    *   backup. One history continues, and `leftBehind()` lists the writes of the other.
-   * - doubtful: this node's copy of the tables is damaged or went back in time. It has no vote until it has a new one.
+   * - "doubtful": this node's copy of the tables is untrusted, because it is corrupt or was rolled back. The node
+   *   cannot vote until it has a new copy.
    *
-   * For the last three, `key` is the era of the tables and `count` is 1.
-   *
-   * With the kind rtc-refused, the browser has refused the STUN or TURN address in `key`, or WebRTC altogether if
-   * `key` is empty. `status.rtcRefusal` says why.
-   *
-   * With the kind too-many-neighbours, this node needs links to `count` members, which is more than it can keep. It
-   * reaches the rest through other members, so requests take longer. Found the cluster with fewer `partitions`.
+   * The remaining kinds concern links:
+   * - "rtc-refused": the browser rejected the STUN or TURN address in `key`, or WebRTC altogether if `key` is empty.
+   *   `status.rtcRefusal` has the reason.
+   * - "too-many-neighbours": this node needs links to `count` members, which exceeds its limit. It reaches the rest
+   *   through other members, so requests take longer. Create the cluster with fewer `partitions`.
    */
   warning: {
     readonly kind:
@@ -48,19 +52,22 @@ export interface StoreEvents {
     readonly count: number;
   };
   /**
-   * The cluster refuses a write that waits in the outbox, for instance because the key has too many siblings or a disk
-   * is full. The write stays, counts in `unspread` and is tried again. A later write of the key replaces it.
+   * Fires when the cluster rejects a write from the outbox, for example because the key has too many siblings or a disk
+   * is full. The write stays in the outbox, counts in `unspread` and is retried. A later write to the key replaces it.
    */
   undeliverable: { readonly key: string; readonly error: Error };
-  /** A peer or its message was refused: wrong secret, other protocol version or parameters, malformed bytes. */
+  /**
+   * Fires when a peer or its message is rejected because of a wrong secret, a different protocol version, different
+   * parameters or malformed bytes.
+   */
   refused: { readonly error: Error; readonly peer: NodeId | undefined };
-  /** A step of the node worth noting, for logs and tools. */
+  /** Fires for each trace event of the node. Intended for logs and tools. */
   trace: { readonly atMs: number; readonly note: Note };
-  /** `faults.catchNext` has caught this message. */
+  /** Fires when `faults.catchNext` intercepts a message. */
   caught: { readonly fault: MessageFault; readonly message: Message };
   /**
-   * This node has left the cluster, or was removed by another node. Other nodes hold all its data. The store is closed
-   * and deletes its own copies.
+   * Fires when this node has left the cluster or was removed by another node. Other nodes now hold all its data. The
+   * store closes and deletes its own copies.
    */
   departed: { readonly standing: "left" | "removed"; readonly by: NodeId };
 }

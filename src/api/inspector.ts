@@ -1,4 +1,4 @@
-/** A look inside the node, for tools. */
+/** Types for inspecting a node's internal state. */
 
 import type { NodeView } from "../core/node.ts";
 import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
@@ -8,23 +8,24 @@ import type { DiskRecords } from "../driver/disk-records.ts";
 export type { DiskRecords, NodeObserver };
 
 /**
- * Shows the inside of this node to tools that draw or record what it does. The data is the node's own and changes from
- * release to release, so applications should not depend on it. It costs nothing while nobody uses it.
+ * Exposes this node's internal state to tools that visualize or record it. The data changes between releases, so
+ * applications should not depend on it. The inspector has no overhead while it is unused.
  */
 export interface StoreInspector {
   /**
-   * Reports every step of the node, and every change of a record or a hint on its disk, until you call the returned
-   * function. Times of events are those of `performance.now()`. The observer gets copies. It is called in the middle of
-   * a step, so it must not call the store before it has returned.
+   * Reports every step of the node, and every change to a record or hint on its disk, until you call the returned
+   * function. Event times come from `performance.now()`. The observer receives copies. It runs in the middle of a step,
+   * so it must not call the store synchronously.
    */
   observe(observer: NodeObserver): () => void;
-  /** What the node knows, owes and works on; undefined until its disk is open. */
+  /** A snapshot of the node's state and pending work. Undefined until its disk is open. */
   readonly view: NodeView | undefined;
-  /** What the node has counted since it was opened. */
+  /** The node's metrics since it was opened. */
   readonly statistics: StatisticsSnapshot | undefined;
   /**
-   * What this node's disk holds for a key, whichever nodes own the key. Rejects with a `StorageError` if the disk does
-   * not answer or the store is closed, and with a `NotReadyError` if its code cannot be loaded.
+   * Reads what this node's disk holds for a key, whether or not this node owns the key. Rejects with a `StorageError`
+   * if the disk does not respond or the store is closed, and with a `NotReadyError` if the code for this method cannot
+   * be loaded.
    */
   recordsOf(key: string | Uint8Array): Promise<DiskRecords>;
 }

@@ -1,7 +1,7 @@
-/** Values that change by themselves, and lists of keys. */
+/** Types for live values, which update automatically, and for lists of keys. */
 
 /**
- * Something that changes. It fits `for await`, Svelte's `$`, React's `useSyncExternalStore` and RxJS's `from`.
+ * An observable value. It works with `for await`, Svelte's `$`, React's `useSyncExternalStore` and RxJS's `from`.
  *
  * ```ts
  * const stop = store.unspread.subscribe((writes) => console.log(writes));
@@ -9,59 +9,61 @@
  * ```
  */
 export interface Live<Value> extends AsyncIterable<Value> {
-  /** The last that is known; undefined, or an empty list, before anything is. It changes only while subscribed. */
+  /** The latest known value: undefined, or an empty array, until it has loaded. It updates only while subscribed. */
   readonly current: Value;
   /**
-   * - loading: nothing is known yet.
-   * - live: changes arrive.
-   * - offline: too few nodes answer, so that changes may be missing.
+   * Whether the value is up to date.
+   * - "loading": no value is known yet.
+   * - "live": changes are being received.
+   * - "offline": too few nodes are reachable, so changes may be missing.
    */
   readonly state: "loading" | "live" | "offline";
-  /** Calls the listener at once with what is known, and then with each change, until you call the returned function. */
+  /** Calls the listener immediately with the current value, then on each change. Returns a function to unsubscribe. */
   readonly subscribe: (listener: (value: Value) => void) => () => void;
 }
 
-/** The value of one key, kept up to date; undefined while it has none. */
+/** The live value of one key. It is undefined while the key has no value. */
 export interface LiveValue<Value> extends Live<Value | undefined> {
-  /** When `current` expires, in milliseconds since 1970. Listeners are also called when only the deadline changes. */
+  /** When `current` expires, in milliseconds since 1970. Listeners are also called when only this time changes. */
   readonly expiresAt: number | undefined;
 }
 
-/** One key of a bucket, in a list. */
+/** A key and its value, as returned in a bucket's list. */
 export interface Entry<Value> {
   readonly key: string;
   readonly value: Value;
-  /** When it was written, by the clock of its writer, in milliseconds since 1970. */
+  /** When the value was written according to the writer's clock, in milliseconds since 1970. */
   readonly at: number;
-  /** Concurrent writes have left other values beside it; `get` returns them all. */
+  /** True if concurrent writes have left siblings. `get` returns all of them. */
   readonly conflict: boolean;
-  /** When the value expires, in milliseconds since 1970; absent if it never does. */
+  /** When the value expires, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAt?: number;
-  /** Present if the entry comes from this device's cache or outbox, and the nodes that answer have not confirmed it. */
+  /** True if the entry comes from this device's cache or outbox and the reachable nodes have not confirmed it. */
   readonly local?: true;
 }
 
 /**
- * The entries that `list` has found. `list` always sets both properties. They are optional and not enumerable, so that
- * a plain array of entries, such as a filtered copy, can take the place of a listing.
+ * The entries returned by {@link Bucket.list}, which always sets both additional properties. They are optional and not
+ * enumerable so that a plain array of entries, such as a filtered copy, can be used in place of a listing.
  */
 export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
   /**
-   * False if too few nodes answered, so that keys may be missing or old. Only a bucket with `offline: "keep"` returns
-   * such a list; others reject with an `IncompleteListError`.
+   * False if too few nodes replied, so keys may be missing or stale. Only a bucket with `offline: "keep"` returns an
+   * incomplete list; other buckets reject with an `IncompleteListError`.
    */
   readonly complete?: boolean;
-  /** The nodes that were needed and did not answer, as far as they are known. Empty if the list is complete. */
+  /** The required nodes that did not reply, as far as they are known. Empty if the list is complete. */
   readonly unreached?: readonly string[];
 }
 
+/** Options for {@link Bucket.list} and for live lists. */
 export interface ListOptions {
-  /** Only keys that begin with this text. */
+  /** Includes only keys that start with this prefix. */
   readonly prefix?: string;
-  /** Only keys that follow this one in the order of the list: the last key of the page before. */
+  /** Includes only keys that come after this key in list order. To paginate, pass the previous page's last key. */
   readonly after?: string;
-  /** Lists the keys in descending order of their code units. By default the order is ascending. */
+  /** Sorts the keys in descending order of their UTF-16 code units. The default order is ascending. */
   readonly reverse?: boolean;
-  /** At most this many, from 1 to 10,000. By default there is no limit. */
+  /** The maximum number of entries, from 1 to 10,000. By default there is no limit. */
   readonly limit?: number;
 }

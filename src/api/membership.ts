@@ -1,70 +1,74 @@
-/** The members of a cluster, and previews of membership changes. */
+/** Types for the members of a cluster and for planning membership changes. */
 
 import type { TokenSwap } from "../core/load/load-plan.ts";
 import type { NodeId, Partition } from "../core/protocol/identifiers.ts";
 
-/** One member, as this node sees it. */
+/** A member of the cluster, as this node sees it. */
 export interface NodeInfo {
+  /** The member's node id. */
   readonly node: NodeId;
-  /** True for this node itself. */
+  /** True if the member is this node. */
   readonly self: boolean;
-  /** The name that its application has given it with the option `label`. Treat it as text from a user. */
+  /** The name that the member's application set with the `label` option. Treat it as untrusted user input. */
   readonly label?: string | undefined;
   /**
-   * - active: it answers and holds its partitions.
-   * - joining: it answers, and still copies partitions.
-   * - absent: it does not answer. It keeps its partitions, and others keep hints for it.
-   * - dormant: it has been absent for so long that the ring has gone on without it. It can return.
-   * - leaving: it hands its data over before it leaves for good.
+   * The member's state.
+   * - "active": it is reachable and holds its partitions.
+   * - "joining": it is reachable and is still copying partitions.
+   * - "absent": it is unreachable. It keeps its partitions, and other nodes store hints for it.
+   * - "dormant": it has been absent for so long that its partitions were reassigned. It can still return.
+   * - "leaving": it is transferring its data before it leaves permanently.
    */
   readonly state: "active" | "joining" | "absent" | "dormant" | "leaving";
   /**
-   * When this node last heard from it, in milliseconds since 1970; undefined if it has not since it opened. For a
-   * dormant member: when the node that declared it dormant began to miss it.
+   * When this node last received a message from the member, in milliseconds since 1970. Undefined if it has received
+   * none since it opened. For a dormant member, the time when the node that declared it dormant lost contact with it.
    */
   readonly lastContact: number | undefined;
-  /** Its share of the tokens relative to other nodes; 0 for a node without data. */
+  /** The member's share of the tokens relative to other nodes. 0 for a node that stores no data. */
   readonly capacity: number;
-  /** Its failure domain. */
+  /** The member's failure domain. */
   readonly zone: string;
   /**
-   * It reports that its tab is in the background. Other nodes then wait longer before they call it unreachable, and
-   * prefer other coordinators.
+   * True if the member reports that its tab is in the background. Other nodes then wait longer before they consider it
+   * unreachable, and prefer other coordinators.
    */
   readonly hidden: boolean;
-  /** The newest protocol version that its build reads, as it reports. */
+  /** The newest protocol version that the member reports it can read. */
   readonly protocol: number;
-  /** Whether this node can reach it. In a large ring that may be through other members, without a `link`. */
+  /** Whether this node can reach the member. In a large ring, it may be reachable through others without a `link`. */
   readonly reachability: "up" | "suspect" | "down";
-  /** It is leaving the cluster for good. It counts as a member as long as it holds data. */
+  /** True if the member is leaving the cluster permanently. It remains a member as long as it holds data. */
   readonly leaving: boolean;
-  /** It answers this node's pings, but its requests too late. Requests are still sent to it, but do not wait for it. */
+  /**
+   * True if the member answers this node's pings but is too slow to answer its requests. Requests are still sent to the
+   * member, but do not wait for its reply.
+   */
   readonly slow: boolean;
-  /** At least half of the other members call it slow. */
+  /** True if at least half of the other members consider the member slow. */
   readonly slowByMost: boolean;
   /**
-   * Requests that it serves each second, as it reports, rounded down: the true number is less than twice as high. 0
-   * stands for fewer than 16.
+   * The number of requests per second that the member reports serving, rounded down so that the true rate is less than
+   * twice this value. 0 means fewer than 16.
    */
   readonly servedPerSecond: number;
-  /** How this node is linked to it; undefined without a link. */
+  /** The type of link between this node and the member. Undefined if there is no link. */
   readonly link: "webrtc" | "websocket" | "relayed" | "memory" | undefined;
-  /** Number of its tokens. */
+  /** The number of tokens that the member owns. */
   readonly tokens: number;
-  /** Number of partitions that it holds completely. */
+  /** The number of partitions of which the member has a complete copy. */
   readonly partitionsHeld: number;
-  /** Hints that this node keeps for it. */
+  /** The number of hints that this node stores for the member. */
   readonly hintsOwed: number;
 }
 
 /**
- * A change of the membership.
- * - leave: this node leaves for good.
- * - move: nodes that are slow or have too many requests swap busy tokens for idle ones. Every node keeps its number of
- *   tokens.
- * - remove: another node, which no longer answers, is removed for good.
- * - join: a new node joins, by default with capacity 1 and in a zone of its own. This can only be planned: a node joins
- *   when it opens the store.
+ * A membership change.
+ * - "leave": this node leaves permanently.
+ * - "move": slow or overloaded nodes swap busy tokens for idle ones. Every node keeps its number of tokens.
+ * - "remove": another node, which is no longer reachable, is removed permanently.
+ * - "join": a new node joins, by default with capacity 1 and in its own zone. A join can only be previewed, because a
+ *   node joins by opening the store.
  */
 export type OperatorChange =
   | { readonly kind: "leave" }
@@ -72,14 +76,15 @@ export type OperatorChange =
   | { readonly kind: "remove"; readonly node: string }
   | { readonly kind: "join"; readonly capacity?: number; readonly zone?: string };
 
-/** What a membership change would do, as far as this node knows. Making a plan changes nothing. */
+/** The predicted effect of a membership change, based on this node's view. Making a plan changes nothing. */
 export interface MembershipPlan {
+  /** The change that was planned. */
   readonly change: OperatorChange;
-  /** Identifies the ring that the plan was made for. `commit` refuses the plan if the ring has changed since. */
+  /** Identifies the ring that the plan was made for. `commit` rejects the plan if the ring has changed since. */
   readonly planned: number;
   /**
-   * Partitions that nodes will have to copy. A node that is still to join is called `"f" * 32`. `keys` and `bytes` are
-   * undefined if no holder reported them in time.
+   * The partitions that nodes will have to copy. A node that has not joined yet has the placeholder id
+   * `"f".repeat(32)`. `keys` and `bytes` are undefined if no holder reported them in time.
    */
   readonly moves: readonly {
     readonly partition: Partition;
@@ -87,20 +92,20 @@ export interface MembershipPlan {
     readonly keys: number | undefined;
     readonly bytes: number | undefined;
   }[];
-  /** Tokens of each node before and after. */
+  /** The number of tokens of each node, before and after the change. */
   readonly tokens: readonly { readonly node: NodeId; readonly before: number; readonly after: number }[];
-  /** For "move": the pairs of tokens that swap their owners. Empty for other changes. */
+  /** For "move", the pairs of tokens whose owners are swapped. Empty for other changes. */
   readonly swaps: readonly TokenSwap[];
-  /** For "move": requests that each node serves a second, before and after. Empty for other changes. */
+  /** For "move", the requests per second that each node serves, before and after. Empty for other changes. */
   readonly load: readonly { readonly node: NodeId; readonly before: number; readonly after: number }[];
-  /** Number of moves. */
+  /** The number of entries in `moves`. */
   readonly partitions: number;
-  /** Keys in all moves together, without those that `untold` counts. */
+  /** The total number of keys to copy, excluding moves of unknown size (see `untold`). */
   readonly keys: number;
-  /** Bytes of these keys and their values. */
+  /** The total size of those keys and their values, in bytes. */
   readonly bytes: number;
-  /** Moves of unknown size. */
+  /** The number of moves whose size is unknown. */
   readonly untold: number;
-  /** Why `commit` would refuse this plan at present; undefined if it would not. */
+  /** The error with which `commit` would currently reject this plan. Undefined if the plan can be committed. */
   readonly refusal: Error | undefined;
 }

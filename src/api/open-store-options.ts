@@ -7,153 +7,160 @@ import type { Merge } from "./buckets.ts";
 
 export type { IceServer };
 
-/** STUN and TURN servers, or a function that returns them, for passwords that expire. */
+/** STUN and TURN servers, or a function that returns them. Use a function if the credentials expire. */
 export type IceServers = readonly IceServer[] | (() => readonly IceServer[] | Promise<readonly IceServer[]>);
 
-/** How others come in: a cluster, its secret, and where its nodes meet. */
+/** Everything a node needs to join a cluster: the cluster's id, its secret, and the servers where its nodes meet. */
 export interface Invite {
+  /** The cluster's id. See {@link OpenStoreOptions.cluster}. */
   readonly cluster: string;
+  /** The cluster's secret. See {@link OpenStoreOptions.secret}. */
   readonly secret: string;
+  /** The servers to connect to. See {@link OpenStoreOptions.seeds}. */
   readonly seeds: readonly string[];
-  /** Whoever has the invite may found the cluster; see `OpenStoreOptions.found`. */
+  /** Allows anyone with the invite to create the cluster. See {@link OpenStoreOptions.found}. */
   readonly found?: boolean;
-  /** Opens a light client; see `OpenStoreOptions.light`. */
+  /** Opens a light client. See {@link OpenStoreOptions.light}. */
   readonly light?: boolean;
-  /** `parseInvite` sets it for a light client; see `OpenStoreOptions.cache`. */
+  /** Set by `parseInvite` for a light client. See {@link OpenStoreOptions.cache}. */
   readonly cache?: boolean;
-  /** `parseInvite` sets it; see `OpenStoreOptions.shared`. */
+  /** Set by `parseInvite`. See {@link OpenStoreOptions.shared}. */
   readonly shared?: boolean;
 }
 
 /**
- * The options of `openStore` for the tabs of this browser alone. The browser draws a secret and keeps it. `found` and
- * `shared` are true by default.
+ * The options of `openStore` for a cluster of only this browser's tabs. The secret is generated and stored in the
+ * browser. `found` and `shared` default to true.
  */
 export interface LocalStoreOptions extends Omit<OpenStoreOptions, "secret" | "seeds"> {
   readonly secret?: undefined;
   readonly seeds?: undefined;
 }
 
-/** The options of `openStore`. `LocalStoreOptions` are the same without `secret` and `seeds`. */
+/** The options of `openStore`. {@link LocalStoreOptions} has the same options without `secret` and `seeds`. */
 export interface OpenStoreOptions {
   /**
-   * The id of the cluster: 1 to 64 characters of a-z, A-Z, 0-9, `-` and `_`. It names the cluster's room at the server
-   * and is not secret.
+   * The cluster's id: 1 to 64 characters from a-z, A-Z, 0-9, `-` and `_`. The id identifies the cluster's room on the
+   * server and is not secret.
    */
   readonly cluster: string;
-  /** The secret of the cluster: 32 bytes in base64url, as in the invite link. It is never sent. */
+  /** The cluster's secret: 32 bytes in base64url, as in the invite link. It is never sent over the network. */
   readonly secret: string;
   /**
-   * WebSocket addresses of servers. The node connects to all of them, and to the other servers that these know.
+   * The WebSocket URLs of servers. The node connects to all of them, and to any other servers that they know of.
    *
-   * `["same-browser"]` stands for no server at all: only the tabs of this browser (one profile, one origin) find each
-   * other. They still prove the secret to each other. This needs Web Locks, for a light client too.
+   * With `["same-browser"]`, no server is used, and only the tabs of this browser (same profile and origin) find each
+   * other. They still authenticate each other with the secret. This mode requires Web Locks, even for a light client.
    */
   readonly seeds: readonly string[];
   /**
-   * With `true`, this node founds the cluster if there is none yet, and joins it otherwise. So all tabs can use the
-   * same options: if several open at once, one of them founds.
+   * If true, this node creates (bootstraps) the cluster if it does not exist yet, and joins it otherwise. All tabs can
+   * therefore use the same options: if several open at the same time, one of them creates the cluster.
    *
-   * The node first asks the server for other nodes, and waits up to 5 seconds if the server does not answer. It does
-   * not found while another tab of this browser does so or holds data of the cluster. `openStore` resolves when the
-   * cluster is founded or joined, or when the node has to wait for others; `ready()` resolves when it can answer.
+   * The node first asks the server for existing nodes, and waits up to 5 seconds if the server does not respond. It
+   * does not create the cluster while another tab of this browser is doing so or holds data of the cluster. `openStore`
+   * resolves when the node has created or joined the cluster, or has to wait for other nodes. `ready()` resolves when
+   * the node can serve requests.
    */
   readonly found?: boolean;
   /**
-   * If this node founds the cluster: its parameters, which never change afterwards. If it joins: the parameters that it
-   * expects. It does not join a cluster with others, and reports a `ParametersDifferError`. Ignored if this node is a
-   * member already.
+   * The cluster's parameters. If this node creates the cluster, they are fixed permanently. If this node joins, they
+   * are the parameters that it expects: it does not join a cluster with different ones, and reports a
+   * `ParametersDifferError`. Ignored if this node is already a member.
    */
   readonly quorum?: Partial<ClusterParameters>;
-  /** This node's share of the tokens relative to other nodes; 1 by default. */
+  /** This node's share of the tokens relative to other nodes. Defaults to 1. */
   readonly capacity?: number;
-  /** The failure domain of this node. By default all tabs of one browser profile are one domain. */
+  /** This node's failure domain. By default, all tabs of one browser profile share a zone. */
   readonly zone?: string;
   /**
-   * How this node stores writes that ask for nothing else.
-   * - relaxed (the default): on disk. They survive a crash of the tab or the browser.
-   * - strict: flushed to disk. They survive a power failure too.
-   * - buffered: in memory first, see `BucketSettings.buffered`. Puts that ask for `dw` are never buffered.
+   * How this node stores writes that do not specify their own durability.
+   * - "relaxed" (default): written to disk. Writes survive a crash of the tab or the browser.
+   * - "strict": flushed to disk. Writes also survive a power failure.
+   * - "buffered": held in memory first; see {@link BucketSettings.buffered}. Puts that specify `dw` are never buffered.
    */
   readonly durability?: Durability;
   /**
-   * A member asks the browser not to delete this site's data when space runs short. Firefox asks the user; nothing
-   * waits for the answer. Pass `false` to call `navigator.storage.persist()` yourself. True by default.
+   * If true, a member requests persistent storage, so that the browser does not evict this site's data when space is
+   * low. Firefox prompts the user, but the store does not wait for the response. Pass `false` to call
+   * `navigator.storage.persist()` yourself. Defaults to true.
    */
   readonly persist?: boolean;
   /**
-   * Opens a light client (paper, section 6.4): a tab that is no member and holds no replica. It knows the members, asks
-   * one of them for changes every 10 seconds, and sends each request to an owner of the key. Use it for tabs that come
-   * and go, or for many readers.
+   * Opens a light client (Dynamo paper, section 6.4): a tab that is not a member and holds no replica. It keeps a list
+   * of the members, polls one of them for changes every 10 seconds, and sends each request to an owner of the key. Use
+   * it for short-lived tabs or for large numbers of readers.
    *
-   * A light client needs the secret like any node and cannot found a cluster. It stores nothing unless you pass
-   * `cache`. `capacity`, `zone`, `durability`, `dormantAfterMs` and `label` have no effect. False by default.
+   * A light client needs the secret like any other node, and cannot create a cluster. It stores nothing unless you pass
+   * `cache`. `capacity`, `zone`, `durability`, `dormantAfterMs` and `label` have no effect. Defaults to false.
    */
   readonly light?: boolean;
   /**
-   * Keeps what pages of this browser have read in a cache, and their writes in an outbox until a quorum has them. Both
-   * are in IndexedDB, so that plain buckets and live values work offline and after a reload. `forgetCluster` deletes
-   * them. True by default for a member, and false for a light client.
+   * Caches the records that this browser's pages have read, and keeps their writes in an outbox until they reach a
+   * quorum. Both are stored in IndexedDB, so buckets with default options and live values work offline and after a
+   * reload. `forgetCluster` deletes both. Defaults to true for a member and false for a light client.
    */
   readonly cache?: boolean;
   /**
-   * Removes the tombstone of a deleted key after this many milliseconds, once all members have proved that no older
-   * value is left anywhere. Long version vectors are shortened by the same proof. It works only if all members set this
-   * option. By default tombstones are kept.
+   * Garbage-collects (reaps) the tombstone of a deleted key after this many milliseconds, once all members have proved
+   * that no older value remains anywhere. The same proof is used to shorten long version vectors. Reaping works only if
+   * all members set this option. By default, tombstones are kept forever.
    *
-   * The proof requires that no disk goes back in time. So every write is flushed to disk, and you must not restore a
-   * browser profile from an older copy.
+   * The proof requires that no disk is ever rolled back. Every write is therefore flushed to disk, and you must not
+   * restore a browser profile from an older copy.
    */
   readonly reapAfterMs?: number;
   /**
-   * How long this member may be absent before the others declare it dormant and go on without it: at least 1,000
-   * milliseconds. A dormant member keeps its identity and its data, and returns when it is opened again. Until then,
-   * writes that only it has cannot be read. With `Infinity` it stays in the ring, as in the Dynamo paper.
+   * How long this member may be absent before the others declare it dormant and continue without it, in milliseconds
+   * (at least 1,000). A dormant member keeps its identity and data, and rejoins when it is opened again. Until then,
+   * writes that only this member has cannot be read. With `Infinity`, the member stays in the ring, as in the Dynamo
+   * paper.
    *
-   * The value also holds for members that have none, unless a server has one. By default the wait is 45 seconds, and
-   * shorter when nothing is at stake or a newcomer cannot join.
+   * The value also applies to members that do not set one, unless a server sets one. The default is 45 seconds, or less
+   * when no data is at stake or a new node cannot join.
    */
   readonly dormantAfterMs?: number;
-  /** A name of 1 to 64 characters for this member, such as "Ada's phone". All members see it in `nodes()`. */
+  /** A display name of 1 to 64 characters for this member, such as "Ada's phone". All members see it in `nodes()`. */
   readonly label?: string;
   /**
-   * Removes a closed tab from the cluster when this node and most others have not reached it for this many
-   * milliseconds, at least 5,000; minutes are better than seconds. Other nodes then copy what it held. If the tab comes
-   * back, it hands over its data and starts as a new node.
+   * Removes a closed tab from the cluster after this node and most others have been unable to reach it for this many
+   * milliseconds. The minimum is 5,000, but prefer minutes to seconds. Other nodes then replicate the data that the tab
+   * held. If the tab returns, it transfers its data and starts as a new node.
    *
-   * Set it alike for all members. It cannot be combined with `reapAfterMs`. By default a closed tab only becomes
-   * dormant, which most applications should prefer.
+   * Use the same value on all members. This option cannot be combined with `reapAfterMs`. By default a closed tab only
+   * becomes dormant, which is better for most applications.
    */
   readonly removeAfterMs?: number;
   /**
-   * Buckets whose replaced versions are kept, and for how many milliseconds, so that `rewind` can bring them back. All
-   * nodes of a cluster must set the same. None by default.
+   * The buckets whose overwritten versions are retained for `rewind`, and for how many milliseconds. All nodes of a
+   * cluster must use the same setting. By default no history is kept.
    */
   readonly history?: Readonly<Record<string, { readonly keepMs: number }>>;
   /**
-   * Limits this node to features of an older protocol version, so that you can return to an older release: nothing is
-   * reaped, and nothing is stored that the older release cannot read. Set it to the older version before an upgrade,
-   * and leave it out when no node will have to go back. `StoreStatus.protocol` and `NodeInfo.protocol` show the
-   * versions in use. By default a node uses what all members read.
+   * Restricts this node to the features of an older protocol version, so that you can roll back to an older release.
+   * Nothing is reaped, and nothing is stored in a format that the older release cannot read. Set it to the older
+   * version before an upgrade, and remove it once no node will be rolled back. {@link StoreStatus.protocol} and {@link
+   * NodeInfo.protocol} show the versions in use. By default, a node uses the newest version that all members can read.
    */
   readonly writesProtocol?: number;
-  /** Merges by name, for buckets with the policy `merge:NAME`. `mergeOf` makes one. */
+  /** Merge functions by name, for buckets with the policy `merge:NAME`. Use `mergeOf` to create them. */
   readonly merges?: Readonly<Record<string, Merge>>;
-  /** Starts a canary at once, with this interval in milliseconds; see `Store.startCanary`. None by default. */
+  /** Starts a canary immediately, with this interval in milliseconds. See {@link Store.startCanary}. Off by default. */
   readonly canaryMs?: number;
   /**
-   * With `true`, everybody in this page who opens the cluster so gets the same store, with the options of the first.
-   * `close` closes it when all of them have called it. So a component that a framework mounts twice, or a file that the
-   * development server runs again, adds no member. False by default, except without `secret` and `seeds`, and in what
-   * `parseInvite` returns.
+   * If true, all callers in this page that open the cluster with this option share one store, which uses the first
+   * caller's options. The store closes when all of them have called `close`. This prevents an extra member when a
+   * framework mounts a component twice or a development server reloads a module.
+   *
+   * Defaults to false, except when `secret` and `seeds` are omitted and in the result of `parseInvite`.
    */
   readonly shared?: boolean;
-  /** Gives the opening up. What was opened by then is closed. It has no effect once `openStore` has resolved. */
+  /** Aborts the call, and closes anything already opened. It has no effect once `openStore` has resolved. */
   readonly signal?: AbortSignal;
   /**
-   * STUN and TURN servers for direct links between networks. By default those that the cluster's server hands out, and
-   * otherwise none. A function is asked before each link. If it takes over two seconds or fails, the link uses the last
-   * list; the event `refused` reports a failure.
+   * STUN and TURN servers for direct links between networks. Defaults to the servers that the cluster's server
+   * provides, if any. A function is called before each new link. If it fails or takes more than two seconds, the link
+   * uses the previous result, and the `refused` event reports a failure.
    */
   readonly iceServers?: IceServers;
 }

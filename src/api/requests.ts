@@ -5,121 +5,129 @@ import type { RequestReport } from "../core/protocol/message.ts";
 import type { Clock, Sibling } from "../core/replica/dvvset.ts";
 
 /**
- * Opaque bytes that say which versions of a key a read has seen. Give them to the next `put` of the same key, and it
- * replaces exactly those versions. A context is valid for its own key only.
+ * Opaque bytes that record which versions of a key a read has seen. Pass the context to the next `put` of the same key
+ * to replace exactly those versions. A context is valid only for the key that it came from.
  */
 export type Context = Uint8Array;
 
+/** Options for reading a key. */
 export interface GetOptions {
-  /** Number of nodes that must answer, 1 to n. Defaults to the bucket's setting, otherwise to the cluster's. */
+  /** The number of nodes that must reply, 1 to n. Defaults to the bucket's setting, or else the cluster's. */
   readonly r?: number;
   /**
-   * How many of these answers must come from owners that hold the key's partition, 0 to n (Riak calls them primaries).
-   * Defaults to the bucket's setting, otherwise to 0: fallback nodes then count like owners (sloppy quorum).
+   * How many of the replies must come from owners that hold the key's partition (primaries, in Riak's terms), 0 to n.
+   * Defaults to the bucket's setting, or else 0. With 0, fallback nodes count the same as owners (sloppy quorum).
    *
-   * With pr + pw > n a read returns every write that was acknowledged before it, whichever nodes were down in between,
-   * as long as the key keeps the same owners. In return, the request fails at once with a `QuorumError` when too few
-   * owners can be reached, or while too many of them are still joining.
+   * With pr + pw > n, a read sees every previously acknowledged write, whichever nodes were down in between, as long as
+   * the key's owners do not change. In exchange, the request fails immediately with a `QuorumError` when too few owners
+   * are reachable or too many of them are still joining.
    */
   readonly pr?: number;
   /**
-   * Time limit of the whole call in milliseconds, with its reads, retries and waits. By default 5,000, and 15,000 in a
-   * bucket with `offline: "keep"`.
+   * The time limit for the whole call in milliseconds, including reads, retries and waits. Defaults to 5,000, or 15,000
+   * in a bucket with `offline: "keep"`.
    */
   readonly timeoutMs?: number;
+  /** Aborts the request. */
   readonly signal?: AbortSignal;
 }
 
+/** Options for writing or deleting a key. */
 export interface PutOptions {
   /**
-   * The context of the read that this write follows. The write replaces what that read has seen. Without a context it
-   * replaces nothing, and its value may become a sibling of the present ones.
+   * The context from the preceding read. The write replaces the versions that the read returned. Without a context, the
+   * write replaces nothing, and its value may become a sibling of the existing values.
    */
   readonly context?: Context | undefined;
-  /** Number of nodes that must store the write, 1 to n. Defaults like `GetOptions.r`. */
+  /** The number of nodes that must store the write, 1 to n. Defaults to the bucket's setting, or else the cluster's. */
   readonly w?: number;
   /**
-   * How many of these must be owners that hold the key's partition, 0 to n. A hint that a fallback node keeps does not
-   * count. See `GetOptions.pr`.
+   * How many of those nodes must be owners that hold the key's partition, 0 to n. A hint on a fallback node does not
+   * count. See {@link GetOptions.pr}.
    */
   readonly pw?: number;
   /**
-   * How many of the nodes must have flushed the write to their disk, 0 to n, so that it survives a power failure and
-   * not only a crash of the tab or the browser. With 1 or more, all replicas flush it. With 0, the default, one replica
-   * flushes it within 100 ms, and the request does not wait for that (paper, section 6.1).
+   * How many of the nodes must flush the write to disk, 0 to n. A flushed write survives a power failure, not just a
+   * crash of the tab or the browser. With 1 or more, all replicas flush the write. With 0, the default, one replica
+   * flushes it within 100 ms, and the request does not wait for the flush (Dynamo paper, section 6.1).
    */
   readonly dw?: number;
   /**
-   * Time limit of the whole call in milliseconds, with its reads, retries and waits. By default 5,000, and 15,000 in a
-   * bucket with `offline: "keep"`.
+   * The time limit for the whole call in milliseconds, including reads, retries and waits. Defaults to 5,000, or 15,000
+   * in a bucket with `offline: "keep"`.
    */
   readonly timeoutMs?: number;
+  /** Stops waiting for the result. The write may still take effect. */
   readonly signal?: AbortSignal;
   /**
-   * Identifies this write: 32 hexadecimal digits, random by default. Retry a write with the same id, and the retry does
-   * not create a sibling. A different write of the same key with this id rejects with an `OperationReusedError`. To
-   * find such a write, the store reads the key before it first uses the id.
+   * An idempotency key for this write: 32 hexadecimal digits, random by default. A retry with the same id does not
+   * create a sibling. A different write to the same key with this id rejects with an `OperationReusedError`. To detect
+   * such reuse, the store reads the key before it first uses the id.
    */
   readonly operation?: string;
   /**
-   * Reads leave the value out after so many milliseconds, by the wall clock of the reader, and then delete it. `update`
-   * keeps the key's deadline unless it is given this option; `Infinity` removes it. Any other write without the option
-   * never expires.
+   * The value's time to live in milliseconds. After that time, by the reader's wall clock, reads omit the value and
+   * then delete it. Without this option, `update` keeps the key's expiry time and any other write never expires. Pass
+   * `Infinity` to `update` to remove the expiry time.
    */
   readonly expiresMs?: number;
-  /** What becomes of concurrent writes. Defaults to the bucket's setting, otherwise to "siblings". */
+  /** How concurrent writes are resolved. Defaults to the bucket's setting, or else "siblings". */
   readonly policy?: "siblings" | "last-write-wins";
 }
 
-/** A version of a key as a read returns it. An expired version has the value null, like a delete. */
+/** One version of a key, as returned by a read. An expired version has the value null, like a deleted one. */
 export interface ReadSibling extends Sibling {
-  /** When the version expires or has expired, in milliseconds since 1970; absent if it never does. */
+  /** When the version expires or expired, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAt?: number;
 }
 
+/** The result of {@link Store.get}. */
 export interface GetResult {
-  /** The current values. Empty when the key was not found or is deleted; more than one when writes were concurrent. */
+  /** The current values. Empty if the key does not exist or was deleted; more than one after concurrent writes. */
   readonly values: readonly Uint8Array[];
-  /** The current versions with their dots and times, deleted ones included. */
+  /** The current versions with their dots and timestamps, including tombstones. */
   readonly siblings: readonly ReadSibling[];
   /**
-   * When the value expires, in milliseconds since 1970; absent if there is none or it never does. Of several values,
-   * the last deadline counts, unless a bucket shows only the newest value.
+   * When the value expires, in milliseconds since 1970. Absent if there is no value or it never expires. With several
+   * values, this is the latest expiry time, unless the bucket returns only the newest value.
    */
   readonly expiresAt?: number;
   /**
-   * The version vector of the key: every dot that it has ever had. A dot that the vector covers and no sibling carries
-   * belongs to an overwritten version.
+   * The key's version vector, which covers every dot the key has ever had. A dot that the vector covers but no sibling
+   * carries belongs to an overwritten version.
    */
   readonly clock: Clock;
-  /** For the `put` that follows this read. */
+  /** The context to pass to the next `put` of this key. */
   readonly context: Context;
-  /** Which nodes answered. */
+  /** Details of the request, including which nodes replied. */
   readonly report: RequestReport;
 }
 
+/** The result of {@link Store.put} and {@link Store.delete}. */
 export interface PutResult {
   /**
-   * For the next `put`, without a read in between. If `siblings` is 1, that put replaces this one. Otherwise others
-   * have written meanwhile, and the context covers only what your last read has seen: read again first.
+   * The context for another `put` without a read in between. If `siblings` is 1, that put replaces this write.
+   * Otherwise others have written concurrently, and the context covers only what your last read saw, so read again
+   * first.
    */
   readonly context: Context;
-  /** How many siblings the key has now, as the coordinator sees it. */
+  /** The number of siblings that the key now has, as seen by the coordinator. */
   readonly siblings: number;
-  /** Which nodes answered. */
+  /** Details of the request, including which nodes replied. */
   readonly report: RequestReport;
 }
 
-/** One node of a key's preference list. */
+/** One node in a key's preference list. */
 export interface PreferenceEntry {
   readonly node: NodeId;
   /**
-   * - owner: one of the first N nodes for this key.
-   * - joining: an owner that has not copied the partition yet. It gets writes but does not count in a quorum.
-   * - holder: a former owner that counts until the joining one has its copy.
-   * - fallback: takes writes when others are down.
+   * The node's role for this key.
+   * - "owner": one of the first N nodes.
+   * - "joining": an owner that has not copied the partition yet. It receives writes but does not count toward a quorum.
+   * - "holder": a former owner that counts toward a quorum until the joining owner has its copy.
+   * - "fallback": a node that accepts writes when others are down.
    */
   readonly role: "owner" | "joining" | "holder" | "fallback";
-  /** Whether the node answers, as far as this node knows. */
+  /** Whether this node currently considers the listed node reachable. */
   readonly reachable: boolean;
 }

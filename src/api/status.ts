@@ -1,4 +1,4 @@
-/** What a store says of its own state. */
+/** Types for the status of a store. */
 
 import type { LightState as LightStatus } from "../core/node.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
@@ -11,97 +11,101 @@ import type { TablesStatus } from "./tables.ts";
 
 export type { LightStatus };
 
+/** The state of a node and its view of the cluster. See {@link Store.status}. */
 export interface StoreStatus {
-  /** "light" if the store was opened with `light`: it is no member, holds no data, and `nodes()` does not list it. */
+  /** "light" for a light client, which is not a member, holds no replica, and is not listed in `nodes()`. */
   readonly role: "member" | "light";
-  /** How recent a light client's view of the members is; undefined for a member. */
+  /** How recent a light client's view of the members is. Undefined for a member. */
   readonly light: LightStatus | undefined;
   /**
-   * - starting: the node opens its storage.
-   * - waiting: it has not met a member of its cluster yet, and refuses requests.
-   * - joining: it is a member, but still copies some of its partitions, or compares them with other copies.
-   * - leaving: it hands its data to other nodes before it leaves for good.
-   * - online: all members are reachable. Dormant members do not count, here and below.
-   * - degraded: some members are not reachable, or this node's disk refuses new data.
-   * - alone: no other member is reachable. A cluster of one is "online".
-   * - closed: the store was closed; `reason` says why.
+   * The node's overall state. Dormant members are ignored when determining it.
+   * - "starting": the node is opening its storage.
+   * - "waiting": the node has not met a member of its cluster yet, and rejects requests.
+   * - "joining": the node is a member, but is still copying partitions or comparing them with other replicas.
+   * - "leaving": the node is transferring its data to other nodes before it leaves permanently.
+   * - "online": all members are reachable.
+   * - "degraded": some members are unreachable, or this node's disk rejects new data.
+   * - "alone": no other member is reachable. A cluster with a single member is "online" instead.
+   * - "closed": the store is closed, and `reason` says why.
    */
   readonly state: "starting" | "waiting" | "joining" | "leaving" | "online" | "degraded" | "alone" | "closed";
-  /** The state in a sentence that you can show to people. */
+  /** A description of the state that is suitable for showing to users. */
   readonly reason: string;
-  /** Why this node's disk refused the last record or hint; undefined if it stored it. */
+  /** Why this node's disk rejected the most recent record or hint. Undefined if that write succeeded. */
   readonly diskRefusal?: string | undefined;
-  /** Why the browser refuses a STUN or TURN server, or WebRTC altogether; undefined if it does not. */
+  /** Why the browser rejected a STUN or TURN server, or WebRTC altogether. Undefined if it did not. */
   readonly rtcRefusal?: string | undefined;
   /** The id of this node. */
   readonly node: NodeId;
+  /** The id of the cluster. */
   readonly cluster: string;
-  /** The cluster's parameters; undefined until the node has met its cluster. */
+  /** The cluster's parameters. Undefined until the node has met its cluster. */
   readonly parameters: ClusterParameters | undefined;
-  /** Number of members that keep data, without the dormant ones. */
+  /** The number of members that store data, excluding dormant members. */
   readonly members: number;
-  /** Number of dormant members that are remembered. Writes that only they have cannot be read until they return. */
+  /** The number of known dormant members. Writes that only they have cannot be read until they return. */
   readonly dormant: number;
-  /** How many of them answer, this node included if it is one; 0 when the store is closed. */
+  /** How many of the `members` are reachable, including this node if it is one of them. 0 when the store is closed. */
   readonly reachable: number;
-  /** Hints that this node keeps for others. */
+  /** The number of hints that this node stores for other nodes. */
   readonly hintsOwed: number;
   /**
-   * Keys that consist only of a tombstone, as far as this node has read its disk; 4,096 at most. Each key is counted
-   * by one of its nodes.
+   * The number of keys that consist only of a tombstone, up to 4,096, among the records this node has read from its
+   * disk. Each key is counted by only one of its nodes.
    */
   readonly tombstones: number;
-  /** Which members kept tombstones from being reaped at the last attempt, and why. Empty if none did. */
+  /** The members that blocked the last attempt to reap tombstones, with their reasons. Empty if none did. */
   readonly tombstonesKeptBy: readonly {
     readonly node: NodeId;
     readonly why: ReapObstacle;
   }[];
   /**
-   * The newest protocol version that all members read and this node may write. Features that need all members follow
-   * it. See `OpenStoreOptions.writesProtocol`.
+   * The newest protocol version that all members can read and this node may write. Features that need support from all
+   * members depend on it. See {@link OpenStoreOptions.writesProtocol}.
    */
   readonly protocol: number;
-  /** Partitions that this node owns. */
+  /** The number of partitions that this node owns. */
   readonly partitionsOwned: number;
-  /** Partitions that this node holds completely. */
+  /** The number of partitions of which this node has a complete copy. */
   readonly partitionsHeld: number;
-  /** Partitions that this node still copies. */
+  /** The number of partitions that this node is still copying. */
   readonly partitionsJoining: number;
-  /** How background work (hints, transfers, comparisons, scrub) gives way to requests. */
+  /** How background work (hinted handoff, transfers, anti-entropy, scrubbing) is throttled in favour of requests. */
   readonly background: {
-    /** The share of its full speed that it has while requests are served, up to 1; never 0. */
+    /** The fraction of full speed at which background work runs while requests are served: above 0, and at most 1. */
     readonly share: number;
-    /** What set the share last. "idle": there are no requests, and background work has no limit. */
+    /** The reason for the last change of `share`. "idle" means there are no requests, so the work is not throttled. */
     readonly why: AdmissionReason;
-    /** Work that waits for its turn. */
+    /** The background work that is waiting to run. */
     readonly waiting: readonly BackgroundWork[];
   };
   /**
-   * How many times longer than usual this node waits before it calls others unreachable, 1 to 3. It is more than 1 when
-   * this node itself is late, or others do not hear it.
+   * The multiplier, 1 to 3, for the time this node waits before it considers other nodes unreachable. It exceeds 1 when
+   * this node's own timers are late, or when other nodes do not receive its messages.
    */
   readonly patience: number;
   /**
-   * - connected: the node is in its cluster's room at a server.
-   * - connecting: it looks for a server.
-   * - same-browser: it was opened without a server, and meets only the tabs of this browser.
-   * - none: it was given no seeds.
+   * The state of the connection to a server.
+   * - "connected": the node has joined its cluster's room on a server.
+   * - "connecting": the node is trying to reach a server.
+   * - "same-browser": the node was opened without a server, and connects only to the tabs of this browser.
+   * - "none": the node was given no seeds.
    */
   readonly seed: "connected" | "connecting" | "same-browser" | "none";
   /**
-   * How many tabs this node is linked to without WebRTC: through a server, on which these links then depend, or with
-   * "same-browser" through the browser.
+   * The number of tabs linked to this node without WebRTC. These links are relayed by a server and depend on it, or are
+   * relayed by the browser with "same-browser".
    */
   readonly relayedPeers: number;
-  /** All members with data are in one zone, such as the tabs of one browser: a single failure can take them all. */
+  /** True if all members with data share a zone, such as one browser. A single failure can then destroy every copy. */
   readonly oneZone: boolean;
   /**
-   * Over how many zones the n owners of a key are spread, for the keys that are worst off. If that many zones fail, all
-   * copies of these keys are gone.
+   * The smallest number of zones that the n owners of any key span. If that many zones fail, some keys can lose all
+   * their copies.
    */
   readonly zonesOfKeys: number;
-  /** The leader and the votes of the tables; undefined until a member has heard of tables, and for a light client. */
+  /** The leader and votes of the tables. Undefined until this member learns of any table, and for a light client. */
   readonly tables?: TablesStatus | undefined;
-  /** Faults that were injected into this node and are still on; see `FaultControls`. */
+  /** The injected faults that are active on this node. See {@link FaultControls}. */
   readonly faults: readonly FaultName[];
 }

@@ -1,4 +1,4 @@
-/** Tables: items with one history, conditional writes and transactions. `docs/tables.md` says when to use them. */
+/** Types for tables, which offer one history, conditional writes and transactions. See `docs/tables.md`. */
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type {
@@ -16,69 +16,79 @@ import type { NestedValues } from "./attribute-paths.ts";
 
 export type { KeyPart, KeyType, LeftItem, Seat, TableReport, TableSettings, TableVotes, VoteCount };
 
-/** Options of every request to a table. A name that a call does not know is refused. */
+/** Options for every table request. An unknown option causes an error. */
 export interface RequestOptions {
-  /** Time limit of the request in milliseconds; 5,000 by default. */
+  /** The time limit for the request, in milliseconds. Defaults to 5,000. */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait. A write may still take effect. */
+  /** Stops waiting for the result. A write may still take effect. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options for reading from a table. */
 export interface ReadOptions extends RequestOptions {
   /**
-   * - strong (the default): shows every write that was answered before. It needs more than half of the votes.
-   * - eventual: any copy that can be reached answers, and may be old. `report.heardAgoMs` says how old at most.
+   * The consistency of the read.
+   * - "strong" (default): sees every previously acknowledged write. Requires a majority of the votes.
+   * - "eventual": served by any reachable copy, and may be stale. `report.heardAgoMs` bounds the staleness.
    */
   readonly reads?: "strong" | "eventual" | undefined;
 }
 
+/** Options for {@link Table.query}. */
 export interface QueryOptions extends ReadOptions {
-  /** The lowest sort key, included. It must have the type of the table's sort keys. */
+  /** The lowest sort key, inclusive. It must have the same type as the table's sort keys. */
   readonly from?: KeyPart | undefined;
-  /** The highest sort key, included. */
+  /** The highest sort key, inclusive. */
   readonly to?: KeyPart | undefined;
-  /** Begins with the highest sort key. */
+  /** Returns the items in descending order of sort key. */
   readonly reverse?: boolean | undefined;
-  /** The most items of the page: 1 to 1,000, which is the default. A page also ends at 1 MiB. */
+  /** The maximum number of items in the page, 1 to 1,000. Defaults to 1,000. A page is also limited to 1 MiB. */
   readonly limit?: number | undefined;
-  /** The `next` of the page before. Keep the other options as they were. */
+  /** The `next` value of the previous page. Keep the other options unchanged. */
   readonly after?: string | undefined;
 }
 
+/** Options for {@link Store.transact}. */
 export interface TransactOptions extends RequestOptions {
   /**
-   * Identifies this write: 32 hexadecimal digits, random by default. A write that is repeated with the same id takes
-   * effect once, and gets the first answer. If the log has dropped that answer's items, it has only `written`. A
-   * different write with the same id rejects with an `OperationReusedError`, and a repeat after more than 16,384 other
-   * writes with an `OutcomeUnknownError`.
+   * An idempotency key for this write: 32 hexadecimal digits, random by default. A write that is retried with the same
+   * id takes effect once and returns the original result. If the log no longer has that result's items, the result has
+   * only `written`.
+   *
+   * A different write with the same id rejects with an `OperationReusedError`. A retry after more than 16,384 other
+   * writes rejects with an `OutcomeUnknownError`.
    */
   readonly operation?: string | undefined;
 }
 
-/** What must hold for a write to happen. */
+/** The conditions that must hold for a write to be applied. */
 export interface WriteConditions<Item> {
+  /** A condition that the current item must satisfy. */
   readonly if?: Condition<Item> | undefined;
-  /** The item must still have this version; 0 if it must be absent. */
+  /** The version that the item must still have. Pass 0 to require that the item does not exist. */
   readonly version?: number | undefined;
 }
 
+/** Options for writing one item. */
 export interface WriteOptions<Item> extends WriteConditions<Item>, TransactOptions {}
 
-/** A test of one attribute. All that is given must hold. */
+/** A condition on one attribute. All the tests that you specify must hold. */
 export interface AttributeCondition<Value> {
-  /** It equals this value. An object has to be given this way, because a bare one is read as a test. */
+  /** The attribute equals this value. Use `is` to compare with an object, because a bare object is read as a test. */
   readonly is?: Value;
-  /** It is missing, or has another value. */
+  /** The attribute is missing or has a different value. */
   readonly not?: Value;
-  /** Compares two numbers or two texts, and fails otherwise. */
+  /** The attribute is at least this value. The test fails unless both are numbers or both are strings. */
   readonly atLeast?: KeyPart;
+  /** The attribute is at most this value. The test fails unless both are numbers or both are strings. */
   readonly atMost?: KeyPart;
+  /** Whether the attribute must be present (true) or missing (false). */
   readonly exists?: boolean;
 }
 
 /**
- * The item is absent, is present, or has attributes with these values or tests. An absent item has no attributes. A
- * name may be a path such as `"hold.by"` or `"seats[0]"`.
+ * A condition on an item: that it is absent, that it is present, or that its attributes match the given values or
+ * tests. An absent item has no attributes. An attribute name can be a path such as `"hold.by"` or `"seats[0]"`.
  */
 export type Condition<Item> = "absent" | "present" | Tests<Item> | (Tests<Item> & Tests<NestedValues<Item>>);
 
@@ -86,72 +96,83 @@ type Tests<Values> = { readonly [Name in keyof Values]?: Values[Name] | Attribut
 type Amounts<Values> = { readonly [Name in keyof Values]?: number };
 
 /**
- * What `update` does to an item. It cannot change the attributes of the key. A name may be a path such as `"hold.by"`
- * or `"seats[0]"`, whose parent must exist. `'["a.b"]'` is the attribute that has a dot in its name.
+ * The changes that `update` applies to an item. Key attributes cannot be changed. An attribute name can be a path such
+ * as `"hold.by"` or `"seats[0]"`, whose parent must exist. Write `'["a.b"]'` for an attribute with a dot in its name.
  */
 export interface Change<Item> {
+  /** Sets attributes to new values. */
   readonly set?: Partial<Item> | (Partial<Item> & Partial<NestedValues<Item>>) | undefined;
-  /** Adds to numbers, exactly in decimal; a missing one counts as 0. A sum that no number can hold is refused. */
+  /**
+   * Adds to numeric attributes with exact decimal arithmetic. A missing attribute counts as 0. The write is rejected if
+   * a JavaScript number cannot represent the sum.
+   */
   readonly add?: Amounts<Item> | (Amounts<Item> & Amounts<NestedValues<Item>>) | undefined;
+  /** Removes attributes. */
   readonly remove?:
     | readonly ((Item extends unknown ? keyof Item & string : never) | (keyof NestedValues<Item> & string))[]
     | undefined;
 }
 
+/** The result of reading one item. */
 export interface Got<Item> {
-  /** Undefined if there is none. */
+  /** The item, or undefined if it does not exist. */
   readonly item: Item | undefined;
-  /** Grows with each write of the item; 0 if there is none. */
+  /** The item's version, which increases with each write. 0 if the item does not exist. */
   readonly version: number;
-  /** Which node answered, and by which votes. */
+  /** Which node served the request, and with which votes. */
   readonly report: TableReport;
 }
 
-/** The answer to a write. `item` and `version` are as they are now, whether it was written or not. */
+/** The result of a write. `item` and `version` are the current state, whether or not the write was applied. */
 export interface Written<Item> extends Got<Item> {
-  /** False if a condition did not hold. Nothing was written then, in the whole transaction. */
+  /** False if a condition failed. In that case, no write of the transaction was applied. */
   readonly written: boolean;
-  /** The condition of this write did not hold. In a transaction only the first such write says so. */
+  /** True if this write's own condition failed. In a transaction, it is set only for the first such write. */
   readonly refused: boolean;
 }
 
+/** One page of results from {@link Table.query}. */
 export interface Page<Item> {
-  /** In the order of their sort keys, as they all were at one moment. */
+  /** The items in order of their sort keys, read from one consistent snapshot. */
   readonly items: Item[];
-  /** For the option `after`; undefined on the last page. */
+  /** Pass this as the `after` option to get the next page. Undefined on the last page. */
   readonly next: string | undefined;
-  /** For the option `since` of `changes`, which then yields all that happened after this page was read. */
+  /** Pass this as the `since` option of `changes` to receive every change made after this page was read. */
   readonly cursor: string;
+  /** Which node served the request, and with which votes. */
   readonly report: TableReport;
 }
 
+/** Options for {@link Table.changes}. */
 export interface ChangesOptions {
-  /** The `cursor` of a change or of a page. By default the changes begin when the request has reached the table. */
+  /** The `cursor` of a change or a page. By default, changes start when the request reaches the table. */
   readonly since?: string | undefined;
-  /** Ends the loop, without an error. */
+  /** Ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** One change to a table, as yielded by {@link Table.changes}. */
 export interface TableChange<Item> {
-  /** The attributes of the item's key. */
+  /** The key attributes of the changed item. */
   readonly key: Partial<Item>;
-  /** Undefined if it was deleted or has expired. */
+  /** The new item, or undefined if the item was deleted or has expired. */
   readonly item: Item | undefined;
-  /** The version of this change. The changes of one transaction have the same. */
+  /** The version of this change. All changes of one transaction share a version. */
   readonly version: number;
-  /** For the option `since`, on any node: continues after this change. */
+  /** Pass this as the `since` option, on any node, to resume after this change. */
   readonly cursor: string;
 }
 
 /**
- * The items of one table: plain objects of JSON, up to 256 KiB each. A key is an object with the attributes that
- * `setTable` has named; a whole item will do.
+ * A table of items, which are plain JSON objects of up to 256 KiB each. A key is an object with the key attributes that
+ * were named in `setTable`; a whole item also works as a key.
  *
- * Calls reject with a `NoMajorityError` if too few votes can be reached in time, with a `NoTableError` before
- * `setTable`, and with an `InvalidTableRequestError` if they do not fit the table. A condition that does not hold is
- * no error: the answer has `written: false`.
+ * Methods reject with a `NoMajorityError` if a majority of the votes cannot be reached in time, with a `NoTableError`
+ * if the table has not been created, and with an `InvalidTableRequestError` if the request does not match the table's
+ * settings. A failed condition is not an error: the result has `written: false`.
  */
 export interface Table<Item = Record<string, unknown>> {
+  /** The table's name. */
   readonly name: string;
   /**
    * Reads an item.
@@ -162,7 +183,7 @@ export interface Table<Item = Record<string, unknown>> {
    */
   get(key: Partial<Item>, options?: ReadOptions): Promise<Got<Item>>;
   /**
-   * Writes a whole item, in place of the one with its key.
+   * Writes a whole item, replacing any item with the same key.
    *
    * ```ts
    * const { written } = await store.table("users").put({ name: "ada", born: 1815 }, { if: "absent" });
@@ -170,7 +191,7 @@ export interface Table<Item = Record<string, unknown>> {
    */
   put(item: Item, options?: WriteOptions<Item>): Promise<Written<Item>>;
   /**
-   * Changes attributes of an item in one step. It creates an item that is absent, unless a condition forbids that.
+   * Atomically changes attributes of an item. Creates the item if it does not exist, unless a condition prevents that.
    *
    * ```ts
    * await store.table("stock").update({ isbn: "1" }, { add: { left: -1 } }, { if: { left: { atLeast: 1 } } });
@@ -178,7 +199,7 @@ export interface Table<Item = Record<string, unknown>> {
    */
   update(key: Partial<Item>, change: Change<Item>, options?: WriteOptions<Item>): Promise<Written<Item>>;
   /**
-   * Deletes an item. It is no error if there is none.
+   * Deletes an item. Deleting an item that does not exist is not an error.
    *
    * ```ts
    * await store.table("users").delete({ name: "ada" });
@@ -194,8 +215,9 @@ export interface Table<Item = Record<string, unknown>> {
    */
   query(partition: KeyPart, options?: QueryOptions): Promise<Page<Item>>;
   /**
-   * Yields each change of the table once, in order. It waits while the table cannot be reached, and ends when the store
-   * is closed. Throws a `ChangesGoneError` if the log no longer reaches back to its cursor: read the items again then.
+   * Yields each change to the table exactly once, in order. Waits while the table is unreachable, and ends when the
+   * store closes. Throws a `ChangesGoneError` if the log no longer reaches back to the cursor; in that case, read the
+   * items again.
    *
    * ```ts
    * for await (const { key, item } of store.table("users").changes()) console.log(key, item ?? "deleted");
@@ -204,7 +226,7 @@ export interface Table<Item = Record<string, unknown>> {
   changes(options?: ChangesOptions): AsyncIterable<TableChange<Item>>;
 }
 
-/** One write of a transaction. `check` writes nothing: it only has a condition. */
+/** One write in a transaction. A `check` only tests a condition and writes nothing. */
 export type TableWrite<Item = Record<string, unknown>> = InTable<Item> &
   WriteConditions<NoInfer<Item>> &
   (
@@ -214,46 +236,57 @@ export type TableWrite<Item = Record<string, unknown>> = InTable<Item> &
     | { readonly check: Partial<NoInfer<Item>> }
   );
 
-/** One read of `together`. */
+/** One read in a call to {@link Store.together}. */
 export interface TableRead<Item = Record<string, unknown>> extends InTable<Item> {
-  /** The key. */
+  /** The key of the item to read. */
   readonly get: Partial<NoInfer<Item>>;
 }
 
+/** Identifies the table that a read or write in a transaction refers to. */
 export interface InTable<Item> {
-  /** What `table` of the same store has returned. The type names only a part, so that a list can mix tables. */
+  /** A table from `table()` of the same store. The type picks only two members so that one array can mix tables. */
   readonly table: Pick<Table<Item>, "name" | "query">;
 }
 
-/** The votes that decide for all tables, as this node sees them. Tables work while those in `reached` are enough. */
+/**
+ * This node's view of the consensus group that all tables share. Tables are available while the votes in `reached` form
+ * a majority.
+ */
 export interface TablesStatus extends VoteCount {
-  /** The last leader that this node knows of. The next request replaces one that is gone. */
+  /** The last leader known to this node. If that leader is gone, the next request causes it to be replaced. */
   readonly leader: NodeId | undefined;
-  /** This node reaches `needed` votes or more. */
+  /** True if this node can reach at least `needed` votes. */
   readonly available: boolean;
-  /** All votes lie in one zone, such as the tabs of one browser: a single failure can take all tables. */
+  /** True if all votes are in one zone, such as one browser. A single failure can then destroy all tables. */
   readonly oneZone: boolean;
-  /** This node's disk was damaged or went back in time. It has no vote until it has copied the tables again. */
+  /**
+   * True if this node's copy is untrusted because its disk was corrupted or rolled back. The node cannot vote until it
+   * has copied the tables again.
+   */
   readonly doubtful: boolean;
-  /** Changes with each recovery, and when two histories are resolved after a restored backup. */
+  /**
+   * Identifies the current history. Changes with each recovery, and when a restored backup's divergence is resolved.
+   */
   readonly era: string;
-  /** The cluster's rule for who votes, which is an option of the server. Undefined until this node has learned it. */
+  /** The cluster's rule for which nodes vote, set by a server option. Undefined until this node has learned it. */
   readonly tableVotes?: TableVotes | undefined;
 }
 
-/** What a recovery of the tables would do. Making the plan changes nothing. */
+/** The predicted effect of recovering the tables. Making the plan changes nothing. */
 export interface RecoveryPlan extends RecoveryFacts {
   readonly change: { readonly kind: "recover" };
-  /** Which votes are missing and what may be lost, in sentences that you can show to people. */
+  /** A description of the missing votes and of what may be lost, suitable for showing to users. */
   readonly summary: string;
   /**
-   * - nothing: no recovery is needed.
-   * - unless-they-went-on: the last leader is here. Nothing is lost, unless the missing nodes went on without it.
-   * - after-last-entry: writes that were answered after `lastWallMs` may be lost.
-   * - anything: the newest copy that is here was damaged or went back in time.
-   * - everything: no copy can be reached, and the tables begin empty.
+   * What the recovery may lose.
+   * - "nothing": no recovery is needed.
+   * - "unless-they-went-on": the last leader is reachable. Nothing is lost, unless the missing nodes continued without
+   *   that leader.
+   * - "after-last-entry": writes acknowledged after `lastWallMs` may be lost.
+   * - "anything": the newest reachable copy was corrupted or rolled back.
+   * - "everything": no copy is reachable, so the tables restart empty.
    */
   readonly mayLose: "nothing" | "unless-they-went-on" | "after-last-entry" | "anything" | "everything";
-  /** Why `commit` would refuse this plan at present; undefined if it would not. */
+  /** The error with which `commit` would currently reject this plan. Undefined if the plan can be committed. */
   readonly refusal: Error | undefined;
 }

@@ -1,9 +1,6 @@
-/**
- * Assertions that stay on in production. If our own code breaks a promise, that is a bug, and it must not
- * continue unnoticed.
- */
+/** Assertions that stay enabled in production. A violated invariant is a bug, and must not go unnoticed. */
 
-/** Thrown if the code breaks a promise that it made to itself. Never thrown for bad input. */
+/** Thrown when an internal invariant is violated. Never thrown for bad input. */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
@@ -13,12 +10,12 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
-/** For hot paths: `if (!holds) fail(...)` builds its text only when it is needed. */
+/** For hot paths: `if (!holds) fail(...)` builds the message only on failure. */
 export function fail(message: string): never {
   throw new AssertionError(message);
 }
 
-/** The end of an exhaustive `switch`: it compiles only if every case of the union is handled. */
+/** The default case of an exhaustive `switch`. It compiles only if every member of the union is handled. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);
 }

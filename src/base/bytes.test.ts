@@ -1,4 +1,4 @@
-/** Text, checksums and hashes agree with other implementations at every length. */
+/** Checks encodings, checksums and hashes against other implementations, for inputs of many lengths. */
 
 import { md5 } from "@noble/hashes/legacy.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
@@ -10,11 +10,11 @@ import { md5Of } from "./md5.ts";
 const bytes = Uint8Array.from({ length: 70_000 }, (_, i) => 151 * i + (i >> 8));
 const LENGTHS = [...Array.from({ length: 260 }, (_, i) => i), 66_000];
 
-test("MD5 is right on both sides of each block's end", () => {
+test("MD5 matches a reference implementation on both sides of each block boundary", () => {
   for (const length of LENGTHS) expect(md5Of(bytes.subarray(3, 3 + length))).toEqual(md5(bytes.slice(3, 3 + length)));
 });
 
-test("the CRC-32 of a range is that of its bytes, one after the other", () => {
+test("the CRC-32 of a range equals the CRC-32 computed byte by byte", () => {
   expect(crc32(utf8Encode("123456789"))).toBe(0xcbf43926);
   for (const length of LENGTHS) {
     const bytewise = bytes.slice(3, 3 + length).reduce((crc, byte) => crc32(Uint8Array.of(byte), crc), 0);
@@ -22,7 +22,7 @@ test("the CRC-32 of a range is that of its bytes, one after the other", () => {
   }
 });
 
-test("short and long ranges become hexadecimal and text, and no character reaches beyond its range", () => {
+test("short and long ranges convert to hexadecimal and strings without reading past their end", () => {
   for (const length of LENGTHS) {
     expect(hexBetween(bytes, 3, 3 + length)).toBe(bytesToHex(bytes.slice(3, 3 + length)));
     const text = "x".repeat(length);

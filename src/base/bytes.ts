@@ -1,4 +1,4 @@
-/** Bytes and text without any platform API: UTF-8, hexadecimal, comparison. */
+/** UTF-8, hexadecimal and byte comparison, implemented without platform APIs. */
 
 /** Thrown for a string with a lone surrogate, which has no UTF-8 encoding. */
 export class LoneSurrogateError extends Error {
@@ -49,18 +49,18 @@ export function utf8Encode(text: string): Uint8Array {
 }
 
 /**
- * Text up to this length is made in one piece. Joined from characters, it would be a tree that takes ten times the
- * memory.
+ * Strings up to this length are built in one call. Concatenating characters would produce a rope, which takes ten times
+ * the memory.
  */
 const FLAT_LENGTH_MAX = 128;
-/** One reused list of character codes for each length. */
+/** One reusable array of character codes for each string length. */
 const codeLists = Array.from<number[] | undefined>({ length: FLAT_LENGTH_MAX + 1 });
 
 function codesOfLength(length: number): number[] {
   return (codeLists[length] ??= Array.from({ length }, () => 0));
 }
 
-/** Decodes strict UTF-8. Undefined for anything else: overlong forms, surrogates, an incomplete character. */
+/** Decodes strict UTF-8. Returns undefined for invalid input: overlong forms, surrogates or a truncated character. */
 export function utf8Decode(bytes: Uint8Array): string | undefined {
   return textBetween(bytes, 0, bytes.length);
 }
@@ -121,7 +121,7 @@ export function hexBetween(bytes: Uint8Array, start: number, end: number): strin
   return String.fromCharCode.apply(null, codes);
 }
 
-/** The bytes of lower-case hexadecimal; undefined if `text` is something else. */
+/** Decodes lower-case hexadecimal. Returns undefined for any other input. */
 export function fromHex(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-f]*$/.test(text)) return undefined;
   const bytes = new Uint8Array(text.length / 2);

@@ -2,7 +2,7 @@
  * CRC-32 (IEEE 802.3, polynomial 0xEDB88320), eight bytes at a time. It detects flipped bits, not attackers.
  */
 
-/** Eight tables of 256 entries. They are signed, so that the sum never leaves the engine's 32-bit integers. */
+/** Eight tables of 256 entries. They are signed so that the checksum stays within the engine's 32-bit integers. */
 const TABLES = new Int32Array(8 * 256);
 for (let i = 0; i < TABLES.length; i++) {
   let value = i < 256 ? i : TABLES[i - 256]!;
@@ -10,7 +10,7 @@ for (let i = 0; i < TABLES.length; i++) {
   TABLES[i] = value;
 }
 
-/** The checksum of `bytes` from `start` up to `end`, an unsigned 32-bit integer. `seed` continues an earlier one. */
+/** The unsigned 32-bit checksum of `bytes` from `start` to `end`. Pass an earlier checksum as `seed` to continue it. */
 export function crc32(bytes: Uint8Array, seed = 0, start = 0, end: number = bytes.length): number {
   const tables = TABLES;
   let crc = ~seed;

@@ -1,9 +1,9 @@
-/** A function for each kind of a union, in place of a long `switch`. The compiler checks that none is missing. */
+/** One handler for each kind in a union, instead of a long `switch`. The compiler checks that none is missing. */
 export type Handlers<Union extends { readonly kind: string }, Rest extends readonly unknown[] = []> = {
   readonly [Kind in Union["kind"]]: (item: Extract<Union, { readonly kind: Kind }>, ...rest: Rest) => void;
 };
 
-/** Calls the function for the kind of `item`. */
+/** Calls the handler for the kind of `item`. */
 export function dispatch<Union extends { readonly kind: string }, Rest extends readonly unknown[]>(
   handlers: Handlers<Union, Rest>,
   item: Union,

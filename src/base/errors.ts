@@ -1,14 +1,15 @@
 /**
- * All errors that callers can meet. Each has a name and a stable code, and its text says what happened, what
- * is safe and what to do. Between nodes only the code and the facts travel.
+ * The errors that callers can receive. Each has a name and a stable code. Its message says what happened, whether
+ * anything was written, and what to do. Nodes send each other only the code and the details, never the message.
  */
 
 import { SIBLINGS_MAX } from "./limits.ts";
 
-/** The base of all errors that a caller can meet. `code` is stable; the text is for people and may change. */
+/** The base class of Tabring's errors. `code` is stable; the message is meant for people and may change. */
 export class TabringError extends Error {
-  /** The name of the class. It follows from the code: "not-ready" is a NotReadyError. */
+  /** The class name, derived from the code: "not-ready" becomes "NotReadyError". */
   override readonly name: string;
+  /** A stable identifier for the kind of error, such as "quorum". */
   readonly code: string;
   constructor(code: string, message: string) {
     super(message);
@@ -20,7 +21,7 @@ export class TabringError extends Error {
   }
 }
 
-/** The key is empty, longer than 1,024 bytes of UTF-8, or not text. Nothing was sent. */
+/** The key is empty, longer than 1,024 bytes of UTF-8, or not a valid string. Nothing was sent. */
 export class InvalidKeyError extends TabringError {
   constructor(message: string) {
     super("invalid-key", message);
@@ -33,23 +34,23 @@ export class ValueTooLargeError extends TabringError {
     super(
       "value-too-large",
       `The value has ${bytes} bytes, over the limit of ${bytesMax}. Nothing was written. ` +
-        "Split it over several keys, or store it elsewhere and keep its address here.",
+        "Split it over several keys, or store it elsewhere and save a reference to it.",
     );
   }
 }
 
-/** r or w is not a whole number from 1 to n, or pr, pw or dw is not one from 0 to n. Nothing was sent. */
+/** `r` or `w` is not an integer from 1 to n, or `pr`, `pw` or `dw` is not an integer from 0 to n. Nothing was sent. */
 export class InvalidQuorumError extends TabringError {
   constructor(name: string, given: unknown, n: number, least = 1) {
     super(
       "invalid-quorum",
       `${name} is ${String(given)}, but must be a whole number from ${least} to n = ${n}. Nothing was sent. ` +
-        "Leave it out for the default of the bucket or the cluster.",
+        "Omit it to use the bucket's or the cluster's default.",
     );
   }
 }
 
-/** The context cannot be read, or belongs to another key. Nothing was sent. */
+/** The context is malformed or belongs to a different key. Nothing was sent. */
 export class InvalidContextError extends TabringError {
   constructor(message: string) {
     super("invalid-context", message);
@@ -62,12 +63,12 @@ export class InvalidOperationError extends TabringError {
     super(
       "invalid-operation",
       "The operation id is not 32 lower-case hexadecimal digits. Nothing was sent. " +
-        "Leave it out to have one drawn, and repeat it only to retry the same put.",
+        "Omit it to generate one, and reuse an id only to retry the same put.",
     );
   }
 }
 
-/** One `operation` id was used for a different write. Nothing was written by this call. */
+/** An `operation` id was reused for a different write. Nothing was written by this call. */
 export class OperationReusedError extends TabringError {
   /** The id that was used twice. */
   readonly operation: string;
@@ -75,13 +76,13 @@ export class OperationReusedError extends TabringError {
     super(
       "operation-reused",
       `The operation id ${operation} was already used for a different write. Nothing was written by this call. ` +
-        "Give each write an id of its own, and repeat an id only to retry the same write.",
+        "Use a new id for each write, and reuse an id only to retry the same write.",
     );
     this.operation = operation;
   }
 }
 
-/** What is known about a request that did not reach its quorum. */
+/** The details of a request that did not reach its quorum. */
 interface Shortfall {
   readonly operation: "get" | "put";
   readonly needed: number;
@@ -89,37 +90,43 @@ interface Shortfall {
   readonly silent: readonly string[];
   readonly owners: { readonly needed: number; readonly answered: number };
   readonly strict: { readonly needed: number; readonly answered: number };
-  /** Undefined if no node coordinated the request; `silent` then lists those that were asked to. */
+  /** Undefined if no node coordinated the request. `silent` then lists the nodes that were asked to coordinate. */
   readonly coordinator: string | undefined;
-  /** The silent nodes that did answer, but whose disk refused. */
+  /** The nodes in `silent` that did reply, but with a disk error. */
   readonly refused: readonly string[];
-  /** The silent nodes that the caller's node cannot reach. */
+  /** The nodes in `silent` that the caller's node cannot reach. */
   readonly unreachable: readonly string[];
-  /** The silent nodes that did not answer in time. */
+  /** The nodes in `silent` that did not reply in time. */
   readonly late: readonly string[];
   /** The number of quorum members for the key. */
   readonly counted: number;
   /** The r or w of the request. `needed` is larger if pr, pw or dw require more. */
   readonly replicas: number;
-  /** The put was given up before anything was written. */
+  /** True if the put was abandoned before anything was written. */
   readonly unsent: boolean;
 }
 
-/** Too few replicas, or too few owners among them, answered in time. A put may still take effect. */
+/** Too few replicas, or too few of the key's owners, replied in time. A put may still take effect. */
 export class QuorumError extends TabringError {
+  /** The kind of request that failed. */
   readonly operation: "get" | "put";
+  /** The number of replies that the request required. */
   readonly needed: number;
+  /** The ids of the nodes that replied successfully. */
   readonly answered: readonly string[];
+  /** The ids of the nodes that did not reply successfully. */
   readonly silent: readonly string[];
-  /** The silent nodes that did answer, but whose disk refused. */
+  /** The nodes in `silent` that did reply, but with a disk error. */
   readonly refused: readonly string[];
-  /** How many answers had to come from owners that hold the partition (pr or pw), and how many did. */
+  /** The number of replies required from owners that hold the partition (`pr` or `pw`). */
   readonly ownersNeeded: number;
+  /** The number of such owners that replied. */
   readonly ownersAnswered: number;
-  /** The same for strict commits (dw). */
+  /** The number of replicas that had to flush the write to disk (`dw`). */
   readonly strictNeeded: number;
+  /** The number of replicas that flushed the write to disk. */
   readonly strictAnswered: number;
-  /** False for a get, and for a put that was given up before anything was written. */
+  /** False for a get, and for a put that was abandoned before anything was written. */
   readonly mayTakeEffect: boolean;
   constructor(
     operation: "get" | "put",
@@ -136,9 +143,9 @@ export class QuorumError extends TabringError {
     const facts = { operation, needed, answered, silent, owners, strict, ...known };
     const mayTakeEffect = operation === "put" && !unsent;
     const safe = mayTakeEffect
-      ? "It may still take effect, and what was acknowledged before is safe."
+      ? "The write may still take effect. Earlier acknowledged writes are safe."
       : `Nothing was ${operation === "put" ? "written" : "changed"}.`;
-    super("quorum", `${shortfallWords(facts)} ${safe} ${shortfallAdvice(facts)}`);
+    super("quorum", `${shortfallMessage(facts)} ${safe} ${shortfallAdvice(facts)}`);
     this.operation = operation;
     this.needed = needed;
     this.answered = answered;
@@ -152,7 +159,7 @@ export class QuorumError extends TabringError {
   }
 }
 
-function shortfallWords(facts: Shortfall): string {
+function shortfallMessage(facts: Shortfall): string {
   const { operation, needed, answered, silent, owners, strict, coordinator, refused, counted, unsent } = facts;
   const { unreachable, late } = facts;
   const isPut = operation === "put";
@@ -163,29 +170,24 @@ function shortfallWords(facts: Shortfall): string {
     return silent.length === 0
       ? `${wanted}, but no node accepted it in time.`
       : `${wanted} and was sent to ${shortNames(silent)}, which did not answer in time.`;
-  if (unsent)
-    return `The put needed ${owners.needed} owners that hold the partition of its key (pw), and fewer can be reached.`;
-  if (onlyStandInsAnswered(facts))
-    return (
-      `The nodes that answered, ${shortNames(answered)}, know nothing of the key, ` +
-      "but they only stand in for others."
-    );
+  if (unsent) return `The put needed ${owners.needed} owners of the key (pw), but too few are available.`;
+  if (onlyFallbacksAnswered(facts))
+    return `No replica of this key could be reached; only fallback nodes replied (${shortNames(answered)}).`;
   const sentences = [
     `${wanted} and got ${answered.length}.`,
     owners.needed === 0
       ? ""
-      : `Of owners that hold the partition it needed ${owners.needed} (${isPut ? "pw" : "pr"}) ` +
-        `and got ${owners.answered}.`,
-    strict.needed === 0 ? "" : `Of strict commits it needed ${strict.needed} (dw) and got ${strict.answered}.`,
+      : `It needed ${owners.needed} from the key's owners (${isPut ? "pw" : "pr"}) and got ${owners.answered}.`,
+    strict.needed === 0 ? "" : `It needed ${strict.needed} flushed to disk (dw) and got ${strict.answered}.`,
     refused.length === 0
       ? ""
       : isPut
-        ? `${disks} of ${shortNames(refused)} refused it: full or failing.`
-        : `${disks} of ${shortNames(refused)} did not answer, or the copy there is damaged.`,
+        ? `${disks} of ${shortNames(refused)} rejected the write (full or failing).`
+        : `${disks} of ${shortNames(refused)} did not answer, or the stored copy is corrupt.`,
     unreachable.length === 0 ? "" : `${shortNames(unreachable)} cannot be reached.`,
     late.length === 0 ? "" : `${shortNames(late)} did not answer in time.`,
     isPut && counted > silent.length + answered.length
-      ? "Other copies do not count, because their nodes do not answer reads yet."
+      ? "Other copies do not count, because their nodes are not serving reads yet."
       : "",
   ];
   return sentences.filter((sentence) => sentence !== "").join(" ");
@@ -196,29 +198,29 @@ function shortfallAdvice(facts: Shortfall): string {
   const isPut = operation === "put";
   const again = isPut ? "Retry with the same operation id" : "Retry";
   if (coordinator === undefined) return `${again}.`;
-  if (unsent) return "Retry when more of them are back or have copied the partition, or ask for fewer owners with pw.";
-  if (onlyStandInsAnswered(facts)) return `Retry when one of ${shortNames(silent)} is back.`;
+  if (unsent) return "Retry when more owners are back or have copied the partition, or lower pw.";
+  if (onlyFallbacksAnswered(facts)) return `Retry when one of ${shortNames(silent)} is back.`;
   const away = [...facts.unreachable, ...facts.late];
   const first =
     isPut && refused.length > 0
-      ? `Free space there${away.length > 0 ? " or bring the others back" : ""}, then retry with the same operation id`
+      ? `Free disk space${away.length > 0 ? " or bring the others back" : ""}, then retry with the same operation id`
       : refused.length > 0
-        ? "Retry: a damaged copy is mended as soon as a sound one is read"
+        ? "Retry: a corrupt copy is repaired as soon as an intact copy is read"
         : away.length > 0
-          ? `${again} when ${away.length === 1 ? "it is" : "they are"} back`
+          ? `${again} when ${away.length === 1 ? "that node is" : "those nodes are"} back`
           : again;
   // Asking for fewer answers helps only if at least one node can give any.
-  const isGiven = answered.length > 0 || (silent.includes(coordinator) && !refused.includes(coordinator));
+  const canAnswer = answered.length > 0 || (silent.includes(coordinator) && !refused.includes(coordinator));
   const fewer = [
     replicas > Math.max(1, answered.length) ? (isPut ? "w" : "r") : "",
     owners.answered < owners.needed ? (isPut ? "pw" : "pr") : "",
     strict.answered < strict.needed ? "dw" : "",
   ].filter((option) => option !== "");
-  return isGiven && fewer.length > 0 ? `${first}, or ask for fewer with ${fewer.join(" and ")}.` : `${first}.`;
+  return canAnswer && fewer.length > 0 ? `${first}, or lower ${fewer.join(" and ")}.` : `${first}.`;
 }
 
-/** Stand-ins alone cannot say that a key is missing; a quorum member has to. */
-function onlyStandInsAnswered({ operation, needed, answered, owners }: Shortfall): boolean {
+/** Fallback nodes alone cannot establish that a key is missing. That takes a reply from a quorum member. */
+function onlyFallbacksAnswered({ operation, needed, answered, owners }: Shortfall): boolean {
   return operation === "get" && answered.length >= needed && owners.answered >= owners.needed;
 }
 
@@ -227,41 +229,41 @@ function shortNames(nodes: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
-/** The bucket's name, a number or a policy is invalid, or there are too many buckets. Nothing was changed. */
+/** A bucket's name, quorum or policy is invalid, or there are too many buckets. Nothing was changed. */
 export class InvalidBucketError extends TabringError {
   constructor(fault: string) {
-    super("invalid-bucket", `The bucket cannot be set: ${fault}. Nothing was changed, here or elsewhere.`);
+    super("invalid-bucket", `The bucket cannot be configured: ${fault}. Nothing was changed.`);
   }
 }
 
-/** The bucket's siblings must be merged into one value, but this store lacks that merge. All siblings are safe. */
+/** The key's siblings must be merged into one value, but this store has no function for it. No sibling is lost. */
 export class UnknownMergeError extends TabringError {
-  /** The name of the merge; undefined if the bucket names none and the caller gave no `reconcile`. */
+  /** The name of the missing merge. Undefined if the bucket names none and the caller passed no `reconcile`. */
   readonly merge: string | undefined;
   constructor(key: string, siblings: number, merge: string | undefined) {
     super(
       "unknown-merge",
       (merge === undefined
-        ? `${key} has ${siblings} siblings, and neither its bucket nor the caller says how to make one value of them. `
-        : `${key} has ${siblings} siblings, which its bucket merges by "${merge}", ` +
-          "but this store has no merge of that name. ") +
-        "Nothing is lost and nothing was changed. Read them all with `get` of the store, or " +
+        ? `${key} has ${siblings} siblings, but neither its bucket nor the caller defines how to merge them. `
+        : `${key} has ${siblings} siblings, which its bucket merges with "${merge}", ` +
+          "but this store has no merge function of that name. ") +
+        "Nothing is lost and nothing was changed. Read all siblings with `store.get`, or " +
         (merge === undefined
-          ? "give `bucket` a `reconcile`."
+          ? "pass the `reconcile` option to `store.bucket`."
           : `open the store with \`merges: { ${JSON.stringify(merge)}: ... }\`.`),
     );
     this.merge = merge;
   }
 }
 
-/** The key already has the maximum number of siblings. The write was refused; what is stored is safe. */
+/** The key already has the maximum number of siblings. The write was rejected, and stored data is safe. */
 export class TooManySiblingsError extends TabringError {
   constructor(siblings: number) {
     super(
       "too-many-siblings",
-      `The key has ${siblings} siblings, and a write may leave ${SIBLINGS_MAX} at most. ` +
+      `The key has ${siblings} siblings, and the limit is ${SIBLINGS_MAX}. ` +
         "Nothing was written and nothing is lost. " +
-        "Read it, reconcile the siblings, and put the result with the context of that read.",
+        "Read the key, reconcile the siblings, and put the result with the context of that read.",
     );
   }
 }
@@ -273,46 +275,46 @@ export class NotReadyError extends TabringError {
   }
 }
 
-/** This node looks for members of its cluster and has found none so far. It goes on looking. Nothing was lost. */
+/** This node has not found any member of its cluster yet, and keeps looking. Nothing was lost. */
 export class NobodyThereError extends TabringError {
   constructor(why: string) {
-    super("nobody-there", `${why} This node goes on looking, and nothing is lost.`);
+    super("nobody-there", `${why} This node keeps looking for members, and nothing is lost.`);
   }
 }
 
-/** Too many requests are running at this node, or at every node that could take this one. It was not started. */
+/** Too many requests are in flight at this node, or at every possible coordinator. The request was not started. */
 export class OverloadedError extends TabringError {
   constructor() {
     super(
       "overloaded",
-      "Too many requests are under way at this node, or at the nodes that it asked. This one was not begun. " +
-        "Wait for some of them to end, then retry.",
+      "Too many requests are in flight at this node or at the nodes it contacted. The request was not started. " +
+        "Wait for some requests to finish, then retry.",
     );
   }
 }
 
-/** The call's `timeoutMs` was over while it waited for something other than the replies of nodes. */
+/** The call's `timeoutMs` expired while the call was waiting for something other than replies from nodes. */
 export class TimedOutError extends TabringError {
   /** False if it is certain that nothing was written. */
   readonly mayTakeEffect: boolean;
   constructor(what: string, mayTakeEffect = false) {
     super(
       "timed-out",
-      `The time limit (\`timeoutMs\`) was over while the call waited for ${what}. ` +
-        `${mayTakeEffect ? "The write may still take effect" : "Nothing was changed"}. Retry with more time.`,
+      `The call timed out while waiting for ${what}. ` +
+        `${mayTakeEffect ? "The write may still take effect" : "Nothing was changed"}. Retry with a larger timeoutMs.`,
     );
     this.mayTakeEffect = mayTakeEffect;
   }
 }
 
-/** No node answers, and the device holds as many unsent writes as it can. The earlier writes are safe. */
+/** No node is reachable, and this device's outbox of unsent writes is full. Earlier writes are safe. */
 export class OutboxFullError extends TabringError {
   /** False if it is certain that nothing was written. */
   readonly mayTakeEffect: boolean;
   constructor(rowsMax: number, bytesMax: number, mayTakeEffect: boolean) {
     super(
       "outbox-full",
-      `No node answers, and the outbox of this device is full: it holds at most ${rowsMax} writes and ${bytesMax} ` +
+      `No node is reachable, and this device's outbox is full: it holds at most ${rowsMax} writes and ${bytesMax} ` +
         `bytes. ${mayTakeEffect ? "The write may still take effect" : "Nothing was written"}; earlier writes are ` +
         "safe. Retry when the device is online.",
     );
@@ -320,21 +322,21 @@ export class OutboxFullError extends TabringError {
   }
 }
 
-/** The local store failed: no space left, a closed database, a damaged record. Acknowledged data is safe. */
+/** Local storage failed: the disk is full, the database is closed or a record is corrupt. Acknowledged data is safe. */
 export class StorageError extends TabringError {
   constructor(message: string) {
     super("storage", message);
   }
 }
 
-/** Bytes from outside cannot be read. They changed nothing. */
+/** Received bytes could not be decoded. Nothing was changed. */
 export class MalformedMessageError extends TabringError {
   constructor(message: string, code = "malformed-message") {
     super(code, message);
   }
 }
 
-/** This build does not know the message kind: a newer build sent it, or it is garbage. It changed nothing. */
+/** The message kind is unknown to this build: it is from a newer build, or it is corrupt. Nothing was changed. */
 export class UnknownMessageError extends MalformedMessageError {
   constructor(kind: number) {
     super(`Message kind ${kind} is unknown to this build. It was dropped and changed nothing.`, "unknown-message");
@@ -346,7 +348,7 @@ export class ProtocolVersionError extends TabringError {
   constructor(ours: string, theirs: string) {
     super(
       "protocol-version",
-      `The other side speaks protocol ${theirs}, this build ${ours}. ` +
+      `The peer speaks protocol ${theirs}, this build ${ours}. ` +
         "The link was refused and nothing was exchanged. Reload both tabs to get the same build.",
     );
   }
@@ -358,21 +360,21 @@ export class NewerFormatError extends TabringError {
     super(
       "newer-format",
       `The ${what} on this disk was written by a newer build: it has format ${theirs}, ` +
-        `and this build reads up to ${ours}. Nothing was touched and all of it is safe. ` +
-        "Reload the page to get the newer build; to go back on purpose, " +
-        "let the newer one write the older format first (`writesProtocol`).",
+        `and this build reads up to ${ours}. Nothing was changed and the data is safe. ` +
+        "Reload the page to get the newer build. To downgrade, " +
+        "first run the newer build with `writesProtocol` set to the older version.",
     );
   }
 }
 
-/** A member's cluster has other parameters (n, r, w, partitions, placement, tokensPerNode). Nothing was exchanged. */
+/** A peer's cluster has different parameters (n, r, w, partitions, placement, tokensPerNode). Nothing was exchanged. */
 export class ParametersDifferError extends TabringError {
   constructor(difference: string) {
     super(
       "parameters-differ",
-      `A member of another cluster is in the same room: ${difference}. ` +
-        "Nothing was exchanged with it and what is stored is safe. " +
-        "Give each cluster a name of its own, or open the store without the parameters that differ.",
+      `A member of another cluster is using the same cluster id: ${difference}. ` +
+        "Nothing was exchanged with it, and stored data is safe. " +
+        "Give each cluster a unique id, or omit the parameters that differ.",
     );
   }
 }
@@ -385,20 +387,20 @@ export class OversizedError extends MalformedMessageError {
 }
 
 /**
- * The browser refused a STUN or TURN server, or any WebRTC connection. The store goes on: links do without that server,
- * and are relayed if no direct one can be made.
+ * The browser rejected a STUN or TURN server, or WebRTC connections altogether. The store keeps working: it connects
+ * without that server, and uses a relay when a direct link is impossible.
  */
 export class RtcRefusedError extends TabringError {
-  /** The address in `iceServers` that was refused; undefined if the browser refuses connections without any too. */
+  /** The rejected address from `iceServers`. Undefined if the browser also rejects connections without ICE servers. */
   readonly url: string | undefined;
 
   constructor(url: string | undefined, cause: unknown) {
     super(
       "rtc-refused",
       url === undefined
-        ? `The browser refuses WebRTC connections (${String(cause)}). Links are relayed. Check its settings.`
-        : `The browser refuses the ICE server ${url} (${String(cause)}). Links do without it. ` +
-            "Correct `iceServers`, or --ice of the server.",
+        ? `The browser refuses WebRTC connections (${String(cause)}). Links are relayed instead. Check its settings.`
+        : `The browser refuses the ICE server ${url} (${String(cause)}). Links are made without it. ` +
+            "Correct `iceServers` or the server's --ice flag.",
     );
     this.url = url;
   }
@@ -411,7 +413,10 @@ export class WrongSecretError extends TabringError {
   }
 }
 
-/** The archive cannot be restored. Nothing of it was. */
+/**
+ * The base class of errors for an archive that cannot be restored. Nothing was restored, except where a {@link
+ * ChangedArchiveError} says otherwise.
+ */
 export class ArchiveError extends TabringError {}
 
 /** These bytes are not a Tabring archive. */
@@ -435,96 +440,101 @@ export class NewerArchiveError extends ArchiveError {
   }
 }
 
-/** Bits have changed, or chunks are missing, repeated or out of order. */
+/** The archive is corrupt: its bytes were altered, or chunks are missing, repeated or out of order. */
 export class DamagedArchiveError extends ArchiveError {
   constructor(what: string) {
     super(
       "damaged-archive",
-      `The archive is damaged: ${what}. Nothing was restored from it, and what the cluster has is safe. ` +
-        "Take another copy of it.",
+      `The archive is corrupt: ${what}. Nothing was restored, and the cluster's data is safe. ` +
+        "Use another copy of the archive.",
     );
   }
 }
 
-/** The archive has no end: the export was interrupted, or the file was cut off. */
+/** The archive is incomplete: the export was interrupted, or the file was truncated. */
 export class TruncatedArchiveError extends ArchiveError {
   constructor(chunks: number) {
     super(
       "truncated-archive",
       `The archive ends after ${chunks} chunks, without its manifest: its export was interrupted, ` +
-        "or the file was cut off. Nothing was restored from it, and what the cluster has is safe. " +
-        "Take another copy of it.",
+        "or the file was truncated. Nothing was restored, and the cluster's data is safe. " +
+        "Use another copy of the archive.",
     );
   }
 }
 
-/** The source returned other bytes than when the archive was verified. */
+/** The archive source returned different bytes during the restore than during verification. */
 export class ChangedArchiveError extends ArchiveError {
   constructor(keys: number) {
     super(
       "changed-archive",
-      `The archive has changed since it was verified. By then ${keys} keys had been restored as ordinary writes, ` +
+      `The archive has changed since it was verified. ${keys} keys were already restored as ordinary writes, ` +
         "and nothing else was overwritten. " +
-        "Restore again and pass the same bytes both times; keys that are already restored stay as they are.",
+        "Restore again and pass the same bytes both times; restored keys are left unchanged.",
     );
   }
 }
 
-/** Too few nodes answer to be sure that no key is missing from a list. Nothing was changed. */
+/** Too few nodes replied to guarantee that a list contains every key. Nothing was changed. */
 export class IncompleteListError extends TabringError {
-  /** The nodes that were needed and did not answer, as far as they are known. */
+  /** The required nodes that did not reply, as far as they are known. */
   readonly unreached: readonly string[];
   constructor(bucket: string, unreached: readonly string[] = []) {
     super(
       "incomplete-list",
-      `Too few nodes answer to list all keys of ${bucket}. Nothing was changed and all data is safe. ` +
-        `Open the tabs or devices that have it, or give the bucket \`offline: "keep"\` to list what there is.`,
+      `Too few nodes replied to list all keys of ${bucket}. Nothing was changed and all data is safe. ` +
+        `Open the tabs or devices that hold the data, or set \`offline: "keep"\` to accept a partial list.`,
     );
     this.unreached = unreached;
   }
 }
 
 /**
- * A store follows at most 16,384 live values and lists at a time, and a member serves a limited number for others.
- * `list` rejects with this error. A live value reports it like an error of an event listener, is "offline", and becomes
- * "live" by itself when there is room.
+ * Too many live values and lists are subscribed. A store supports at most 16,384 at a time, and each member serves a
+ * limited number for other nodes.
+ *
+ * `list` rejects with this error. A live value reports it like an error thrown by an event listener, changes to
+ * "offline", and returns to "live" automatically when capacity is available.
  */
 export class FollowLimitError extends TabringError {
   constructor(prefix: string) {
     super(
       "follow-limit",
-      `${prefix} cannot be followed, because this store or a node that it needs follows too many live values and ` +
-        "lists. Nothing was changed. Unsubscribe from some, or replace many live values by one live list.",
+      `${prefix} cannot be watched, because this store or a node it depends on has too many live values and ` +
+        "lists. Nothing was changed. Unsubscribe from some, or replace many live values with one live list.",
     );
   }
 }
 
 /**
- * Too few members could be read to be sure that no acknowledged write is missing. The exported archive has no
- * end, so that it cannot be restored; a rewind changes nothing.
+ * An export or rewind could not read enough members to guarantee that every acknowledged write is included. The
+ * exported archive is incomplete and cannot be restored. A rewind changes nothing.
  */
 export class IncompleteGatheringError extends TabringError {
+  /** The partition that could not be read in full. */
   readonly partition: number;
+  /** The ids of the nodes that did not finish answering in time. */
   readonly unread: readonly string[];
   constructor(partition: number, w: number, unread: readonly string[]) {
     super(
       "incomplete-gathering",
       `Partition ${partition} could not be read in full: ` +
-        `${unread.map((id) => id.slice(0, 6)).join(", ")} did not answer in full in time, ` +
-        `so that writes acknowledged by ${w} nodes may be missing. ` +
-        "All data is safe: what was exported has no end and restores nothing, and nothing was rewound. " +
-        `Bring the nodes back and try again, or export with incomplete: "tell", ` +
-        "and the manifest will say what may be missing.",
+        `${unread.map((id) => id.slice(0, 6)).join(", ")} did not finish answering in time, ` +
+        `so writes acknowledged by ${w} nodes may be missing. ` +
+        "Stored data is safe and nothing was rewound, but an export is incomplete and cannot be restored. " +
+        `Bring the nodes back and retry, or export with incomplete: "tell" ` +
+        "to record the gaps in the manifest.",
     );
     this.partition = partition;
     this.unread = unread;
   }
 }
 
-/** The bucket cannot be rewound to this time: it lies before its history, or in the future. Nothing was changed. */
+/** The bucket cannot be rewound to a time before its retained history or in the future. Nothing was changed. */
 export class MomentNotCoveredError extends TabringError {
+  /** The requested time, in milliseconds since 1970. */
   readonly at: number;
-  /** The earliest time that history covers (wall clock); undefined if none is kept. */
+  /** The earliest wall-clock time that the history covers. Undefined if the bucket keeps no history. */
   readonly coveredFrom: number | undefined;
   constructor(bucket: string, at: number, coveredFrom: number | undefined, why: string) {
     super("moment-not-covered", `The bucket ${bucket} cannot be rewound to ${at}: ${why}. Nothing was changed.`);
@@ -533,21 +543,23 @@ export class MomentNotCoveredError extends TabringError {
   }
 }
 
-/** A node's votes for the tables. */
+/** The number of votes that a node has in the tables' consensus group. */
 interface Votes {
   readonly node: string;
   readonly votes: number;
 }
 
-/** Too few of the tables' votes answered in time. What was answered before is safe. */
+/** A majority of the tables' votes could not be reached in time. Earlier acknowledged writes are safe. */
 export class NoMajorityError extends TabringError {
-  /** Votes that are needed: more than half of all. */
+  /** The number of votes required: more than half of the total. */
   declare readonly needed: number;
+  /** The voters that were reached. */
   declare readonly reached: readonly Votes[];
+  /** The voters that were not reached. */
   declare readonly missing: readonly Votes[];
-  /** False for a read, and for a write that no leader can have got. */
+  /** False for a read, and for a write that cannot have reached any leader. */
   declare readonly mayTakeEffect: boolean;
-  /** Of a write: repeat it with this `operation`, and it takes effect once. */
+  /** For a write, the id to retry with. A retry with this `operation` takes effect at most once. */
   declare readonly operation: string | undefined;
   constructor(message: string, facts: Omit<NoMajorityError, keyof TabringError>) {
     super("no-majority", message);
@@ -555,10 +567,11 @@ export class NoMajorityError extends TabringError {
   }
 }
 
-/** A write was repeated so late that the tables cannot tell whether it was applied. It was not applied again. */
+/** A write was retried too late for the tables to tell whether it had been applied. It was not applied again. */
 export class OutcomeUnknownError extends TabringError {
-  /** An earlier try may have been applied. */
+  /** Always true, because an earlier attempt may have been applied. */
   readonly mayTakeEffect = true;
+  /** The operation id of the write. */
   readonly operation: string;
   constructor(message: string, operation: string) {
     super("outcome-unknown", message);
@@ -573,21 +586,21 @@ export class NoTableError extends TabringError {
   }
 }
 
-/** The request does not fit the table's settings or its item, or the recovery is not due. Nothing was changed. */
+/** The request conflicts with the table's settings or the item, or a recovery is not needed. Nothing was changed. */
 export class InvalidTableRequestError extends TabringError {
   constructor(message: string) {
     super("invalid-table-request", message);
   }
 }
 
-/** The tables have reached their size. The write was refused; reads and deletes still work. */
+/** The tables have reached their size limit. The write was rejected; reads and deletes still work. */
 export class TablesFullError extends TabringError {
   constructor(message: string) {
     super("tables-full", message);
   }
 }
 
-/** The log no longer has the changes after this cursor. The items are safe. */
+/** The changes after this cursor are no longer in the log. The items themselves are safe. */
 export class ChangesGoneError extends TabringError {
   constructor(message: string) {
     super("changes-gone", message);

@@ -1,6 +1,6 @@
 /**
- * The 52-bit hash: its range, what it depends on, and how evenly it is distributed. Digests are added up for
- * sets of records, so differences between them matter too.
+ * Tests the 52-bit hash's range, sensitivity and distribution. Digests are summed over sets of records, so the
+ * differences between digests matter too.
  */
 
 import fc from "fast-check";
@@ -10,7 +10,7 @@ import { HASH52_END, hash52 } from "./hash52.ts";
 const units = fc.array(fc.nat(0xffff), { maxLength: 80 });
 const textOf = (codes: readonly number[]): string => String.fromCharCode(...codes);
 
-/** 200,000 texts that are almost equal, like the records of one cluster. */
+/** 200,000 nearly identical strings, like the records of one cluster. */
 function similar(): string[] {
   const node = "00112233445566778899aabbccddeeff0011223344556677";
   const texts: string[] = [];
@@ -18,7 +18,7 @@ function similar(): string[] {
   // Counters of two actors of one key: the same digits in different places.
   for (let i = 0; i < 200; i++)
     for (let k = 0; k < 200; k++) texts.push(`carts/ada\n${node}${i}\n${node.slice(1)}f${k}`);
-  // One repeated unit, and the same text with one unit changed.
+  // One repeated code unit, and the same string with one unit changed.
   for (let i = 0; i < 400; i++) texts.push("a".repeat(i));
   for (let i = 1; i < 400; i++) texts.push(`${"a".repeat(i - 1)}b${"a".repeat(400 - i)}`);
   // Two adjacent units, whose effects might cancel out.
@@ -32,7 +32,7 @@ const digests = texts.map(hash52);
 const bitOf = (digest: number, bit: number): number => Math.floor(digest / 2 ** bit) % 2;
 
 describe("hash52", () => {
-  test("is a whole number from 0 to 2^52 - 1", () => {
+  test("is an integer from 0 to 2^52 - 1", () => {
     fc.assert(
       fc.property(units, (codes) => {
         const digest = hash52(textOf(codes));
@@ -49,7 +49,7 @@ describe("hash52", () => {
     ]);
   });
 
-  test("depends on every unit, every bit of it and its position", () => {
+  test("depends on every bit and the position of every code unit", () => {
     fc.assert(
       fc.property(units, fc.nat(), fc.nat(15), fc.nat(), (codes, place, bit, other) => {
         const digest = hash52(textOf(codes));
@@ -66,12 +66,12 @@ describe("hash52", () => {
     );
   });
 
-  test("tells 200,000 similar texts apart", () => {
+  test("has no collisions among 200,000 similar strings", () => {
     expect(new Set(texts).size).toBe(200_000);
     expect(new Set(digests).size).toBe(200_000);
   });
 
-  test("changes do not cancel out: each pair of texts has a different difference", () => {
+  test("changes do not cancel out: the digests of each pair of strings differ by a unique amount", () => {
     const changes = new Set<number>();
     for (let i = 0; i + 1 < 80_000; i += 2) {
       const change = digests[i + 1]! - digests[i]!;
@@ -82,7 +82,7 @@ describe("hash52", () => {
   });
 
   test("each bit is set in half of all digests, and the first and last bits are evenly distributed", () => {
-    // 200,000 fair draws deviate from one half by 0.11% (one standard deviation); 1% is nine of them.
+    // With 200,000 fair samples, the standard deviation from one half is 0.11%, so 1% is nine standard deviations.
     for (let bit = 0; bit < 52; bit++) {
       const share = digests.reduce((sum, digest) => sum + bitOf(digest, bit), 0) / digests.length;
       expect(Math.abs(share - 0.5), `bit ${bit}`).toBeLessThan(0.01);
@@ -102,7 +102,7 @@ describe("hash52", () => {
     }
   });
 
-  test("a change of any bit of the text flips each bit of the digest half of the time", () => {
+  test("changing any input bit flips each bit of the digest half of the time", () => {
     for (const place of [0, 1, 40, 78, 79]) {
       const flips = new Array<number>(52).fill(0);
       const runs = 2_000;

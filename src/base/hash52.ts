@@ -1,6 +1,7 @@
 /**
- * A 52-bit hash of a text: two 32-bit lanes of multiply and xor, mixed at the end. For digests that are compared and
- * added, not against attackers. With 52 bits, the sum of two is still exact in a JavaScript number.
+ * A 52-bit string hash: two 32-bit multiply-xor lanes that are mixed at the end. It is meant for digests that are
+ * compared and summed, and is not cryptographic. With 52 bits, the sum of two digests is still exact in a JavaScript
+ * number.
  */
 
 /** One more than the largest digest. */
@@ -9,7 +10,7 @@ export const HASH52_END = 2 ** 52;
 const LANE_A = 0x85ebca6b;
 const LANE_B = 0xc2b2ae35;
 
-/** A whole number from 0 to 2^52 - 1 that depends on every UTF-16 unit of `text` and on its position. */
+/** Returns an integer from 0 to 2^52 - 1 that depends on every UTF-16 code unit of `text` and on its position. */
 export function hash52(text: string): number {
   let a = 0x9e3779b9 ^ text.length;
   let b = 0x27d4eb2f;

@@ -1,4 +1,4 @@
-/** Histograms compared with a sorted list of all numbers. */
+/** Checks histograms against a sorted array of all values. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -37,8 +37,8 @@ describe("a percentile", () => {
         const sorted = list.slice().sort((a, b) => a - b);
         const rank = Math.max(1, Math.ceil((Math.round(percent * 1_000) * list.length) / 100_000));
         const exact = sorted[rank - 1] ?? 0;
-        const told = of(list).percentile(percent);
-        expect(Math.abs(told - exact)).toBeLessThanOrEqual(PERCENTILE_ERROR_MAX * exact);
+        const reported = of(list).percentile(percent);
+        expect(Math.abs(reported - exact)).toBeLessThanOrEqual(PERCENTILE_ERROR_MAX * exact);
       }),
     );
   });

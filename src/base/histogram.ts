@@ -1,19 +1,18 @@
 /**
- * Counts whole numbers in logarithmic buckets, so that percentiles up to the 99.9th cost a few kilobytes for
- * any amount of data.
+ * Counts integers in logarithmic buckets, so that percentiles up to the 99.9th take a few kilobytes for any amount of
+ * data.
  *
- * Each number below 32 has its own bucket; above, every doubling is divided into 32 buckets of equal width. A
- * percentile is reported as the middle of its bucket, with an error of at most PERCENTILE_ERROR_MAX. Count,
- * sum and maximum are exact. Merging adds bucket by bucket: it is commutative and associative.
+ * Each value below 32 has its own bucket. Above that, each power-of-two range is divided into 32 buckets of equal
+ * width. A percentile is reported as the midpoint of its bucket, with a relative error of at most PERCENTILE_ERROR_MAX.
+ * Count, sum and maximum are exact. Merging adds the counts per bucket, so it is commutative and associative.
  *
- * Limits: BUCKETS_MAX buckets. Larger numbers than VALUE_MAX count as VALUE_MAX, negative ones as 0, and
- * fractions are cut off.
+ * Limits: BUCKETS_MAX buckets. Values are clamped to the range from 0 to VALUE_MAX, and fractions are truncated.
  */
 
 /** Buckets per doubling. */
 const STEPS = 32;
 const STEP_BITS = 5;
-/** The largest number with a bucket of its own size; in microseconds, 71 minutes. */
+/** The largest value that is recorded without clamping. In microseconds, this is 71 minutes. */
 export const VALUE_MAX = 0xffff_ffff;
 export const BUCKETS_MAX = STEPS * (32 - STEP_BITS + 1);
 /** Half a bucket: 1.6 percent. */
@@ -24,7 +23,7 @@ export interface HistogramData {
   readonly sum: number;
   /** The largest number counted; 0 if there is none. */
   readonly max: number;
-  /** The buckets that are not empty, sorted by number. */
+  /** The non-empty buckets, sorted by index. */
   readonly buckets: readonly { readonly bucket: number; readonly count: number }[];
 }
 
@@ -43,7 +42,7 @@ export function leastOf(bucket: number): number {
   return (bucket - STEPS * shift) * 2 ** shift;
 }
 
-/** The middle of a bucket's numbers. */
+/** The midpoint of a bucket's range. */
 function middleOf(bucket: number): number {
   return (leastOf(bucket) + leastOf(bucket + 1) - 1) / 2;
 }
@@ -83,7 +82,7 @@ export class Histogram {
     this.#max = Math.max(this.#max, whole);
   }
 
-  /** Adds everything that another histogram has counted. Returns this. */
+  /** Merges another histogram into this one, and returns this histogram. */
   include({ sum, max, buckets }: HistogramData): this {
     for (const { bucket, count } of buckets) this.#into(bucket, count);
     this.#sum += sum;
@@ -92,8 +91,8 @@ export class Histogram {
   }
 
   /**
-   * The smallest number that is at least as large as `percent` of all numbers (nearest rank), to within
-   * PERCENTILE_ERROR_MAX; the maximum is exact. 0 if nothing was counted. `percent` is rounded to three decimal places.
+   * Returns the nearest-rank percentile, to within PERCENTILE_ERROR_MAX. The maximum is exact, and an empty histogram
+   * returns 0. `percent` is rounded to three decimal places.
    */
   percentile(percent: number): number {
     const rank = Math.max(1, Math.ceil((Math.round(percent * 1_000) * this.#count) / 100_000));

@@ -1,16 +1,16 @@
-/** Limits that both the nodes and the errors of the API mention. */
+/** Limits that are used both by the nodes and in the API's error messages. */
 
-/** A client's write is refused if it would leave more siblings of a key. Repair is never refused for this. */
+/** A client's write is rejected if it would leave a key with more siblings than this. Repair is exempt. */
 export const SIBLINGS_MAX = 100;
 
-/** The largest message of a channel, as JSON in UTF-8. */
+/** The maximum size of a channel message, as JSON in UTF-8. */
 export const CHANNEL_BYTES_MAX = 16_384;
 
-/** The largest message on a link. */
+/** The maximum size of a message on a link. */
 export const MESSAGE_BYTES_MAX = 16 * 1_048_576;
 
 /**
- * If a timer fires this much too late, this side was busy or frozen, and the answer that it waits for may be in its own
- * queue. So it waits once more before it gives up.
+ * If a timer fires this late, the local side was busy or frozen, and the awaited reply may already be in its queue. The
+ * local side therefore waits once more before it gives up.
  */
 export const LATE_AFTER_MS = 250;

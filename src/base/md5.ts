@@ -1,6 +1,6 @@
 /**
- * MD5 (RFC 1321), the hash of the ring (paper, section 4.2: 128 bits). It places keys and protects nothing. Every
- * request hashes a short key, so it allocates only its result.
+ * MD5 (RFC 1321), the ring's 128-bit hash (paper, section 4.2). It is used only to place keys, never for security.
+ * Every request hashes a short key, so this implementation allocates nothing but its result.
  */
 
 const SINES = Int32Array.from({ length: 64 }, (_, i) => Math.abs(Math.sin(i + 1)) * 2 ** 32);

@@ -1,6 +1,6 @@
 /**
- * Copies plain data, so that a caller gets objects of its own and cannot change the node's. Arrays, plain
- * objects and bytes are copied; errors, functions and class instances are not.
+ * Deep-copies plain data, so that a caller cannot mutate the node's own objects. Arrays, plain objects and bytes are
+ * copied; errors, functions and class instances are not.
  */
 
 export function plainCopy<Data>(data: Data): Data {

@@ -21,12 +21,12 @@ export class Prng {
     if ((this.#a | this.#b | this.#c | this.#d) === 0) this.#d = 1;
   }
 
-  /** The state: generators with equal states draw equal numbers from then on. */
+  /** The generator's state. Generators with equal states produce the same sequence. */
   get memory(): Seed {
     return [this.#a, this.#b, this.#c, this.#d];
   }
 
-  /** A generator from one number, which splitmix32 spreads over the whole state. */
+  /** Creates a generator from a single number, which splitmix32 expands to the full state. */
   static fromNumber(seed: number): Prng {
     let state = (seed ^ (Math.floor(seed / 2 ** 32) * 0x9e3779b9)) | 0;
     const word = (): number => {
@@ -89,7 +89,7 @@ export class Prng {
     return text;
   }
 
-  /** An independent generator, so that one consumer's draws do not shift another's. */
+  /** Creates an independent generator, so that one consumer's use does not shift another's sequence. */
   fork(): Prng {
     return new Prng([this.uint32(), this.uint32(), this.uint32(), this.uint32()]);
   }

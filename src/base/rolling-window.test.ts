@@ -1,13 +1,13 @@
-/** The rolling window compared with a list of everything that ever happened. */
+/** Checks the rolling window against an array of all events. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { RollingWindow } from "./rolling-window.ts";
 
-test("returns exactly what happened in its slices, newest first", () => {
-  const happenings = fc.array(fc.record({ afterMs: fc.nat(40), counts: fc.boolean() }), { maxLength: 60 });
+test("returns exactly the events within its slices, newest first", () => {
+  const events = fc.array(fc.record({ afterMs: fc.nat(40), counts: fc.boolean() }), { maxLength: 60 });
   fc.assert(
-    fc.property(happenings, fc.integer({ min: 1, max: 5 }), (script, slicesMax) => {
+    fc.property(events, fc.integer({ min: 1, max: 5 }), (script, slicesMax) => {
       const window = new RollingWindow(10, slicesMax, () => ({ count: 0 }));
       const times: number[] = [];
       let now = 0;

@@ -1,7 +1,7 @@
 /**
- * Data about the recent past, divided into time slices of equal length. The caller fills the current slice,
- * and the oldest one is dropped when its time is over. Slices that nobody filled do not exist. The caller
- * passes the time in; it must not go back.
+ * Data about the recent past, divided into time slices of equal length. The caller fills the current slice, and a slice
+ * is dropped when it falls out of the window. Slices are created on demand. The caller supplies the time, which must be
+ * monotonic.
  *
  * Limits: `slicesMax` slices.
  */
@@ -10,7 +10,7 @@ export class RollingWindow<Slice> {
   readonly #sliceMs: number;
   readonly #slicesMax: number;
   readonly #make: () => Slice;
-  /** By slice number since time 0, in order. */
+  /** Keyed by slice number since time 0, in ascending order. */
   readonly #slices = new Map<number, Slice>();
 
   /** The current slice counts as one of the `slicesMax`. */
@@ -20,7 +20,7 @@ export class RollingWindow<Slice> {
     this.#make = make;
   }
 
-  /** The current slice, to be filled. */
+  /** Returns the current slice for the caller to fill. */
   at(nowMs: number): Slice {
     let slice = this.#slices.get(Math.floor(nowMs / this.#sliceMs));
     if (slice === undefined) this.#slices.set(this.#forget(nowMs), (slice = this.#make()));

@@ -1,6 +1,7 @@
 /**
- * Short-lived copies that share a buffer, because a buffer for each would cost a browser far more than the copying.
- * One copy keeps SLAB_BYTES alive, so a slab suits only copies that are dropped in the order in which they were made.
+ * Packs short-lived copies into a shared buffer, because allocating a buffer for each would cost a browser far more
+ * than the copying. A single copy keeps SLAB_BYTES alive, so a slab is suitable only for copies that are released in
+ * the order in which they were made.
  */
 
 export const SLAB_BYTES = 16_384;
@@ -19,7 +20,7 @@ export class Slab {
     return this.#bytes.subarray(this.#used, (this.#used += bytes.length));
   }
 
-  /** No copy is in use any longer, so the next ones may overwrite them. */
+  /** Call this when no copy is in use any longer. Later copies then overwrite the earlier ones. */
   reuse(): void {
     this.#used = 0;
   }

@@ -1,4 +1,4 @@
-/** The token bucket by examples, and compared with a list of everything that was ever taken. */
+/** Checks the token bucket with examples, and against a record of all tokens ever taken. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -35,7 +35,7 @@ test("in any period it gives at most the burst and what was refilled, and refuse
     fc.property(takes, rate, burst, (script, perSecond, most) => {
       const bucket = new TokenBucket(perSecond, most, 0);
       const given: { readonly at: number; readonly cost: number }[] = [];
-      /** For the busiest period that ends now: how much was taken and how much is allowed. */
+      /** The tokens still allowed now: the smallest remaining allowance over all periods that end at this time. */
       const room = (at: number): number => {
         const starts = [0, ...given.map((take) => take.at)];
         return Math.min(

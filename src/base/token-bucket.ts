@@ -1,4 +1,4 @@
-/** A token bucket: a rate per second on average, and a maximum burst. The caller passes the time in. */
+/** A token bucket with an average rate per second and a maximum burst. The caller supplies the time. */
 
 export class TokenBucket {
   readonly #perSecond: number;
@@ -13,7 +13,7 @@ export class TokenBucket {
     this.#atMs = nowMs;
   }
 
-  /** The state as plain data: buckets with equal states behave alike from then on. */
+  /** The state as plain data. Buckets with equal states behave identically. */
   get memory(): { readonly tokens: number; readonly atMs: number } {
     return { tokens: this.#tokens, atMs: this.#atMs };
   }

@@ -1,24 +1,24 @@
-/** What the adapters for unstorage and Keyv share: a bucket of a store that may still open, and all of its keys. */
+/** Shared by the unstorage and Keyv adapters: a bucket of a store that may still be opening, and bulk key access. */
 
 import type { Bucket, Entry, Live, Store } from "../api.ts";
 import { kind, parseArgument } from "../driver/arguments.ts";
 import { callAside } from "../driver/request-errors.ts";
 
 const PAGE = 10_000;
-const DELETES_AT_ONCE = 64;
+const DELETE_CONCURRENCY = 64;
 
-export const NO_ADAPTER = "No adapter was made.";
+export const NO_ADAPTER = "No adapter was created.";
 
-const STORE = kind("a store or the promise of `openStore`", (given) => {
+const STORE = kind("a store or the promise from `openStore`", (given) => {
   const { bucket, then } = (given ?? {}) as { bucket?: unknown; then?: unknown };
   return typeof bucket === "function" || typeof then === "function";
 });
 
 export function adaptedBucket<Value>(store: Store | Promise<Store>, name: string): Promise<Bucket<Value>> {
   parseArgument("The adapter's store", store, STORE, NO_ADAPTER);
-  // Both libraries expect to get a key back as they gave it.
+  // Both libraries expect keys to be returned exactly as they were written.
   const bucket = Promise.resolve(store).then((open) => open.bucket<Value>(name, { keys: "exact" }));
-  // Each call of the adapter reports a store that could not open.
+  // If the store fails to open, each adapter call reports the error, so suppress the unhandled rejection.
   bucket.catch(() => undefined);
   return bucket;
 }
@@ -34,10 +34,11 @@ export async function allEntries<Value>(bucket: Bucket<Value>, prefix: string, l
 
 export async function deleteAll<Value>(bucket: Bucket<Value>, prefix: string): Promise<void> {
   const entries = await allEntries(bucket, prefix);
-  while (entries.length > 0) await Promise.all(entries.splice(0, DELETES_AT_ONCE).map(({ key }) => bucket.delete(key)));
+  while (entries.length > 0)
+    await Promise.all(entries.splice(0, DELETE_CONCURRENCY).map(({ key }) => bucket.delete(key)));
 }
 
-/** Reports each key that gets another value, or loses it, after `loaded` has resolved. */
+/** Reports each key that is updated or removed after `loaded` has resolved. */
 export function watchAll(
   bucket: Bucket<string>,
   changed: (event: "update" | "remove", key: string) => void,
@@ -55,7 +56,7 @@ export function watchAll(
       pages.delete(page);
     }
   };
-  /** Follows as many pages as the bucket has now. Undefined while one of them loads. */
+  /** Subscribes to as many pages as the bucket now has. Returns undefined while any page is loading. */
   const read = (): Entry<string>[] | undefined => {
     const entries: Entry<string>[] = [];
     const unused = new Set(pages.keys());

@@ -1,4 +1,4 @@
-/** Counters and sets on real nodes in memory. `reconcile/own-actors.test.ts` compares their merges with a model. */
+/** Counters and sets on real in-memory nodes. `reconcile/own-actors.test.ts` checks their merges against a model. */
 
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
@@ -23,7 +23,7 @@ async function open(size = 3) {
   };
 }
 
-test("both sides of a cut count, and an inclusion beats an exclusion, whatever `setBucket` says", async () => {
+test("both sides of a partition count, and an add beats a remove, even under last-write-wins", async () => {
   const { cluster, votes, tags, total, items, heal } = await open();
   await cluster.stores[0]!.setBucket("votes", { policy: "last-write-wins" });
   await cluster.pass(5_000);
@@ -36,7 +36,7 @@ test("both sides of a cut count, and an inclusion beats an exclusion, whatever `
   expect([await total(2), await items(2)]).toEqual([4, [9, 10, "a"]]);
 });
 
-test("the claps of thirty light clients add up, also in a live value", async () => {
+test("concurrent additions from thirty light clients are summed in reads and in a live value", async () => {
   const { cluster, votes, tags, total, items } = await open(1);
   const phones = Array.from({ length: 30 }, (_, i) => i + 1);
   await Promise.all(phones.map(() => cluster.add({ light: true })));
@@ -49,7 +49,7 @@ test("the claps of thirty light clients add up, also in a live value", async () 
   expect([await total(7), live.current?.total, await items(7)]).toEqual([90, 90, phones]);
 });
 
-test("under cuts, restarts and full disks an acknowledged change counts once, a failed one at most once", async () => {
+test("with injected faults, an acknowledged change counts exactly once and a failed one at most once", async () => {
   const step = fc.record({
     fault: fc.constantFrom("none", "cut", "heal", "restart", "full"),
     at: fc.nat(3),
@@ -71,7 +71,7 @@ test("under cuts, restarts and full disks an acknowledged change counts once, a 
       if (fault === "restart") await cluster.restart(at);
       for (const [i, { faults }] of cluster.stores.entries()) faults.fillDisk(fault === "full" && i !== at);
       for (const store of writers.map((index) => cluster.stores[index]!)) {
-        // Each change has its own digit of the total.
+        // Each change gets its own base-4 digit of the total, which shows how often the change was counted.
         const counted = store.bucket("votes", { ...counter(), offline }).update("key", add(4 ** changes.length));
         const included = store.bucket("tags", { ...setOf<number>(), offline }).update("key", including(changes.length));
         changes.push(Promise.all([counted, included].map(succeeds)));
@@ -93,7 +93,7 @@ test("under cuts, restarts and full disks an acknowledged change counts once, a 
   expect(outcomes.size).toBe(2);
 });
 
-test("a deleted key starts anew, but a concurrent change keeps what it had seen", async () => {
+test("a deleted key restarts from empty, but a concurrent change keeps the history that it had seen", async () => {
   const { cluster, votes, tags, total, items, heal } = await open();
   await Promise.all([votes(0).update("key", add(100)), tags(0).update("key", including("old"))]);
   await Promise.all([votes(1).delete("key"), tags(1).delete("key")]);
@@ -108,7 +108,7 @@ test("a deleted key starts anew, but a concurrent change keeps what it had seen"
   expect(await total(2)).toBe(13);
 });
 
-test("values that could not be merged are refused, and change nothing", async () => {
+test("writes of values that cannot be merged are rejected and change nothing", async () => {
   const { cluster, votes, tags, total, items } = await open(1);
   await Promise.all([votes(0).update("key", add(1)), tags(0).update("key", including("\ud800"))]);
   for (const call of [
@@ -126,7 +126,7 @@ test("values that could not be merged are refused, and change nothing", async ()
   expect([await total(0), await items(0)]).toEqual([1, ["\ud800"]]);
 });
 
-test("a key that holds something else is left unchanged until it is deleted", async () => {
+test("a key that holds another kind of value is left unchanged until it is deleted", async () => {
   const { cluster, votes } = await open(1);
   await cluster.stores[0]!.put("votes/key", utf8Encode("5"));
   await expect(votes(0).update("key", add(1))).rejects.toThrow(WrongKindError);
@@ -134,7 +134,7 @@ test("a key that holds something else is left unchanged until it is deleted", as
   expect((await votes(0).update("key", add(1))).value).toEqual({ total: 1 });
 });
 
-test("the stored formats are read, and damaged ones are not", () => {
+test("the stored formats decode, and corrupt values throw WrongKindError", () => {
   const [counts, sets] = [counter().codec, setOf().codec];
   expect(counts.decode(utf8Encode('["counter/1",[["a",[2,7]],["b",[1,-3]]]]')).total).toBe(4);
   expect(sets.decode(utf8Encode('["set/1",[["a",2]],[["x",[["a",1]]]]]'))).toEqual(new Set(["x"]));

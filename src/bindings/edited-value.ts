@@ -1,16 +1,20 @@
 /**
- * One key that a form edits. An edit is shown at once and its write starts at once, because a page that is left cannot
- * wait for a write. Edits that are made while a write runs are saved together by the next one.
+ * A key that is edited in a form. An edit is shown immediately, and its write starts immediately too, because a page
+ * that is being closed cannot wait for a delayed write. Edits made while a write is in flight are batched into the next
+ * write.
  */
 
 import type { Bucket, BucketPutResult, Live } from "../api.ts";
 import { exactJson } from "../store/json.ts";
 import { LiveSource } from "../store/live.ts";
 
-/** A new value, a function of the present one, or undefined to delete it. */
+/** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
 
-/** The edits that one write saves: changes of the last whole value among them, or else of what is stored. */
+/**
+ * The edits that one write saves: a complete new value if any edit set one, or else functions to apply to the stored
+ * value.
+ */
 interface Batch<Value> {
   whole?: { readonly value: Value | undefined };
   readonly changes: ((value: Value | undefined) => Value)[];
@@ -27,7 +31,7 @@ export class EditedValue<Value> {
   #next: Batch<Value> | undefined;
   #last = Promise.resolve();
 
-  /** Each write is in `writes` until it has ended. */
+  /** Each write stays in `writes` until it has settled. */
   constructor(bucket: Bucket<Value>, key: string, writes: Set<Promise<void>>) {
     this.#bucket = bucket;
     this.#key = key;
@@ -38,7 +42,7 @@ export class EditedValue<Value> {
 
   readonly edit = async (edit: Edit<Value>): Promise<BucketPutResult> => {
     const change = typeof edit === "function" ? (edit as Batch<Value>["changes"][number]) : undefined;
-    // A value that cannot be stored is refused here, so that it does not take other edits with it.
+    // Reject a value that cannot be stored here, so that it does not fail the other edits in its batch.
     const value = edit === undefined ? undefined : copyOf(change ? change(this.#copyOfShown()) : (edit as Value));
     const batch = (this.#next ??= this.#newBatch());
     if (change === undefined || batch.whole !== undefined) batch.whole = { value };
@@ -77,7 +81,7 @@ export class EditedValue<Value> {
   #show(): void {
     const value = this.#unsaved === undefined ? this.#stored.current : this.#unsaved.value;
     const { current } = this.shown;
-    // An equal value stays the same object. Otherwise an effect that saves what it depends on would never end.
+    // An equal value keeps its identity. Otherwise an effect that saves its own dependency would loop forever.
     this.shown.set(JSON.stringify(value) === JSON.stringify(current) ? current : value, this.#stored.state);
   }
 }

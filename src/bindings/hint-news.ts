@@ -1,19 +1,19 @@
 /**
- * Nodes of the demo tell each other over a channel which hints they keep for a key, so that any page can show them.
- * A message is a question, `{ key }`, or news, `{ key, targets }`. News may be lost, so a page that shows hints asks
- * again from time to time.
+ * The demo's nodes use a channel to report which hints they store for a key, so that any page can display them. A
+ * message is either a request, `{ key }`, or an update, `{ key, targets }`. Updates may be lost, so a page that
+ * displays hints repeats its request periodically.
  */
 
 import type { Store } from "../api.ts";
 
 const CHANNEL = "hint-news";
-/** Notes of a busy moment are told together, and after the disk has them. */
+/** Trace events within this interval are reported together, which also gives the disk time to store the hints. */
 const GATHER_MS = 300;
-const ASK_AGAIN_MS = 15_000;
+const REFRESH_MS = 15_000;
 
 type Message = { readonly key?: unknown; readonly targets?: unknown } | null;
 
-/** `holder` keeps a copy for `target`. */
+/** `holder` stores a hint for `target`. */
 export interface KeptHint {
   readonly holder: string;
   readonly target: string;
@@ -24,7 +24,7 @@ async function targetsOf(store: Store, key: string): Promise<string[]> {
   return (await store.inspector.recordsOf(key)).hints.map(({ target }) => target);
 }
 
-/** A closed store or a channel at its limit only delays the news. */
+/** Ignores failures, because a closed store or a rate-limited channel only delays the update. */
 function attempt(work: () => Promise<void>): void {
   work().catch(() => undefined);
 }
@@ -39,19 +39,19 @@ function onHints(store: Store, prefix: string, changed: (key: string) => void): 
   });
 }
 
-/** Tells of this node's hints for keys with the prefix, until the store closes. */
+/** Sends updates about this node's hints for keys with the prefix, until the store closes. */
 export function emitHintUpdates(store: Store, prefix: string): void {
   const channel = store.channel<Message>(CHANNEL);
-  const tell = (key: string, to?: readonly string[]): void =>
+  const sendUpdate = (key: string, to?: readonly string[]): void =>
     attempt(async () => channel.send({ key, targets: await targetsOf(store, key) }, to));
-  onHints(store, prefix, tell);
+  onHints(store, prefix, sendUpdate);
   channel.on((message, from) => {
     if (typeof message?.key === "string" && message.key.startsWith(prefix) && message.targets === undefined)
-      tell(message.key, [from]);
+      sendUpdate(message.key, [from]);
   });
 }
 
-/** Shows the hints that reachable nodes keep for the key, until the returned function is called. */
+/** Calls `show` with the hints that reachable nodes store for the key, until the returned function is called. */
 export function followHints(store: Store, key: string, show: (hints: readonly KeptHint[]) => void): () => void {
   const channel = store.channel<Message>(CHANNEL);
   let hints: readonly KeptHint[] = [];
@@ -63,7 +63,7 @@ export function followHints(store: Store, key: string, show: (hints: readonly Ke
     hints = [...others, ...targets.map((target) => ({ holder, target }))];
     show([...hints].sort((a, b) => (a.holder + a.target).localeCompare(b.holder + b.target)));
   };
-  const ask = (nodes: readonly string[]): void =>
+  const request = (nodes: readonly string[]): void =>
     attempt(async () => {
       const self = store.status.node;
       if (nodes.includes(self)) take(self, await targetsOf(store, key));
@@ -73,7 +73,7 @@ export function followHints(store: Store, key: string, show: (hints: readonly Ke
   const meet = (): void => {
     const now: string[] = store.nodes().flatMap(({ node, reachability }) => (reachability === "down" ? [] : [node]));
     for (const node of reachable) if (!now.includes(node)) take(node, []);
-    ask(now.filter((node) => !reachable.includes(node)));
+    request(now.filter((node) => !reachable.includes(node)));
     reachable = now;
   };
   channel.on((message, from) => {
@@ -82,11 +82,11 @@ export function followHints(store: Store, key: string, show: (hints: readonly Ke
   const stops = [
     store.on("membership", meet),
     store.on("status", meet),
-    onHints(store, key, () => ask([store.status.node])),
+    onHints(store, key, () => request([store.status.node])),
   ];
   const timer = setInterval(() => {
-    if (hints.length > 0 || store.preferenceList(key).some((entry) => !entry.reachable)) ask(reachable);
-  }, ASK_AGAIN_MS);
+    if (hints.length > 0 || store.preferenceList(key).some((entry) => !entry.reachable)) request(reachable);
+  }, REFRESH_MS);
   meet();
   return () => {
     isStopped = true;

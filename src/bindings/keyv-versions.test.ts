@@ -56,7 +56,7 @@ describe.each([
     },
   );
 
-  test("iterator and clear keep to their namespace, also beside one whose name begins alike", async () => {
+  test("iterator and clear affect only their own namespace, even if another shares its prefix", async () => {
     const all = [{ namespace: "a" }, { namespace: "ab" }, { namespace: "a/b" }, {}].map((options) => open(options));
     for (const [i, cache] of all.entries()) await cache.set("key", i);
     expect(await entriesOf(all[0]!)).toEqual({ key: 0 });
@@ -64,7 +64,7 @@ describe.each([
     expect(await Promise.all(all.map((cache) => cache.get("key")))).toEqual([undefined, 1, 2, 3]);
   });
 
-  test("the bulk calls answer for each key, in order", async () => {
+  test("bulk calls return a result for each key, in order", async () => {
     const cache = open({ namespace: "bulk" });
     const keys = ["b", "missing", "a"];
     expect(await cache.setMany(["a", "b", "c"].map((key) => ({ key, value: key })))).toEqual([true, true, true]);
@@ -75,8 +75,8 @@ describe.each([
     expect([await cache.delete("c"), await cache.delete("c"), await cache.has("c")]).toEqual([true, false, false]);
   });
 
-  // The cluster's clock leaps while Keyv's own stands nearly still, so it is the store that lets entries expire.
-  test("a ttl of a call, of a bulk entry or of the Keyv is a duration that the store enforces", async () => {
+  // The cluster's clock advances while Keyv's barely moves, so any expiry here is enforced by the store.
+  test("the store enforces a ttl set on a call, on a bulk entry or on the Keyv instance", async () => {
     const [MINUTE, YEAR] = [60_000, 365 * 86_400_000];
     const cache = open({ namespace: "ttl" });
     await cache.set("call", 1, MINUTE + 0.5);
@@ -92,7 +92,7 @@ describe.each([
     expect(await cache.delete("call")).toBe(false);
   });
 
-  test("a call that the store refuses is reported, and is never taken for a miss", async () => {
+  test("a call on a closed store rejects instead of reporting a cache miss", async () => {
     const store = await cluster.add({ light: true });
     const cache = open({ namespace: "closed" }, store);
     await cache.set("key", 1);
@@ -116,7 +116,7 @@ test("Keyv 6 without serialization stores plain values", async () => {
   expect(await entriesOf(cache)).toEqual({ lasting: { list: [1] }, brief: 2 });
 });
 
-test("entries stay at the addresses where the released adapter put them", async () => {
+test("entries are stored under the same keys as in the released adapter", async () => {
   await with5({ namespace: "weather" }).set("paris", 5);
   await with6({ namespace: "weather" }).set("paris", 6);
   await with6().set("paris", 6);

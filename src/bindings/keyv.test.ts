@@ -39,7 +39,7 @@ test("another device reads an entry until the store lets it expire", async () =>
   expect(await his.get("weather")).toBeUndefined();
 });
 
-test("clear empties one namespace, also if keys do not name theirs", async () => {
+test("clear empties one namespace, even if keys have no namespace prefix", async () => {
   const all = ["a", "a/b", "a:b"].map((namespace) => new Keyv({ store: adapter(), namespace, useKeyPrefix: false }));
   for (const keyv of all) await keyv.set("key", keyv.namespace);
   await all[0]!.clear();
@@ -53,7 +53,7 @@ test("calls for one key keep their order without waiting for each other", async 
   expect([results[0], results[1] === "old", await store.get("order")]).toEqual([true, false, "new"]);
 });
 
-test("a store that cannot open fails the calls, and wrong arguments are refused at once", async () => {
+test("a store that cannot open fails the calls, and invalid arguments throw immediately", async () => {
   const keyv = new Keyv({ store: keyvTabring(Promise.reject(new Error("no disk"))), throwOnErrors: true });
   await cluster.pass(1);
   await expect(keyv.get("key")).rejects.toThrow("no disk");

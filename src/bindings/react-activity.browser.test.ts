@@ -28,20 +28,20 @@ function page(hidden: "provider" | "children" = "provider") {
     const isOpen = useStatus().state !== "closed";
     return [draft, useValue<string>("notes", "today")[0], useList("notes").length, isOpen].join();
   };
-  const draw = (mode: Mode, options: OpenStoreOptions): void => {
+  const render = (mode: Mode, options: OpenStoreOptions): void => {
     const hide = (children: ReactNode) => createElement(Activity, { mode, children });
     const provide = (children: ReactNode) => createElement(TabringProvider, { options }, children);
     const form = createElement(Form);
     const app = hidden === "provider" ? hide(provide(form)) : provide(hide(form));
     flushSync(() => root.render(createElement(StrictMode, {}, app)));
   };
-  return { root, errors, seen, draw, text: () => element.textContent };
+  return { root, errors, seen, render, text: () => element.textContent };
 }
 
-/** Resolves when a provider that is unmounted now has closed its store, so that an earlier one would have too. */
+/** Unmounts a new provider and waits for its store to close. Any earlier provider's delay has then expired too. */
 async function outlastLingering(): Promise<void> {
-  const { root, seen, draw, text } = page();
-  draw("visible", ownCluster());
+  const { root, seen, render, text } = page();
+  render("visible", ownCluster());
   await eventually(text).toBe("empty,,0,true");
   root.unmount();
   await eventually(() => seen.store.status.state).toBe("closed");
@@ -50,16 +50,16 @@ async function outlastLingering(): Promise<void> {
 test.each(["provider", "children"] as const)(
   "after hiding the %s for long, the children keep their state and show what changed meanwhile",
   async (hidden) => {
-    const { errors, seen, draw, text } = page(hidden);
+    const { errors, seen, render, text } = page(hidden);
     const options = ownCluster();
-    draw("visible", options);
+    render("visible", options);
     await eventually(text).toBe("empty,,0,true");
     flushSync(() => seen.type("draft"));
-    draw("hidden", options);
+    render("hidden", options);
     await eventually(() => seen.isActive).toBe(false);
     await outlastLingering();
     await seen.store.bucket("notes").put("today", "tea");
-    draw("visible", options);
+    render("visible", options);
     await eventually(text).toBe("draft,tea,1,true");
     await seen.store.bucket("notes").put("today", "milk");
     await eventually(text).toBe("draft,milk,1,true");
@@ -68,18 +68,18 @@ test.each(["provider", "children"] as const)(
 );
 
 test("a hidden provider closes its store when it gets another cluster, and when it is unmounted", async () => {
-  const { root, errors, seen, draw, text } = page();
+  const { root, errors, seen, render, text } = page();
   const [first, second] = [ownCluster(), ownCluster()];
-  draw("hidden", first);
-  draw("visible", first);
+  render("hidden", first);
+  render("visible", first);
   await eventually(text).toBe("empty,,0,true");
   const { store } = seen;
-  draw("hidden", first);
-  draw("hidden", second);
+  render("hidden", first);
+  render("hidden", second);
   await eventually(() => store.status.state).toBe("closed");
-  draw("visible", second);
+  render("visible", second);
   await eventually(() => [text(), seen.store.status.cluster]).toEqual(["empty,,0,true", second.cluster]);
-  draw("hidden", second);
+  render("hidden", second);
   await eventually(() => seen.isActive).toBe(false);
   root.unmount();
   await eventually(() => seen.store.status.state).toBe("closed");

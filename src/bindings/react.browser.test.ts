@@ -1,6 +1,6 @@
 /**
- * The hooks in StrictMode: on a cluster in memory, and the provider on a real store. `vitest.config.ts` runs this file
- * with React 18 and with React 19.
+ * Tests the hooks in StrictMode on an in-memory cluster, and the provider on a real store. `vitest.config.ts` runs this
+ * file with React 18 and with React 19.
  */
 
 import { Component, type ReactNode, StrictMode, Suspense, createElement, useState } from "react";
@@ -33,20 +33,20 @@ class Boundary extends Component<{ errors: unknown[]; children?: ReactNode }> {
   override render = () => (this.state.hasFailed ? null : this.props.children);
 }
 
-/** Draws a component that uses the hook, and records what each drawing got. */
+/** Renders a component that uses the hook, and records the hook's result for each render. */
 function mount<Result>(props: TabringProviderProps, hook: () => Result) {
   const element = document.createElement("div");
   const errors: unknown[] = [];
   const root = createRoot(element);
   onTestFinished(() => root.unmount());
-  const drawn: Result[] = [];
-  const User = (): ReactNode => (drawn.push(hook()), "drawn");
-  const draw = (now: TabringProviderProps & { key?: number } = props) => {
+  const rendered: Result[] = [];
+  const User = (): ReactNode => (rendered.push(hook()), "rendered");
+  const rerender = (now: TabringProviderProps & { key?: number } = props) => {
     const provider = createElement(TabringProvider, now, createElement(User));
     flushSync(() => root.render(createElement(StrictMode, {}, createElement(Boundary, { errors }, provider))));
   };
-  draw();
-  return { element, errors, root, drawn, draw, last: () => drawn.at(-1)! };
+  rerender();
+  return { element, errors, root, rendered, rerender, last: () => rendered.at(-1)! };
 }
 
 async function open() {
@@ -58,20 +58,20 @@ async function open() {
 test("useValue loads, follows another device, and never shows the value of an earlier key", async () => {
   const { store, other } = await open();
   let key = "today";
-  const { last, draw, drawn } = mount({ store }, () => useValue<string>("notes", key));
+  const { last, rerender, rendered } = mount({ store }, () => useValue<string>("notes", key));
   expect(last()[2]).toBe("loading");
   await eventually(() => last()[2]).toBe("live");
   await other.bucket("notes").put("today", "tea");
   await eventually(() => last()[0]).toBe("tea");
-  expect(last()[1]).toBe(drawn[0]![1]);
-  [key, drawn.length] = ["tomorrow", 0];
-  draw();
-  expect(drawn.map(([value]) => value)).not.toContain("tea");
+  expect(last()[1]).toBe(rendered[0]![1]);
+  [key, rendered.length] = ["tomorrow", 0];
+  rerender();
+  expect(rendered.map(([value]) => value)).not.toContain("tea");
 });
 
-test("typing on a slow link is drawn at once by all hooks, never steps back, and needs few writes", async () => {
+test("typing on a slow link renders immediately in all hooks, never regresses, and needs few writes", async () => {
   const { cluster, store, other } = await open();
-  const { last, drawn } = mount({ store }, () => ({
+  const { last, rendered } = mount({ store }, () => ({
     set: useValue<string>("notes", "today")[1],
     text: useValue<string>("notes", "today")[0] ?? "",
   }));
@@ -84,12 +84,12 @@ test("typing on a slow link is drawn at once by all hooks, never steps back, and
   }
   expect(new Set(await Promise.all(saves)).size).toBeLessThan(10);
   await cluster.pass(2_000);
-  const texts = drawn.map(({ text }) => text);
+  const texts = rendered.map(({ text }) => text);
   expect(texts).toEqual(texts.toSorted());
   expect((await other.bucket("notes").get("today")).values).toEqual(["x".repeat(30)]);
 });
 
-test("functions change what is stored, even before it has loaded, and undefined deletes it", async () => {
+test("an updater function changes the stored value, even before it has loaded, and undefined deletes it", async () => {
   const { store, other } = await open();
   await other.bucket("lists").put("today", ["tea"]);
   const { last } = mount({ store }, () => useValue<string[]>("lists", "today"));
@@ -99,7 +99,7 @@ test("functions change what is stored, even before it has loaded, and undefined 
   expect((await other.bucket("lists").get("today")).values).toEqual([]);
 });
 
-test("an edit is copied, a wrong one is refused alone, and one that fails is taken back", async () => {
+test("an edit is copied, an invalid edit fails on its own, and a failed edit is rolled back", async () => {
   const { cluster, store } = await open();
   const { last } = mount({ store }, () => useValue<unknown[]>("lists", "today"));
   const list = ["tea"];
@@ -113,9 +113,9 @@ test("an edit is copied, a wrong one is refused alone, and one that fails is tak
   await eventually(() => last()[0]).toEqual(["tea"]);
 });
 
-test("lists, counters and the status follow the cluster, with options that are new at each drawing", async () => {
+test("lists, counters and the status follow the cluster, even if the options are new on each render", async () => {
   const { cluster, store, other } = await open();
-  const { last, draw } = mount({ store }, () => ({
+  const { last, rerender } = mount({ store }, () => ({
     list: useList<string>("notes", { prefix: "a" }),
     votes: useLive(useBucket("votes", counter()).live("tea"))?.total,
     state: useStatus().state,
@@ -124,7 +124,7 @@ test("lists, counters and the status follow the cluster, with options that are n
   await other.bucket("votes", counter()).update("tea", add(2));
   await eventually(last).toMatchObject({ list: [{ key: "a" }], votes: 2, state: "online" });
   const { list } = last();
-  draw();
+  rerender();
   expect(last().list).toBe(list);
   await other.close();
   await cluster.pass(10_000);
@@ -133,24 +133,24 @@ test("lists, counters and the status follow the cluster, with options that are n
 
 test("the provider keeps its node when mounted again, and saves edits before it changes the cluster", async () => {
   const [first, second] = [newCluster(), newCluster()].map((invite) => ({ ...invite, seeds: [], found: true }));
-  const { last, draw, element, root } = mount({ options: first!, fallback: "Opening" }, () => ({
+  const { last, rerender, element, root } = mount({ options: first!, fallback: "Opening" }, () => ({
     store: useStore(),
     set: useValue<string>("notes", "today")[1],
   }));
   expect(element.textContent).toBe("Opening");
-  await eventually(() => element.textContent).toBe("drawn");
+  await eventually(() => element.textContent).toBe("rendered");
   const { node } = last().store.status;
-  draw({ options: { ...first! } });
-  expect(element.textContent).toBe("drawn");
-  draw({ options: first!, key: 2 });
-  await eventually(() => element.textContent).toBe("drawn");
+  rerender({ options: { ...first! } });
+  expect(element.textContent).toBe("rendered");
+  rerender({ options: first!, key: 2 });
+  await eventually(() => element.textContent).toBe("rendered");
   const { store, set } = last();
   expect(store.status).toMatchObject({ node, members: 1 });
 
-  // The write takes longer than the store lingers.
+  // The write takes longer than the store stays open after an unmount.
   store.faults.freeze(1_500);
   void set("tea");
-  draw({ options: second!, key: 2 });
+  rerender({ options: second!, key: 2 });
   expect(element.textContent).toBe("");
   await eventually(() => [store.status.state, last().store.status.cluster]).toEqual(["closed", second!.cluster]);
   root.unmount();
@@ -176,14 +176,14 @@ test("a sibling that suspends neither closes the store nor resets the children, 
   };
   const element = document.createElement("div");
   const root = createRoot(element);
-  const draw = () => {
+  const rerender = () => {
     const provider = createElement(TabringProvider, { options }, createElement(Child));
     flushSync(() => root.render(createElement(Suspense, { fallback: "…" }, provider, createElement(Sibling))));
   };
   const suspend = () => {
     let resolve = (): void => undefined;
     waiting = new Promise<void>((done) => (resolve = done));
-    draw();
+    rerender();
     expect(element.textContent).toContain("…");
     return () => ((waiting = undefined), resolve());
   };

@@ -1,4 +1,4 @@
-/** React on a server, in versions 18 and 19 (`vitest.config.ts`). `react.browser.test.ts` has the hooks in a page. */
+/** Server-side rendering with React 18 and 19 (see `vitest.config.ts`). `react.browser.test.ts` tests in a page. */
 
 /// <reference types="vite/client" />
 
@@ -12,7 +12,7 @@ import { testCluster } from "../testing.ts";
 
 const using = (hook: () => unknown) => createElement(() => JSON.stringify(hook()));
 
-test("a server draws the fallback", () => {
+test("server-side rendering shows the fallback", () => {
   const app = createElement(TabringProvider, { options: { cluster: "app" }, fallback: "Opening" }, using(useStore));
   expect(renderToString(app)).toBe("Opening");
 });
@@ -35,9 +35,9 @@ test("a server renders every hook with a store of its own, without warnings", as
     const [value, , state] = useValue("notes", "today");
     const [list, live] = [useList("notes"), useLive(useBucket("notes").live("today"))];
     seen = { value, state, list, live, node: useStatus().node, isOwn: useStore() === store };
-    return "drawn";
+    return "rendered";
   };
-  expect(renderToString(createElement(TabringProvider, { store }, createElement(Hooks)))).toBe("drawn");
+  expect(renderToString(createElement(TabringProvider, { store }, createElement(Hooks)))).toBe("rendered");
   expect(seen).toEqual({ state: "loading", list: [], node: store.status.node, isOwn: true });
   expect(warn).not.toHaveBeenCalled();
 });
@@ -61,12 +61,12 @@ test("unknown properties, options and arguments are reported by name", async () 
   expect(ignored).toEqual(["cluster", "options", "shade", "initial value"]);
 });
 
-test("a missing provider and wrong arguments get named errors", async () => {
+test("a missing provider and wrong arguments throw descriptive errors", async () => {
   const cluster = await testCluster(1);
   onTestFinished(() => cluster.close());
   const store = cluster.stores[0]!;
-  const draw = (hook: () => unknown) => renderToString(createElement(TabringProvider, { store }, using(hook)));
-  expect(draw(() => useList("notes"))).toBe("[]");
+  const render = (hook: () => unknown) => renderToString(createElement(TabringProvider, { store }, using(hook)));
+  expect(render(() => useList("notes"))).toBe("[]");
   expect(() => renderToString(using(useStore))).toThrow("Put a <TabringProvider> around");
   for (const props of [{}, { store: Promise.resolve(store) }])
     expect(() => renderToString(createElement(TabringProvider, props as never))).toThrow(InvalidArgumentError);
@@ -75,5 +75,5 @@ test("a missing provider and wrong arguments get named errors", async () => {
     () => useList("notes", "today" as never),
     () => useLive(store.bucket("notes") as never),
   ])
-    expect(() => draw(hook)).toThrow(InvalidArgumentError);
+    expect(() => render(hook)).toThrow(InvalidArgumentError);
 });

@@ -1,4 +1,4 @@
-/** A `Live` as a Svelte store, on a server. `e2e/package` runs the same component in a page. */
+/** Tests a `Live` as a Svelte store in server-side rendering. `e2e/package` runs the same component in a page. */
 
 import { render } from "svelte/server";
 import { fromStore, get } from "svelte/store";

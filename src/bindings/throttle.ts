@@ -1,9 +1,9 @@
-/** Runs work soon, but not more often than once in a given time. */
+/** Runs work as soon as possible, but at most once per interval. */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 
-/** All calls of the returned function that come before `work` runs count as one. */
+/** Returns a function that schedules `work`. All calls made before `work` runs are coalesced into one run. */
 export function throttle(clock: Pick<Clock, "now" | "after">, apartMs: Millis, work: () => void): () => void {
   let isDue = false;
   let ranAt: Millis = -Infinity;
@@ -16,7 +16,7 @@ export function throttle(clock: Pick<Clock, "now" | "after">, apartMs: Millis, w
     if (isDue) return;
     isDue = true;
     const waitMs = ranAt + apartMs - clock.now();
-    // A hidden tab has slow timers, and still has to answer in time.
+    // Avoid a timer when possible: timers are throttled in a hidden tab, which still has to reply in time.
     if (waitMs <= 0) queueMicrotask(run);
     else clock.after(waitMs, run);
   };

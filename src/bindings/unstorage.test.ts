@@ -14,7 +14,7 @@ function devices(bucket: string) {
   return [at(0), at(1)] as const;
 }
 
-test("values and bytes reach another device as they were", async () => {
+test("values and bytes reach another device unchanged", async () => {
   const [hers, his] = devices("values");
   for (const value of ["", 0, null, { list: [1, "é"] }]) {
     await hers.setItem("item", value);
@@ -80,7 +80,7 @@ test("a mounted driver lists, limits the depth, clears and batches below its mou
   expect(await storage.getMeta("shared:a", { nativeOnly: false })).toMatchObject({ by: "ada" });
   await storage.removeItem("shared:a", { removeMeta: true });
   expect(await storage.getMeta("shared:a")).toEqual({});
-  // The manual warns of this: unstorage does not tell a driver of a base below its mount point.
+  // As the manual warns, unstorage does not pass a base below the mount point to the driver.
   await storage.clear("shared:deep");
   expect(await storage.getKeys("shared")).toEqual(["shared:deep:b"]);
   await storage.clear("shared");
@@ -116,7 +116,7 @@ test("a misspelt option or an unknown expiry is refused, and any other unknown o
   ]);
 });
 
-test("wrong options are refused", async () => {
+test("invalid options throw InvalidArgumentError", async () => {
   for (const options of [undefined, {}, { store: "my-app" }, { store: cluster.stores[0], bucket: 1 }])
     expect(() => tabring(options as never)).toThrow(InvalidArgumentError);
   await expect(devices("wrong")[0].setItem("key", 1, { ttl: "soon" })).rejects.toThrow(InvalidArgumentError);

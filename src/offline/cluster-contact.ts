@@ -1,4 +1,6 @@
-/** What the cache and the outbox need to know of the store's node: whom it reaches, and how far to trust answers. */
+/**
+ * What the cache and outbox need to know about the node: which peers it reaches, and how far to trust their replies.
+ */
 
 import type { Store } from "../api.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
@@ -31,7 +33,10 @@ export class ClusterContact {
     return this.#host.parts().reapAfterMs ?? Infinity;
   }
 
-  /** `store.faults` has cut links. The tab then plays a device of its own, or its neighbours would bridge the cut. */
+  /**
+   * True while `store.faults` partitions this tab. The tab must then act as a separate device, or the other tabs of its
+   * browser would bridge the partition through the shared cache and outbox.
+   */
   get playsDevice(): boolean {
     return this.#host.isCut();
   }
@@ -40,21 +45,21 @@ export class ClusterContact {
     return this.#host.isRefused();
   }
 
-  /** No node would get a request, not even this one. */
+  /** True if no node, not even this one, would receive a request. */
   get isCutOff(): boolean {
     return this.view === undefined || (this.isLight && !this.reaches(1));
   }
 
   /**
-   * Whether a key that a quorum does not know is really gone. A ring that has continued without some members may lack
-   * what only they hold, and then the cached record is the better answer. But where tombstones are reaped, a deleted
-   * key looks the same. A light client cannot tell whether they are, and believes the members.
+   * Whether a key that is unknown to a quorum really does not exist. A ring that has continued without some members may
+   * lack data that only they hold, and the cached record is then the better answer. But if tombstones are reaped, a
+   * deleted key looks the same. A light client cannot tell whether tombstones are reaped, so it trusts the members.
    */
   get trustsAbsence(): boolean {
     return this.isLight || this.view?.members.some(isGone) !== true || (this.reapAfterMs < Infinity && this.reaches(2));
   }
 
-  /** Counts the nodes that store data and answer, this one included. */
+  /** Counts the reachable nodes that store data, including this node. */
   count(): number {
     // Any key's preference list names all nodes that store data.
     const reachable = this.#store.preferenceList("any").filter((node) => node.reachable).length;
@@ -62,12 +67,12 @@ export class ClusterContact {
     return (this.#reachable = reachable);
   }
 
-  /** Counting is too slow for every request, so the last count stands as long as it is enough. */
+  /** Counting is too slow to do for every request, so the last count is reused as long as it is high enough. */
   reaches(nodes: number): boolean {
     return this.#reachable >= nodes || this.count() >= nodes;
   }
 
-  /** How many copies a write asks for, however few nodes there are. */
+  /** The number of copies that a write requires, regardless of how many nodes exist. */
   writersOf(key: Key, w: number | undefined): number {
     const { view } = this;
     return view === undefined ? (w ?? 1) : writersOf(view, key, w);
@@ -77,7 +82,7 @@ export class ClusterContact {
     return bucketOf(this.view?.buckets ?? [], key)?.properties.policy;
   }
 
-  /** Whether this node holds the key, and expects as many copies of a write as its cluster can make. */
+  /** Whether this node holds the key and expects a write to get as many copies as the cluster can make. */
   expectsQuorum(key: Key, w: number | undefined): boolean {
     const ring = this.#host.ringOf(this.view);
     if (ring?.listOf(key).counted.includes(this.#host.parts().node) !== true) return false;

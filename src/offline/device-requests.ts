@@ -1,6 +1,7 @@
 /**
- * The reads and writes of buckets with `offline: "keep"`. They ask the nodes first (`buckets/kept-requests.ts`). If
- * none answers, a read returns what the device knows and a write goes into the outbox, and the result says `local`.
+ * Reads and writes for buckets with `offline: "keep"`. A request goes to the nodes first
+ * (`store/buckets/kept-requests.ts`). If no node replies, a read returns what the device knows and a write goes into
+ * the outbox. The result then has `local` set.
  */
 
 import type { BucketPutResult, GetResult } from "../api.ts";
@@ -30,10 +31,10 @@ import { HELD_MS_MAX, type OutboxDelivery } from "./outbox-delivery.ts";
 import type { Row } from "./outbox.ts";
 
 const LINK_PAUSE_MS: Millis = 20;
-const READ_AGAIN_MS: Millis = 250;
-/** Most writes are acknowledged sooner, and never touch the outbox. */
+const READ_RETRY_MS: Millis = 250;
+/** A write is saved to the outbox after this delay. Most writes are acknowledged sooner and never touch the outbox. */
 const SAVE_AHEAD_MS: Millis = 100;
-/** The part of a write's time that is kept back for the device's disk: a quarter, and at most this. */
+/** A quarter of a write's time limit, up to this maximum, is reserved for saving it to the device's disk. */
 const SAVING_MS: Millis = 1_000;
 
 export class DeviceRequests {
@@ -50,7 +51,7 @@ export class DeviceRequests {
     this.#delivery = delivery;
   }
 
-  /** `needsValue`: the caller acts on the value, so a key that the device does not know is worth a longer wait. */
+  /** `needsValue` means that the caller acts on the value, so a key unknown to the device is worth a longer wait. */
   async get(address: Key, given: ReadOptions, needsValue: boolean): Promise<Kept<GetResult>> {
     const [host, device, key] = [this.#host, this.#device, clientKey(address)];
     const options = { ...given, endsAt: endOf(host, given) };
@@ -63,14 +64,14 @@ export class DeviceRequests {
     }
     const isWorthWaiting = () => needsValue && !device.knows(key);
     for (;;) {
-      const asking = device.contact.isCutOff ? undefined : keptGet(host, key, options, !isWorthWaiting());
-      const got = await asking?.catch(unlessAbsence);
+      const request = device.contact.isCutOff ? undefined : keptGet(host, key, options, !isWorthWaiting());
+      const got = await request?.catch(unlessAbsence);
       if (got === undefined) {
         await within(host, options.endsAt, device.refresh(key), "the device").catch(() => undefined);
         options.signal?.throwIfAborted();
         this.#store.assertOpen();
-        if (isWorthWaiting() && READ_AGAIN_MS < Math.min(options.endsAt - host.now(), device.patienceMs(false))) {
-          await pause(host, READ_AGAIN_MS, options.signal);
+        if (isWorthWaiting() && READ_RETRY_MS < Math.min(options.endsAt - host.now(), device.patienceMs(false))) {
+          await pause(host, READ_RETRY_MS, options.signal);
           continue;
         }
       }
@@ -80,7 +81,7 @@ export class DeviceRequests {
     }
   }
 
-  /** `given` must name the operation, so that all attempts are one write. */
+  /** `given` must include the operation id, so that all attempts count as one write. */
   async put(address: Key, value: Uint8Array | null, given: WriteOptions, terms: WriteTerms): Promise<BucketPutResult> {
     const [host, device, key] = [this.#host, this.#device, clientKey(address)];
     const { write, prefer } = host.prepare(key, value, given, terms);
@@ -103,7 +104,7 @@ export class DeviceRequests {
     try {
       const sending = keptPut(host, key, dotted, { ...options, endsAt }, true).finally(cancel);
       const result = await sending.catch((error: unknown) => {
-        // The store is closed, and has saved the row.
+        // The store was closed, and has already saved the outbox entry.
         if (!device.isUsable) throw error;
         return unlessAbsence(error);
       });
@@ -118,7 +119,7 @@ export class DeviceRequests {
     }
   }
 
-  /** Waits for the first link of a node that has just opened, for at most half of the call's time. */
+  /** Waits for a newly opened node's first link, for at most half of the call's remaining time. */
   async #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Millis }): Promise<void> {
     const [host, device] = [this.#host, this.#device];
     const until = host.now() + Math.min(device.patienceMs(true), (endsAt - host.now()) / 2);
@@ -127,11 +128,12 @@ export class DeviceRequests {
   }
 
   /**
-   * Whether this store chooses the dot of a write, so that the outbox can repeat it. Two kinds of members leave that to
-   * their node, which can always store the write on this device's disk:
+   * Whether this store chooses the write's dot, which allows the outbox to resend the write. Two kinds of member leave
+   * the choice to their node, which can always store the write on this device's disk:
    *
-   * - A holder that coordinates the write and expects its quorum. Its replica's actor keeps version vectors shorter.
-   * - A member that reaps tombstones. A repeat after the reaping would bring a deleted value back.
+   * - A holder that coordinates the write and expects a quorum. Using its replica's actor keeps version vectors
+   *   shorter.
+   * - A member that reaps tombstones. Resending the write after reaping would resurrect a deleted value.
    */
   #choosesDot(key: Key, { w, operation }: ClientWrite, prefer: NodeId | undefined): boolean {
     const { contact, outbox } = this.#device;
@@ -148,7 +150,7 @@ export class DeviceRequests {
       return { ...write, ...earlier.write, at: earlier.at, siblingsMax: undefined };
     }
     const policy = (write.policy ?? contact.policyOf(key)) === "last-write-wins" ? "last-write-wins" : undefined;
-    // Under last-write-wins a write replaces the rows of earlier openings and of other tabs too.
+    // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
     const replaced = policy === undefined ? [] : outbox.rowsOf(key);
     const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
     return this.#chooser().assign(key, { ...write, context }, policy);
@@ -159,8 +161,8 @@ export class DeviceRequests {
     if (this.#dots?.node !== node) {
       const words = new DataView(Uint8Array.from(random(16)).buffer);
       const prng = new Prng([words.getUint32(0), words.getUint32(4), words.getUint32(8), words.getUint32(12)]);
-      // Members keep the tombstones of writers that they do not know, such as light clients (`reaping.ts`). That makes
-      // a repeat safe for ever, so a member that reaps queues its writes under an unknown name.
+      // Members never reap the tombstones of writers they do not know, such as light clients (`reaping.ts`). That makes
+      // resending safe forever, so a member that reaps queues its writes under an unknown writer id.
       const writer = this.#device.contact.reapAfterMs === Infinity ? node : (toHex(random(16)) as NodeId);
       this.#dots = { node, chooser: new OperationDots(writer, prng) };
     }
@@ -172,7 +174,7 @@ export class DeviceRequests {
     const { key, operation } = row;
     const stored = cache.get(key).siblings.find((sibling) => sibling.operation === operation);
     if (stored !== undefined && !isSameValue(stored.value, row.write!.value)) throw new OperationReusedError(operation);
-    // A node has this write already. Under a second dot it could return after it was replaced.
+    // If a node already has this write, do not queue it: under a second dot it could reappear after being replaced.
     if (stored === undefined) await within(this.#host, endsAt, outbox.queue(row, wasSent), "the device's disk", true);
     else if (outbox.find(key, operation) === undefined) outbox.remove(row);
     const clock = stored === undefined ? row.clock : row.write!.context;
@@ -180,15 +182,15 @@ export class DeviceRequests {
     return { ...this.#resultOf(key, { clock, siblings, report: this.#unanswered() }), reached: false, local: true };
   }
 
-  /** Caches a write that a node has stored, and keeps a row for it until it has its quorum. */
+  /** Caches a write that a node has stored, and keeps an outbox entry for it until it reaches its quorum. */
   #acknowledged(key: Key, write: ClientWrite, result: Kept<Acknowledged>, wasSaved = false): BucketPutResult {
     const { contact, outbox } = this.#device;
     const { clock, report } = result;
     const reached = result.reached && report.answered.length >= contact.writersOf(key, write.w);
     const sent = rowOf(key, write);
-    // The coordinator ignores the chosen dot if it has the operation under another one.
+    // The coordinator ignores the chosen dot if it already has the operation under a different dot.
     const isOwnDot = sent.write !== undefined && descends(clock, sent.clock);
-    // Without its dot, the cached version takes all dots that are new to the writer. The true one is among them.
+    // If the dot is unknown, the cached version takes every dot that is new to the writer, which includes the real one.
     const dots = (isOwnDot ? sent.clock : clock).filter((dot) => !covers(write.context, dot));
     if (dots.length > 0 && this.#device.isUsable) {
       const { operation, at, value } = write;
@@ -204,7 +206,7 @@ export class DeviceRequests {
     return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
   }
 
-  /** The report of a request that no node has answered. */
+  /** Returns the report for a request to which no node replied. */
   #unanswered(): RequestReport {
     const counts = { counted: 0, ownersNeeded: 0, ownersAnswered: 0, strictNeeded: 0, strictAnswered: 0, inMemory: 0 };
     const nodes = { answered: [], silent: [], refused: [], hintedFor: [] };

@@ -1,6 +1,6 @@
 /**
- * Gathers the changes of the cache and the outbox into transactions of the device's disk. A change that a caller waits
- * for is written at once. The others wait for WRITE_BEHIND_MS, so that a busy page pays for few transactions.
+ * Batches changes to the cache and the outbox into transactions on the device's disk. A change that a caller waits for
+ * is written immediately. Other changes wait for WRITE_BEHIND_MS, so that a busy page needs few transactions.
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
@@ -12,11 +12,11 @@ const WRITE_BEHIND_MS: Millis = 200;
 type Disk = Pick<DeviceDisk, "write" | "announce">;
 
 export interface Change {
-  /** Makes the value when it is written, so that a record which changes often is encoded once. Omit it to delete. */
+  /** Computes the value at write time, so that a frequently changing record is encoded once. Omit it to delete. */
   readonly value?: () => unknown;
-  /** The other tabs of the browser are told. */
+  /** Whether to notify the browser's other tabs of the change. */
   readonly isAnnounced?: boolean;
-  /** It may be left out if the disk is full. */
+  /** Whether the change may be dropped if the disk is full. */
   readonly isOptional?: boolean;
 }
 
@@ -29,7 +29,7 @@ export class DeviceWriter {
   #next: Promise<void> | undefined;
   #isStrict = false;
 
-  /** `makeRoom` is called when the disk has refused a change that is not optional. It deletes what can be spared. */
+  /** `makeRoom` is called when the disk rejects a required change. It should delete expendable data. */
   constructor(clock: Pick<Clock, "after">, makeRoom: () => void) {
     this.#clock = clock;
     this.#makeRoom = makeRoom;
@@ -39,7 +39,7 @@ export class DeviceWriter {
     this.#disk = disk;
   }
 
-  /** Whether the disk does not have the latest value of this name yet. */
+  /** Whether the latest value for this name has not been written to disk yet. */
   isPending(name: string): boolean {
     return this.#changes.has(name);
   }
@@ -48,17 +48,17 @@ export class DeviceWriter {
     if (this.#disk === undefined) return;
     const isAnnounced = change.isAnnounced === true || this.#changes.get(name)?.isAnnounced === true;
     this.#changes.set(name, { ...change, isAnnounced });
-    // A lost change costs a cached record, or the repeat of a write that has already arrived.
+    // Failures are ignored: a lost change only costs a cached record, or resends a write that has already arrived.
     this.#cancelTimer ??= this.#clock.after(WRITE_BEHIND_MS, () => void this.flush().catch(() => undefined));
   }
 
-  /** Resolves when the disk has all changes so far. The calls of one turn share a transaction. */
+  /** Resolves when all changes so far are on disk. Calls made in the same turn share a transaction. */
   flush(isStrict = false): Promise<void> {
     this.#isStrict ||= isStrict;
     return (this.#next ??= Promise.resolve().then(() => this.#commit()));
   }
 
-  /** Starts to write what is pending in this very task, because the page may be gone after it. */
+  /** Starts writing the pending changes within the current task, because the page may be gone afterwards. */
   close(): void {
     const changes = this.#take();
     if (changes.length > 0) {
@@ -69,7 +69,7 @@ export class DeviceWriter {
     this.#disk = undefined;
   }
 
-  /** Drops what is pending, and writes nothing more. */
+  /** Discards the pending changes and stops writing. */
   abandon(): void {
     this.#take();
     this.#disk = undefined;
@@ -89,12 +89,12 @@ export class DeviceWriter {
     this.#announce(changes);
   }
 
-  /** Deletes come first and alone, because a full disk refuses a whole transaction that adds anything. */
+  /** Deletes go first, in their own transaction, because a full disk rejects any transaction that adds data. */
   async #commitNeeded(disk: Disk, changes: readonly [string, Change][], isStrict: boolean): Promise<void> {
     const isNeeded = ([, { value, isOptional }]: [string, Change]) => value !== undefined && isOptional !== true;
     const needed = changes.filter(isNeeded);
     if (needed.length > 0) this.#makeRoom();
-    // An optional value that is left out must not leave its older version behind.
+    // When an optional value is dropped, its older version must be deleted too.
     const spared = [...changes, ...this.#changes].filter((change) => !isNeeded(change));
     await disk.write(
       spared.map(([name]) => [name, undefined]),

@@ -1,8 +1,8 @@
 /**
- * What a store keeps on its device beside its node: the cache (`record-cache.ts`) and the outbox (`outbox.ts`). This
- * class loads and saves both, and lays them over what the nodes answer.
+ * The data that a store keeps on its device in addition to its node: the cache (`record-cache.ts`) and the outbox
+ * (`outbox.ts`). This class loads and saves both, and overlays them on the nodes' replies.
  *
- * A store without a device disk has no cache, and its outbox only counts, in memory, the writes that a node has stored.
+ * A store without a device disk has no cache. Its outbox only counts, in memory, the writes that a node has stored.
  */
 
 import type { GetOptions, PutOptions } from "../api.ts";
@@ -16,21 +16,21 @@ import { DeviceWriter } from "./device-writer.ts";
 import { Outbox, type Row, rowsPrefix } from "./outbox.ts";
 import { RecordCache, cachedName } from "./record-cache.ts";
 
-/** A store opens without the device's data if the disk takes longer, and gets the data when it comes. */
+/** If the disk takes longer than this, the store opens without the device's data and loads the data when it arrives. */
 const LOADING_MS: Millis = 3_000;
-/** How long after opening a node waits for its first link before it answers from the device. */
+/** How long a newly opened node waits for its first link before it serves requests from the device. */
 const FIRST_LINK_MS: Millis = 2_000;
-/** How long after opening, or after links have changed, a node waits for what the device does not know. */
+/** How long after opening, or after its links change, a node waits for data that the device does not have. */
 const UNKNOWN_MS: Millis = 5_000;
-/** Present once a node of this browser has met the cluster. It lists the buckets with pr, pw or dw. */
+/** This entry exists once a node of this browser has met the cluster. It lists the buckets that set pr, pw or dw. */
 const MET = "met";
 
-/** The moment from which the nodes' answer is complete, as a `RecordCache.tick`. Undefined if it is not complete. */
+/** The `RecordCache.tick` as of which the nodes' reply is complete. Undefined if the reply is incomplete. */
 export type CompleteSince = number | undefined;
 
 export interface Overlaid {
   readonly set: DvvSet;
-  /** The record has something that only this device vouches for. */
+  /** True if the record includes data that only this device has and no node has confirmed. */
   readonly isLocal: boolean;
 }
 
@@ -38,14 +38,14 @@ export class Device {
   readonly cache: RecordCache;
   readonly outbox: Outbox;
   readonly contact: ClusterContact;
-  /** The rows of the calls that are at work. They are saved if the store closes first. */
+  /** The outbox entries of writes in flight. They are saved if the store closes before the writes finish. */
   readonly inFlight = new Set<Row>();
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
-  /** The announcements that wait while `ClusterContact.playsDevice`, the latest for each name. */
-  readonly #unsaid = new Map<string, unknown>();
-  readonly #unheard = new Map<string, unknown>();
+  /** Announcements to and from other tabs, deferred while `ClusterContact.playsDevice`. Keeps the latest per name. */
+  readonly #deferredOutgoing = new Map<string, unknown>();
+  readonly #deferredIncoming = new Map<string, unknown>();
   #disk: DeviceDisk | undefined;
   /** Undefined until a node of this browser has met the cluster. */
   #strictBuckets: readonly string[] | undefined;
@@ -56,36 +56,36 @@ export class Device {
     this.#clock = clock;
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
     this.cache = new RecordCache(this.#writer, () => clock.wall());
-    this.outbox = new Outbox(this.#writer, (keys) => this.#tell(keys));
+    this.outbox = new Outbox(this.#writer, (keys) => this.#notify(keys));
   }
 
   /**
-   * Whether the device can answer in place of the nodes. It cannot before it has met the cluster once, or while the
-   * members refuse its node, so that a wrong invite ends in an error and not in an empty page.
+   * Whether the device can serve requests in place of the nodes. It cannot until it has met the cluster once, or while
+   * the members reject its node, so that a wrong invite produces an error rather than an empty page.
    */
   get isUsable(): boolean {
     if (this.#disk === undefined) return false;
     return this.contact.view !== undefined || (this.#strictBuckets !== undefined && !this.contact.isRefused);
   }
 
-  /** How much longer it is worth waiting for a link. With nothing to show, a wrong "not found" is the greater harm. */
+  /** How much longer to wait for a link. Waits longer without a local answer, because a false "not found" is worse. */
   patienceMs(hasAnswer: boolean): Millis {
     const until = hasAnswer ? this.#openedAt + FIRST_LINK_MS : this.contact.changedAt + UNKNOWN_MS;
     return Math.max(0, until - this.#clock.now());
   }
 
-  /** Never rejects: without its device's data, a store still works while nodes answer. */
+  /** Never rejects, because a store still works without its device's data as long as nodes are reachable. */
   async open(disk: DeviceDisk | undefined): Promise<void> {
     this.#openedAt = this.contact.changedAt = this.#clock.now();
     if (disk === undefined) return;
     this.#disk = disk;
     this.#writer.open({
       write: (...changes) => disk.write(...changes),
-      announce: (entries) => this.#sayTo(disk, entries),
+      announce: (entries) => this.#announce(disk, entries),
     });
     disk.open({
       changed: (entries) => {
-        if (this.contact.playsDevice) for (const [name, value] of entries) this.#unheard.set(name, value);
+        if (this.contact.playsDevice) for (const [name, value] of entries) this.#deferredIncoming.set(name, value);
         else this.#load(entries, true);
       },
       forgotten: () => {
@@ -94,13 +94,13 @@ export class Device {
         this.cache.clear();
       },
     });
-    // Other tabs may have delivered rows while this page was away.
+    // Other tabs may have delivered outbox entries while this page was away.
     const gone = this.outbox.deletions();
     const loading = disk.read("").then((entries) => this.#load([...new Map([...gone, ...entries])], false));
     await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => undefined);
   }
 
-  /** A node that has departed deletes its copies, and so the cache. Rows stay for the next store of this browser. */
+  /** A departed node deletes its copies, including the cache. The outbox is kept for this browser's next store. */
   close(hasDeparted: boolean): void {
     if (hasDeparted) this.cache.clear();
     for (const row of this.inFlight) this.outbox.saveAhead(row);
@@ -110,12 +110,12 @@ export class Device {
     this.#disk = undefined;
   }
 
-  /** Resolves when the disk has the changes so far, or has refused them. */
+  /** Resolves when the disk has stored or rejected the changes so far. */
   flush(): Promise<void> {
     return this.#writer.flush().catch(() => undefined);
   }
 
-  /** Remembers that the cluster was met, with the settings that a light client needs before its next contact. */
+  /** Records that the cluster was met, along with the settings that a light client needs before it next connects. */
   onStatus(): void {
     if (!this.contact.playsDevice) this.#catchUp();
     const strict = this.contact.view?.buckets.filter(({ properties }) => asksForOwners(properties));
@@ -125,31 +125,34 @@ export class Device {
     this.#writer.set(MET, { value: () => names });
   }
 
-  /** Whether the device may stand in for the nodes in this request. It never does for a quorum that was asked for. */
+  /** Whether the device may serve this request in place of the nodes. It never does if a quorum was specified. */
   serves(key: Key, options: GetOptions & PutOptions): boolean {
     if (!this.isUsable || options.r !== undefined || options.w !== undefined || asksForOwners(options)) return false;
     return this.#strictBuckets?.some((name) => key.startsWith(`${name}/`)) !== true;
   }
 
-  /** Caches what the nodes have told of a key, and returns it together with what the device knows. */
-  over(key: Key, told: DvvSet, since: CompleteSince): Overlaid {
-    if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0) return { set: told, isLocal: false };
-    // A complete answer replaces the cached record. A merge would keep a value whose tombstone has been reaped.
+  /** Caches the nodes' reply for a key, and returns it merged with what the device knows. */
+  over(key: Key, received: DvvSet, since: CompleteSince): Overlaid {
+    if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0) return { set: received, isLocal: false };
+    // A complete reply replaces the cached record. Merging would keep a value whose tombstone has been reaped.
     const isNewer = since !== undefined && this.cache.isConfirmedSince(key, since);
     const replaces = since !== undefined && !isNewer && this.contact.trustsAbsence;
-    const known = replaces ? told : sync(told, this.cache.get(key));
+    const known = replaces ? received : sync(received, this.cache.get(key));
     if (this.#disk !== undefined) this.cache.set(key, known, { isConfirmed: replaces });
     const set = this.outbox.over(key, known);
-    return { set, isLocal: !equal(set, isNewer ? known : told) };
+    return { set, isLocal: !equal(set, isNewer ? known : received) };
   }
 
-  /** Caches a write that a node has stored. `hadRow`: other tabs show the write, and need it when its row is gone. */
+  /**
+   * Caches a write that a node has stored. `hadRow` means that other tabs show the write from its outbox entry, so they
+   * need the cached record once that entry is gone.
+   */
   wrote(key: Key, record: DvvSet, hadRow: boolean): void {
     if (this.#disk !== undefined)
       this.cache.set(key, sync(this.cache.get(key), record), { isConfirmed: true, isAnnounced: hadRow });
   }
 
-  /** The keys with this prefix of which the device knows something. */
+  /** Returns the keys with this prefix that are in the cache or the outbox. */
   keys(prefix: string): Key[] {
     return [...new Set([...this.cache.keys(), ...this.outbox.keys()].filter((key) => key.startsWith(prefix)))];
   }
@@ -159,8 +162,8 @@ export class Device {
   }
 
   /**
-   * Fetches what other tabs have saved of a key. They do not announce what they merely read, and the announcement of a
-   * write may come later than the next turn at an update. Never rejects.
+   * Loads what other tabs have saved for a key. Tabs do not announce records that they only read, and the announcement
+   * of a write may arrive after this tab has started its next update. Never rejects.
    */
   async refresh(key: Key): Promise<void> {
     if (this.contact.playsDevice) return;
@@ -168,31 +171,31 @@ export class Device {
     this.#load((await Promise.all(reads).catch(() => [])).flat(), false);
   }
 
-  /** Calls `changed` with the keys whose rows have changed, or whose records came from the disk or another tab. */
+  /** Calls `changed` with the keys whose outbox entries changed, or whose records came from disk or another tab. */
   watch(changed: (keys: readonly Key[]) => void): void {
     this.#watchers.add(changed);
   }
 
-  #sayTo(disk: DeviceDisk, entries: readonly DeviceEntry[]): void {
-    if (this.contact.playsDevice) for (const [name, value] of entries) this.#unsaid.set(name, value);
+  #announce(disk: DeviceDisk, entries: readonly DeviceEntry[]): void {
+    if (this.contact.playsDevice) for (const [name, value] of entries) this.#deferredOutgoing.set(name, value);
     else disk.announce(entries);
   }
 
   #catchUp(): void {
-    if (this.#unsaid.size > 0) this.#disk?.announce([...this.#unsaid]);
-    if (this.#unheard.size > 0) this.#load([...this.#unheard], true);
-    this.#unsaid.clear();
-    this.#unheard.clear();
+    if (this.#deferredOutgoing.size > 0) this.#disk?.announce([...this.#deferredOutgoing]);
+    if (this.#deferredIncoming.size > 0) this.#load([...this.#deferredIncoming], true);
+    this.#deferredOutgoing.clear();
+    this.#deferredIncoming.clear();
   }
 
   #load(entries: readonly DeviceEntry[], isAnnounced: boolean): void {
     this.#strictBuckets ??= entries.find(([name]) => name === MET)?.[1] as string[] | undefined;
     const keys = this.cache.load(entries, isAnnounced);
     this.outbox.load(entries);
-    if (keys.length > 0) this.#tell(keys);
+    if (keys.length > 0) this.#notify(keys);
   }
 
-  #tell(keys: readonly Key[]): void {
+  #notify(keys: readonly Key[]): void {
     for (const watcher of this.#watchers) watcher(keys);
   }
 }

@@ -1,4 +1,4 @@
-/** Before `forgetCluster` deletes the outbox, a light client delivers its rows, if members answer. */
+/** Before `forgetCluster` deletes the outbox, a light client delivers its entries if any member is reachable. */
 
 import type { Store } from "../api.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
@@ -6,14 +6,14 @@ import { pageClock } from "../browser/page-clock.ts";
 import { pause } from "../store/buckets/kept-requests.ts";
 import { ROW, type Row } from "./outbox.ts";
 
-/** The time in which a member must answer, and in which the rows must have arrived. */
+/** The time limits for reaching a member (REACH_MS) and for delivering the outbox (DELIVERY_MS). */
 const REACH_MS = 5_000;
 const DELIVERY_MS = 10_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /**
- * Resolves with whether no write is left that only the outbox has. Without `openLight` nothing is sent. Never rejects:
- * the user has asked for the data to be deleted, and a failure here must not prevent that.
+ * Resolves with true if no write remains that exists only in the outbox. Without `openLight`, nothing is sent. Never
+ * rejects, because the user has asked for the data to be deleted and a failure here must not prevent that.
  */
 export async function deliverOutbox(cluster: string, openLight: (() => Promise<Store>) | undefined): Promise<boolean> {
   const disk = new DeviceDatabase(cluster);
@@ -21,7 +21,7 @@ export async function deliverOutbox(cluster: string, openLight: (() => Promise<S
   const hasUnsent = async () => (await writes()).some(([, row]) => !row.isStored);
   let store: Store | undefined;
   try {
-    // The node that has stored a row may be one of this browser, which is about to be deleted too.
+    // Resend stored entries too: the node that stored them may belong to this browser, and is about to be deleted.
     const unsent = (await writes()).map(([name, row]) => [name, { ...row, isStored: false }] as const);
     if (unsent.length === 0 || openLight === undefined) return unsent.length === 0;
     await disk.write(unsent, false);
@@ -29,10 +29,10 @@ export async function deliverOutbox(cluster: string, openLight: (() => Promise<S
     const startedAt = pageClock.now();
     const hasTime = ({ status }: Store) =>
       pageClock.now() - startedAt < (status.reachable > 0 ? DELIVERY_MS : REACH_MS);
-    while (hasTime(store) && (await hasUnsent())) await pause(pageClock, LOOK_MS);
+    while (hasTime(store) && (await hasUnsent())) await pause(pageClock, POLL_MS);
     return !(await hasUnsent());
   } catch {
-    // The rows are deleted undelivered, as when no member answers.
+    // The entries will be deleted undelivered, as when no member is reachable.
     return false;
   } finally {
     await store?.close();

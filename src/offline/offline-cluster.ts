@@ -1,4 +1,4 @@
-/** For tests: members in memory, and browsers whose tabs go offline, reload and close. */
+/** For tests: in-memory members, and browsers whose tabs go offline, reload and close. */
 
 import { onTestFinished } from "vitest";
 import { MemoryDevice } from "../driver/device-disk.ts";
@@ -6,7 +6,7 @@ import { MemoryCluster, nodeId } from "../memory-cluster.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { TabringStore } from "../store.ts";
 
-/** Light clients have a new node at each opening. Their numbers begin here. */
+/** The first node number for light clients, which get a new node each time they open. */
 const LIGHT_FROM = 100;
 
 export interface Tab {
@@ -39,7 +39,7 @@ export class OfflineCluster {
   readonly during = <Result>(result: Promise<Result>): Promise<Result> => this.memory.clock.during(result);
   readonly pass = (ms: number): Promise<void> => this.memory.clock.pass(ms);
 
-  /** Opens a light client in this browser; null opens one without a cache. */
+  /** Opens a light client on this device. Pass null for a light client without a cache. */
   async light(device: MemoryDevice | null = new MemoryDevice(), isOffline = false): Promise<Tab> {
     const tab = { node: this.#nextLight++, isLight: true, device: device ?? undefined, isOffline } as Tab;
     this.tabs.push(tab);
@@ -48,23 +48,23 @@ export class OfflineCluster {
     return tab;
   }
 
-  /** No time passes after the new page has opened its store. */
+  /** Reloads a tab. No time passes after the new page has opened its store. */
   async reload(tab: Tab): Promise<void> {
     await this.during(tab.store.close());
     if (tab.isLight) tab.node = this.#nextLight++;
     await this.#start(tab);
   }
 
-  /** By default enough time passes for the links to be given up, or to come back. */
+  /** By default, enough time passes for the links to time out or to reconnect. */
   async setOffline(tab: Tab, isOffline: boolean, passMs = 20_000): Promise<void> {
     tab.isOffline = isOffline;
     this.#cut();
-    // The server introduces a tab to the members again.
+    // Reintroduce the tab to the members, as the server would.
     if (!isOffline) this.memory.hub.transports.get(nodeId(tab.node))?.connect(nodeId(1));
     await this.pass(passMs);
   }
 
-  /** The outcome of a call, and how long it took by the cluster's clock. It lets no time pass. */
+  /** Returns a call's outcome and its duration on the cluster's clock. Does not advance the clock. */
   timed(call: () => Promise<unknown>): Promise<{ outcome: unknown; tookMs: number }> {
     const { clock } = this.memory;
     const startedAt = clock.now();

@@ -1,6 +1,6 @@
 /**
- * Two members and two tabs of a phone edit shared sets through random cuts, reloads and restored copies of the phone's
- * outbox. Each update adds an item, and concurrent versions are merged by their union.
+ * Two members and two tabs of a phone edit shared sets during random network partitions, reloads and restores of the
+ * phone's outbox. Each update adds an item, and concurrent versions are merged by union.
  */
 
 import fc from "fast-check";
@@ -32,7 +32,7 @@ async function play(steps: readonly Step[]): Promise<void> {
       await cluster.during(add());
       acknowledged.push([tab, key, item]);
     } else if (act === "hurry") {
-      // The page is left in the middle of a call, which may or may not take effect.
+      // The user leaves the page in the middle of a call, which may or may not take effect.
       add().catch(() => undefined);
       await cluster.pass(item * 100);
       await cluster.reload(tab);
@@ -46,16 +46,16 @@ async function play(steps: readonly Step[]): Promise<void> {
   for (const tab of tabs) await cluster.setOffline(tab, false, 0);
   await cluster.pass(70_000);
   expect(tabs.map(({ store }) => store.unspread.current)).toEqual([0, 0, 0, 0]);
-  const judge = cluster.tabs[0]!;
+  const checker = cluster.tabs[0]!;
   for (const key of KEYS) {
-    const items = (await cluster.during(sets(judge).get(key, { r: 3 }))).value ?? [];
+    const items = (await cluster.during(sets(checker).get(key, { r: 3 }))).value ?? [];
     expect(items).toEqual(expect.arrayContaining(acknowledged.flatMap(([, at, item]) => (at === key ? [item] : []))));
-    await cluster.during(sets(judge).delete(key, { w: 3 }));
+    await cluster.during(sets(checker).delete(key, { w: 3 }));
   }
-  // All rows that the phone ever had are sent once more, after their values were deleted.
+  // Resend every entry that the phone's outbox ever had, after the values were deleted.
   const restored = await cluster.light(backup);
   await cluster.pass(10_000);
-  expect([restored.store.unspread.current, await cluster.during(sets(judge).list())]).toEqual([0, []]);
+  expect([restored.store.unspread.current, await cluster.during(sets(checker).list())]).toEqual([0, []]);
   await cluster.memory.close();
 }
 

@@ -1,4 +1,4 @@
-/** What a page shows stays usable offline: the cache and the outbox, on real nodes in memory. */
+/** Tests the cache and the outbox on real in-memory nodes: the data that a page shows must stay usable offline. */
 
 import { describe, expect, test } from "vitest";
 import type { Entry } from "../api.ts";
@@ -68,7 +68,7 @@ test.each(["member", "light client"])(
 );
 
 describe("the cache", () => {
-  test("says that a result is local, and counts in no quorum", async () => {
+  test("marks its results as local, and does not count toward a quorum", async () => {
     const { during, phone } = await offlinePhone();
     const local = { reached: false, local: true, report: { answered: [] } };
     expect(await during(notes(phone).get("a"))).toMatchObject({ value: "tea", ...local });
@@ -77,7 +77,7 @@ describe("the cache", () => {
     expect(await during(notes(phone).put("b", "milk"))).toMatchObject(local);
   });
 
-  test("never stands in for a quorum that was asked for, nor for a bucket that fails offline", async () => {
+  test("never serves a request with an explicit quorum, or a bucket that fails offline", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     const strict = phone.store.bucket<string>("notes", { pw: 2 });
     for (const call of [
@@ -100,13 +100,13 @@ describe("the cache", () => {
     expect(phone.store.unspread.current).toBe(0);
   });
 
-  test("does not hide that a browser has never met the cluster", async () => {
+  test("does not serve requests if the browser has never met the cluster", async () => {
     const cluster = await OfflineCluster.of(1);
     const phone = await cluster.light(new MemoryDevice(), true);
     await expect(cluster.during(notes(phone).put("a", "tea"))).rejects.toThrow(NotReadyError);
   });
 
-  test("is absent from a light client that has not asked for it", async () => {
+  test("is disabled on a light client without the cache option", async () => {
     const cluster = await OfflineCluster.of(2);
     const phone = await cluster.light(null);
     await cluster.during(notes(phone).put("a", "tea"));
@@ -115,7 +115,7 @@ describe("the cache", () => {
     await expect(cluster.during(notes(phone).put("a", "milk"))).rejects.toThrow(QuorumError);
   });
 
-  test("keeps the records that were used last, within its limit", async () => {
+  test("evicts the least recently used records when it reaches its limit", async () => {
     const cluster = await OfflineCluster.of(1);
     const phone = await cluster.light();
     const count = CACHE_BYTES_MAX / 2 ** 20 + 2;
@@ -128,7 +128,7 @@ describe("the cache", () => {
     expect(cached.sort((a, b) => a - b)).toEqual([0, ...Array.from({ length: count - 4 }, (_, i) => i + 4)]);
   });
 
-  test("drops a damaged record, and keeps the others", async () => {
+  test("drops a corrupt record, and keeps the others", async () => {
     const { cluster, during, phone } = await offlinePhone();
     phone.device!.values.set("cache/notes/b\0", { record: new Uint8Array(9), usedAt: 0 });
     await cluster.reload(phone);
@@ -136,7 +136,7 @@ describe("the cache", () => {
     expect(namesOn(phone, "cache/")).toHaveLength(1);
   });
 
-  test("still shows what the ring lacks after it has continued without the holders", async () => {
+  test("still serves records that the ring lost by continuing without their holders", async () => {
     const cluster = await OfflineCluster.of(6);
     const [tab, ...others] = cluster.tabs as [Tab, ...Tab[]];
     const keys = Array.from({ length: 12 }, (_, i) => `${10 + i}`);
@@ -189,7 +189,7 @@ test("a second tab whose first one closes before it has copied anything reads, u
 });
 
 describe("the outbox", () => {
-  test("keeps one row for the writes of a key, and the last one wins", async () => {
+  test("keeps one entry for successive writes to a key, and the last one wins", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     await during(Promise.all([notes(phone).put("a", "1"), notes(phone).delete("a"), notes(phone).put("a", "3")]));
     await during(notes(phone).create("b", "new"));
@@ -199,7 +199,7 @@ describe("the outbox", () => {
     expect(await during(notes(member).list())).toMatchObject([{ key: "a", value: "3", conflict: false }]);
   });
 
-  test("is shared by two tabs, and the open one delivers the rows of the closed one", async () => {
+  test("is shared by two tabs, and the open one delivers the closed tab's entries", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     const second = await cluster.light(phone.device, true);
     const live = shown(second);
@@ -216,7 +216,7 @@ describe("the outbox", () => {
     expect([second.store.unspread.current, namesOn(second, "outbox/")]).toEqual([0, []]);
   });
 
-  test("is not shared with a tab that faults have cut off, until it is healed", async () => {
+  test("is not shared with a tab isolated by faults.cutOff() until the partition heals", async () => {
     const { cluster, during, phone } = await offlinePhone();
     const second = await cluster.light(phone.device, true);
     second.store.faults.cutOff();
@@ -228,7 +228,7 @@ describe("the outbox", () => {
     expect(counts()).toEqual([2, 2]);
   });
 
-  test("does not bring a write back that is repeated after it was replaced", async () => {
+  test("does not resurrect a write that is resent after it was replaced", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     await during(notes(phone).put("a", "milk"));
     const copy = new MemoryDevice();
@@ -241,7 +241,7 @@ describe("the outbox", () => {
     expect((await during(notes(member).get("a"))).values).toEqual(["milk and honey"]);
   });
 
-  test.each(["closes", "crashes"])("has a write whose tab %s while the links are silent", async (end) => {
+  test.each(["closes", "crashes"])("keeps a write whose tab %s while the links are unresponsive", async (end) => {
     const cluster = await OfflineCluster.of(3);
     const phone = await cluster.light();
     await cluster.during(notes(phone).get("a"));
@@ -273,7 +273,7 @@ describe("the outbox", () => {
     expect(namesOn(phone, "outbox/")).toEqual([]);
   });
 
-  test("takes a retry for the same write, and refuses another write with its id", async () => {
+  test("accepts a retry of the same write, and rejects a different write with its id", async () => {
     const { during, phone } = await offlinePhone();
     const options = { operation: "1".repeat(32) };
     for (let i = 0; i < 2; i++) await during(notes(phone).put("a", "milk", options));
@@ -299,13 +299,13 @@ describe("the outbox", () => {
     expect(outcomes.filter(({ status }) => status === "rejected")).toEqual([
       { status: "rejected", reason: expect.any(OutboxFullError) as unknown },
     ]);
-    // A write that replaces a row needs no room.
+    // A write that replaces an outbox entry needs no extra room.
     for (let i = 0; i < count; i++) await during(notes(phone).put(`${i}`, i === 0 ? large : "small"));
     await cluster.setOffline(phone, false);
     expect(await during(notes(member).list())).toHaveLength(count + 1);
   });
 
-  test("rejects a write that a full disk refuses, and gives the cache up for room", async () => {
+  test("rejects a write that a full disk refuses, and evicts the cache to make room", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     const live = shown(phone);
     await during(notes(phone).put("b", "saved"));
@@ -318,7 +318,7 @@ describe("the outbox", () => {
     expect(namesOn(phone, "outbox/")).toEqual([]);
   });
 
-  test("reports a row that the cluster refuses, delivers the others, and lets a later write replace it", async () => {
+  test("reports a rejected entry, delivers the others, and lets a later write replace it", async () => {
     const { cluster, during, member, phone } = await offlinePhone();
     await during(Promise.all([notes(phone).put("full", "mine"), notes(phone).put("b", "milk")]));
     for (let i = 0; i < 100; i++) await member.store.put("notes/full", utf8Encode(`"${i}"`), { w: 1 });
@@ -332,7 +332,7 @@ describe("the outbox", () => {
     expect(phone.store.unspread.current).toBe(0);
   });
 
-  test("counts the writes of a cluster of one after a reload, until a second node has them", async () => {
+  test("counts the writes of a single-node cluster after a reload, until a second node has them", async () => {
     const cluster = await OfflineCluster.of(1);
     const tab = cluster.tabs[0]!;
     for (const key of ["a", "a", "b"]) await cluster.during(notes(tab).put(key, "tea"));
@@ -348,7 +348,7 @@ describe("where tombstones are reaped", () => {
   const isReaped = async ({ during }: OfflineCluster, { store }: Tab, key: string) =>
     (await during(store.get(`notes/${key}`, { r: 3 }))).clock.length === 0;
 
-  test("a cached record does not bring a deleted value back", async () => {
+  test("a cached record does not resurrect a deleted value", async () => {
     const cluster = await OfflineCluster.of(3, { reapAfterMs: 1_000 });
     const [member, phone] = [cluster.tabs[0]!, await cluster.light()];
     for (const key of ["read", "listed", "rewritten"]) await cluster.during(notes(member).put(key, "old"));
@@ -367,7 +367,7 @@ describe("where tombstones are reaped", () => {
     expect(namesOn(phone, "cache/")).toHaveLength(1);
   });
 
-  test.each(["member", "light client"])("an old row of a %s does not bring a deleted value back", async (role) => {
+  test.each(["member", "light client"])("a %s's old outbox entry resurrects no deleted value", async (role) => {
     const cluster = await OfflineCluster.of(4, { reapAfterMs: 1_000 });
     const [member, tab] = [cluster.tabs[0]!, role === "member" ? cluster.tabs[3]! : await cluster.light()];
     await cluster.setOffline(tab, true);

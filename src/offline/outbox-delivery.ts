@@ -1,9 +1,9 @@
 /**
- * Sends the rows of the outbox when nodes answer: several keys at a time, the rows of one key in order. Each open tab
- * of the browser does this for all rows, so the rows of a closed tab are delivered too. Where Web Locks exist the tabs
- * take turns. Without them two tabs may send the same row, which is harmless.
+ * Sends the outbox's entries (rows) when nodes are reachable: several keys at a time, and each key's entries in order.
+ * Every open tab of the browser does this for all entries, so the entries of a closed tab are delivered too. Where Web
+ * Locks are available, the tabs take turns. Otherwise two tabs may send the same entry, which is harmless.
  *
- * A row that the cluster refuses stays, is reported once, and is tried again every AGAIN_MS_MAX.
+ * An entry that the cluster rejects stays in the outbox, is reported once, and is retried every RETRY_MS_MAX.
  */
 
 import { OverloadedError } from "../base/errors.ts";
@@ -15,13 +15,13 @@ import type { Device } from "./device.ts";
 import { type Row, recordOf } from "./outbox.ts";
 
 const SOON_MS: Millis = 50;
-const AGAIN_MS: Millis = 1_000;
-const AGAIN_MS_MAX: Millis = 30_000;
-/** A call holds its row no longer than its two attempts take, whatever the wall clock says. */
+const RETRY_MS: Millis = 1_000;
+const RETRY_MS_MAX: Millis = 30_000;
+/** The longest that a call can reserve its entry, whatever the wall clock says. This covers the call's two attempts. */
 export const HELD_MS_MAX: Millis = 5_000;
-/** A stored write of which a quorum has no trace for this long is no longer waited for: its node has not returned. */
+/** Stop waiting for a stored write after a quorum has had no trace of it for this long: its node has not returned. */
 const TRACELESS_MS: Millis = 7 * 86_400_000;
-const KEYS_AT_ONCE = 32;
+const KEY_CONCURRENCY = 32;
 
 export interface DeliveryHost extends Pick<RequestHost, "read" | "send" | "now" | "wall" | "after" | "closed"> {
   inTurnOfTabs(work: () => Promise<void>): Promise<void>;
@@ -31,9 +31,9 @@ export interface DeliveryHost extends Pick<RequestHost, "read" | "send" | "now" 
 export class OutboxDelivery {
   readonly #host: DeliveryHost;
   readonly #device: Device;
-  readonly #failures = new WeakMap<Row, { readonly againAt: Millis; readonly waitMs: Millis }>();
+  readonly #failures = new WeakMap<Row, { readonly retryAt: Millis; readonly waitMs: Millis }>();
   readonly #refused = new WeakSet<Row>();
-  /** The keys to look at in the next pass. Rows that wait for more nodes cost nothing until the status changes. */
+  /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
   #reachable = 0;
   #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
@@ -56,7 +56,7 @@ export class OutboxDelivery {
     this.#wake(this.#device.outbox.keys());
   }
 
-  /** Whether the key has a row that no node has, and that a later write must therefore queue behind. */
+  /** Whether the key has an entry that no node has stored yet. Later writes must queue behind such an entry. */
   isWaiting(key: Key): boolean {
     const rows = this.#device.outbox.rowsOf(key);
     return rows.some((row) => !row.isStored && row.heldUntil === undefined && !this.#refused.has(row));
@@ -84,8 +84,8 @@ export class OutboxDelivery {
     };
     if (due.length > 0)
       await this.#host.inTurnOfTabs(async () => {
-        await Promise.all(Array.from({ length: KEYS_AT_ONCE }, work));
-        // The tab that is next must know which rows are gone.
+        await Promise.all(Array.from({ length: KEY_CONCURRENCY }, work));
+        // The next tab to take a turn must see which entries have been removed.
         await this.#device.flush();
       });
     this.#isRunning = false;
@@ -97,11 +97,11 @@ export class OutboxDelivery {
     this.#wake([], Math.max(SOON_MS, nextMs));
   }
 
-  /** The time until the row is due; Infinity while too few nodes answer to bring it further. */
+  /** The time until the entry is due. Infinity while too few nodes are reachable to make progress. */
   #waitOf(row: Row, reachable: number): Millis {
     if (reachable < (row.isStored ? this.#device.contact.writersOf(row.key, row.w) : 1)) return Infinity;
     const heldMs = (row.heldUntil ?? 0) - this.#host.wall();
-    return Math.max(heldMs > HELD_MS_MAX ? 0 : heldMs, (this.#failures.get(row)?.againAt ?? 0) - this.#host.now());
+    return Math.max(heldMs > HELD_MS_MAX ? 0 : heldMs, (this.#failures.get(row)?.retryAt ?? 0) - this.#host.now());
   }
 
   async #deliverKey(key: Key, reachable: number): Promise<void> {
@@ -114,17 +114,17 @@ export class OutboxDelivery {
   }
 
   async #attempt(row: Row, reachable: number): Promise<void> {
-    let waitMs = Math.min(2 * (this.#failures.get(row)?.waitMs ?? AGAIN_MS / 2), AGAIN_MS_MAX);
+    let waitMs = Math.min(2 * (this.#failures.get(row)?.waitMs ?? RETRY_MS / 2), RETRY_MS_MAX);
     try {
       await (row.write === undefined ? this.#confirm(row) : this.#send(row, reachable));
     } catch (error) {
       if (!isAbsence(error) && !(error instanceof OverloadedError) && row.write !== undefined) {
         if (!this.#refused.has(row)) this.#host.undeliverable(row.key, error as Error);
         this.#refused.add(row);
-        waitMs = AGAIN_MS_MAX;
+        waitMs = RETRY_MS_MAX;
       }
     }
-    this.#failures.set(row, { againAt: this.#host.now() + waitMs, waitMs });
+    this.#failures.set(row, { retryAt: this.#host.now() + waitMs, waitMs });
   }
 
   async #send(row: Row, reachable: number): Promise<void> {
@@ -132,7 +132,7 @@ export class OutboxDelivery {
     const { key, operation, at, pw, dw } = row;
     const w = contact.writersOf(key, row.w);
     const quorum = reachable < w ? { w: 1, pw: 0, dw: 0 } : { w, pw, dw };
-    // Under last-write-wins a late write would replace newer ones. As a sibling, readers order it by its time.
+    // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
     const write = { ...row.write!, operation, at, ...quorum, policy: "siblings" } as const;
     const { report } = await this.#host.send(key, write, { timeoutMs: REQUEST_MS });
     if (!outbox.rowsOf(key).includes(row)) return;
@@ -141,7 +141,7 @@ export class OutboxDelivery {
     else if (!row.isStored) outbox.track({ ...row, isStored: true, heldUntil: undefined });
   }
 
-  /** Has a stored write acknowledged again. Writing it anew could bring back a value that was replaced meanwhile. */
+  /** Gets a quorum to acknowledge a stored write. Writing it as a new version could resurrect a replaced value. */
   async #confirm(row: Row): Promise<void> {
     const { outbox, contact } = this.#device;
     const { key, operation, pw, dw } = row;

@@ -1,14 +1,17 @@
 /**
- * The writes of this browser that have not reached their quorum. There are two kinds of rows:
+ * This browser's writes that have not reached their quorum. There are two kinds of entry (`Row`):
  *
- * - A row with a `write` has the actor of its dot. Every coordinator mints the same version from it, so any tab may
- *   send it any number of times, and it cannot return after it was replaced (`core/replica/operation-dots.ts`).
- * - A row without one stands for a write that a node has stored under a dot of its own choice. Hints and repair spread
- *   that write. The row is never written anew, and only waits for a quorum to confirm it.
+ * - An entry with a `write` includes the actor of its dot. Every coordinator creates the same version from it, so any
+ *   tab may send it any number of times, and it cannot reappear after being replaced
+ *   (`core/replica/operation-dots.ts`).
+ * - An entry without a `write` represents a write that a node has stored under a dot of the node's choosing. Hints and
+ *   repair replicate that write. The entry is never written as a new version, and only waits for a quorum to confirm
+ *   it.
  *
- * A later write that has seen a row replaces it, so a key that is edited again and again has one row.
+ * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry.
  *
- * Limits: OUTBOX_ROWS_MAX rows and OUTBOX_BYTES_MAX bytes. Rows that a node has stored give way, the oldest first.
+ * Limits: OUTBOX_ROWS_MAX entries and OUTBOX_BYTES_MAX bytes. To make room, entries that a node has stored are evicted,
+ * oldest first.
  */
 
 import { crc32 } from "../base/crc32.ts";
@@ -24,21 +27,21 @@ export const OUTBOX_ROWS_MAX = 10_000;
 export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
 export const ROW = "outbox/";
 
-/** Stored as it is. */
+/** An outbox entry. It is stored on disk in exactly this shape. */
 export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw"> {
   readonly key: Key;
-  /** Covers the write and all that it replaces. */
+  /** Covers the write and every version that it replaces. */
   readonly clock: Clock;
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
-  /** At least one node has stored the write. */
+  /** True if at least one node has stored the write. */
   readonly isStored: boolean;
-  /** Until this wall-clock time the call that made the row is at work, and may still withdraw it. */
+  /** Until this wall-clock time, the call that created the entry is in flight and may still withdraw it. */
   readonly heldUntil?: Millis | undefined;
 }
 
 const records = new WeakMap<Row, DvvSet>();
 
-/** The record that a coordinator mints from the row; empty if the row has no write. */
+/** Returns the record that a coordinator creates from the entry. Empty if the entry has no `write`. */
 export function recordOf(row: Row): DvvSet {
   if (row.write === undefined) return EMPTY;
   if (!records.has(row)) {
@@ -49,7 +52,7 @@ export function recordOf(row: Row): DvvSet {
   return records.get(row)!;
 }
 
-/** The start of the names of a key's rows on the device's disk. */
+/** The common prefix of the names of a key's entries on the device's disk. */
 export const rowsPrefix = (key: Key): string => `${ROW}${key}\0`;
 const nameOf = ({ key, operation }: Row): string => rowsPrefix(key) + operation;
 const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.length ?? 0);
@@ -58,10 +61,10 @@ export class Outbox {
   readonly count = new LiveSource(0, "live");
   readonly #writer: DeviceWriter;
   readonly #changed: (keys: readonly Key[]) => void;
-  /** By name, the oldest first. */
+  /** The entries by name, oldest first. */
   readonly #rows = new Map<string, Row>();
   readonly #byKey = new Map<Key, readonly Row[]>();
-  /** Rows that are on their way to the disk, and that already count towards the limits. */
+  /** Entries that are being written to disk. They already count toward the limits. */
   readonly #saving = new Set<Row>();
   #bytes = 0;
 
@@ -74,7 +77,7 @@ export class Outbox {
     return this.#byKey.keys();
   }
 
-  /** The oldest first. */
+  /** Returns the key's entries, oldest first. */
   rowsOf(key: Key): readonly Row[] {
     return this.#byKey.get(key) ?? [];
   }
@@ -83,12 +86,12 @@ export class Outbox {
     return this.rowsOf(key).find((row) => row.operation === operation);
   }
 
-  /** The record as it will be when the rows of its key have arrived. */
+  /** Returns the record as it will be once the key's entries have been delivered. */
   over(key: Key, set: DvvSet): DvvSet {
     return this.rowsOf(key).reduce((merged, row) => (row.write ? sync(merged, recordOf(row)) : merged), set);
   }
 
-  /** Adds a write that no node is known to have. Resolves when it would survive the closing of this tab. */
+  /** Adds a write that no node is known to have. Resolves once the write would survive closing this tab. */
   async queue(row: Row, wasSent: boolean): Promise<void> {
     if (!this.#makeRoom(row)) throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
     this.#saving.add(row);
@@ -98,8 +101,8 @@ export class Outbox {
       await this.#writer.flush(true);
     } catch (error) {
       throw new StorageError(
-        `No node answers, and this device could not save the write (${String(error)}). ` +
-          `${wasSent ? "It may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
+        `No node is reachable, and this device could not save the write (${String(error)}). ` +
+          `${wasSent ? "The write may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
           "Free disk space or allow this site to store data, then retry.",
       );
     } finally {
@@ -109,14 +112,14 @@ export class Outbox {
     this.#replace(row.key, this.#replacedBy(row), row);
   }
 
-  /** Adds or updates a row whose write a node has stored. Nothing is lost if the device cannot save it. */
+  /** Adds or updates an entry whose write a node has stored. Nothing is lost if the device cannot save the entry. */
   track(row: Row): void {
     if (!this.#makeRoom(row)) return this.remove(row);
     this.#save(row, true);
     this.#replace(row.key, this.#replacedBy(row), row);
   }
 
-  /** Saves the row of a call that is still at work, in case the tab dies. Returns false if there is no room. */
+  /** Saves the entry of a call that is still in flight, in case the tab crashes. Returns false if there is no room. */
   saveAhead(row: Row): boolean {
     if (this.#rows.size >= OUTBOX_ROWS_MAX || this.#bytes + bytesOf(row) > OUTBOX_BYTES_MAX) return false;
     this.#save(row);
@@ -124,7 +127,7 @@ export class Outbox {
     return true;
   }
 
-  /** A write has reached its quorum. Removes its row, if it has one, and the rows that it replaces. */
+  /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
   settle(row: Row): void {
     if (this.#byKey.has(row.key)) this.#replace(row.key, this.#replacedBy(row));
   }
@@ -133,18 +136,18 @@ export class Outbox {
     this.#replace(row.key, [row]);
   }
 
-  /** The entries that would delete all rows. */
+  /** Returns the device entries that would delete the whole outbox. */
   deletions(): DeviceEntry[] {
     return [...this.#rows.keys()].map((name) => [name, undefined]);
   }
 
-  /** Takes rows from the disk or from another tab. */
+  /** Loads entries from the disk or from another tab. */
   load(entries: readonly DeviceEntry[]): void {
     const keys = new Set<Key>();
     const rows = entries.filter(([name]) => name.startsWith(ROW)) as [string, Row | undefined][];
     for (const [name, row] of rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))) {
       const before = this.#rows.get(name);
-      // What this tab is about to write is newer. And a row that is unchanged stays the object that is being delivered.
+      // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
       const isSame = before?.isStored === row?.isStored && before?.heldUntil === row?.heldUntil;
       if (isSame || this.#writer.isPending(name)) continue;
       if (before !== undefined) this.#drop(before);
@@ -157,7 +160,7 @@ export class Outbox {
   }
 
   #replacedBy({ key, clock, operation }: Row): Row[] {
-    // Of the writes that nodes have stored under their own dots, only the last one of a key is waited for.
+    // Among the writes that nodes stored under their own dots, only the latest for each key is tracked.
     return this.rowsOf(key).filter((old) => !old.write || old.operation === operation || descends(clock, old.clock));
   }
 

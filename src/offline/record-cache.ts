@@ -1,9 +1,9 @@
 /**
- * The records that pages of this browser have read, followed or written. The cache is no replica: no node ever gets a
- * record from it, so it counts in no quorum and cannot bring a deleted value back into the cluster.
+ * The records that this browser's pages have read, watched or written. The cache is not a replica: no node ever
+ * receives a record from it, so it never counts toward a quorum and cannot resurrect a deleted value in the cluster.
  *
- * Limits: CACHE_RECORDS_MAX records and CACHE_BYTES_MAX bytes; the least recently used record goes first. Each tab
- * enforces them for the records that it knows, and for all records when it opens.
+ * Limits: CACHE_RECORDS_MAX records and CACHE_BYTES_MAX bytes, with least-recently-used eviction. Each tab enforces the
+ * limits for the records that it knows, and for all records when it opens.
  */
 
 import { MalformedMessageError } from "../base/errors.ts";
@@ -16,17 +16,17 @@ import type { DeviceWriter } from "./device-writer.ts";
 export const CACHE_RECORDS_MAX = 10_000;
 export const CACHE_BYTES_MAX = 16 * 2 ** 20;
 const CACHED = "cache/";
-/** A record that is used without changing is written again this rarely, to keep its place after a reload. */
+/** An unchanged record that is in use is rewritten at this interval, so that its recency survives a reload. */
 const USED_AGAIN_MS: Millis = 86_400_000;
 
-/** The name of a record on the device's disk. Its ending keeps longer keys out of a read by prefix. */
+/** The name of a record on the device's disk. The terminator keeps a prefix read from matching longer keys. */
 export const cachedName = (key: Key): string => `${CACHED}${key}\0`;
 
 interface Cached {
   readonly set: DvvSet;
   readonly bytes: number;
   readonly usedAt: Millis;
-  /** The value of `RecordCache.tick` when nodes last confirmed the record; 0 if they have not in this opening. */
+  /** The value of `RecordCache.tick` when nodes last confirmed the record. 0 if unconfirmed since the store opened. */
   readonly tick: number;
 }
 
@@ -36,11 +36,11 @@ interface Saved {
 }
 
 export class RecordCache {
-  /** Counts confirmations, so that a reader can tell which records are newer than its question. */
+  /** Counts confirmations, so that a reader can tell which records are newer than its request. */
   tick = 0;
   readonly #writer: DeviceWriter;
   readonly #wall: () => Millis;
-  /** The least recently used first. */
+  /** Ordered from least to most recently used. */
   readonly #records = new Map<Key, Cached>();
   #bytes = 0;
 
@@ -61,7 +61,7 @@ export class RecordCache {
     return (this.#records.get(key)?.tick ?? 0) > tick;
   }
 
-  /** Replaces the record. An empty one removes it. */
+  /** Replaces the key's record. An empty record removes the key. */
   set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false } = {}): void {
     const before = this.#records.get(key);
     if (set.siblings.length === 0) return this.#remove(key);
@@ -96,7 +96,7 @@ export class RecordCache {
     return changed;
   }
 
-  /** Deletes all records from the disk. With `isKeptInMemory`, this page goes on showing them. */
+  /** Deletes all records from the disk. With `isKeptInMemory`, this page continues to show them. */
   clear(isKeptInMemory = false): void {
     for (const key of [...this.#records.keys()])
       if (isKeptInMemory) this.#writer.set(cachedName(key), {});

@@ -1,4 +1,4 @@
-/** Deletes this browser's data of a cluster, after its nodes have left the cluster if they can. */
+/** Deletes this browser's data for a cluster, after its nodes have left the cluster if they can. */
 
 import type { Store } from "../api.ts";
 import { type IdentityHost, checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "../browser/identity.ts";
@@ -7,21 +7,23 @@ import { claimSlotOf } from "../browser/spare-slots.ts";
 import { deliverOutbox } from "../offline/last-delivery.ts";
 import { type Reopener, takeCourier, takeReopener } from "./open-store.ts";
 
-/** The time in which another member must answer, and in which the nodes must have handed their data over. */
+/** The time limits for reaching another member (REACH_MS) and for transferring the nodes' data (LEAVE_MS). */
 const REACH_MS = 8_000;
 const LEAVE_MS = 15_000;
-/** Each of them is a whole node with links of its own. Further ones become dormant. */
+/** Each leaving node is a full node with its own links, so their number is limited. The rest become dormant. */
 const LEAVERS_MAX = 8;
 
 /**
- * Deletes this browser's data of a cluster, as at a logout. Slots that a tab is using are kept and returned in `held`.
- * If there are none, the cache and the outbox go too. The data of other browsers is not touched. Rejects with an
- * `InsecureContextError` if the browser lacks what a node needs.
+ * Deletes this browser's data for a cluster, for example at logout. Storage slots (one per node) that a tab is still
+ * using are kept and listed in `held`. If no slot is held, the cache and the outbox are deleted too. Data in other
+ * browsers is not affected.
  *
- * If this page has had the cluster open, it first delivers the outbox, and its nodes hand their data to the other
- * members and leave. That takes 25 seconds at most. Otherwise, and if no member answers, writes that only this browser
- * has are deleted with it, and the other members declare its nodes dormant. `handedOver` is false if that may have
- * happened.
+ * If this page has had the cluster open, it first delivers the outbox, and its nodes transfer their data to the other
+ * members and leave. This takes at most 25 seconds. If the page has not had the cluster open, or no member is
+ * reachable, writes that only this browser has are lost, and the other members declare its nodes dormant. `handedOver`
+ * is false if that may have happened.
+ *
+ * Rejects with an `InsecureContextError` if the browser lacks the APIs that a node needs.
  *
  * ```ts
  * const { held } = await forgetCluster("my-app");
@@ -38,9 +40,9 @@ export async function forgetCluster(
   const before = reopen === undefined ? [] : ((await clusterSlots()).get(cluster) ?? []);
   if (reopen !== undefined) await leaveAll(cluster, reopen);
   const { deleted, held } = await deleteSlots(cluster, options);
-  // A node that has left has deleted its own database.
+  // A node that left has already deleted its own database, so it is missing from `deleted`.
   const all = new Set([...before, ...deleted].filter((slot) => !held.includes(slot)));
-  // The outbox stays while a tab holds a slot.
+  // The outbox is kept as long as a tab holds a slot.
   const handedOver = deleted.length === 0 && (isDelivered || held.length > 0);
   return { deleted: [...all].sort((a, b) => a - b), held, handedOver };
 }
@@ -74,7 +76,7 @@ function abortedAfter(ms: number): AbortSignal {
   return controller.signal;
 }
 
-/** Resolves with whether a member that can take data over answers in time. */
+/** Resolves with whether a member that can take over the data is reached in time. */
 function reachesOthers(store: Store, own: ReadonlySet<string>): Promise<boolean> {
   const takers = () => store.nodes().filter(({ node, capacity }) => capacity > 0 && !own.has(node));
   return new Promise((resolve) => {

@@ -1,17 +1,19 @@
 /**
- * Finds an invite link in a text, and undoes what people, mail programs and link scanners do to links. It knows only
- * that a link has fields behind its "#", one of them a secret of 43 characters. Its callers check the other fields.
+ * Finds an invite link in a string, and undoes the changes that people, email clients and link scanners make to links.
+ * This module knows only that a link has fields after its "#", one of which is a 43-character secret. Callers validate
+ * the other fields.
  *
- * Limit: a link that was cut exactly between two fields after its secret looks whole. So new links end with the secret.
+ * Limit: a link truncated exactly between two fields after its secret looks complete. New links therefore end with the
+ * secret.
  */
 
 export interface FoundLink {
-  /** The address before the "#"; empty if the text has none. */
+  /** The URL before the "#". Empty if the input has none. */
   readonly page: string;
   readonly fields: URLSearchParams;
 }
 
-/** Why a link cannot be repaired, as the end of a sentence. It never quotes the link. */
+/** Why a link cannot be repaired, phrased as the end of a sentence. It never quotes the link. */
 export interface LinkFault {
   readonly fault: string;
 }
@@ -21,33 +23,33 @@ const WRAPPINGS_MAX = 4;
 const TRACE_OF_INVITE = /#([^#]*[?&;])?(cluster|secret)=/i;
 const ESCAPED_FIELD = /(cluster|secret)%(25)*3D|%(25)*26secret=/i;
 const SEED_WITH_QUERY = /seeds=wss?:[^&]*\?/;
-/** The field of the secret, with gaps anywhere. Underscores after it are a chat program's italics. */
+/** Matches the secret field, allowing spaces anywhere. Trailing underscores are a chat program's italics markup. */
 const SECRET = /[#?&] ?s ?e ?c ?r ?e ?t ?=((?: ?[\w-]){43})_*(?![\w-])/;
-/** The last character of 32 bytes in base64url. */
+/** The possible last characters of 32 bytes in base64url. */
 const END_OF_SECRET = /[AEIMQUYcgkosw048]$/;
 export const CUT_OFF: LinkFault = { fault: "its end is cut off" };
 
-/** `names` are the fields that the caller reads. Undefined if the text has no trace of an invite. */
+/** `names` are the fields that the caller reads. Returns undefined if the input has no trace of an invite. */
 export function findLink(text: string, names: readonly string[]): FoundLink | LinkFault | undefined {
   if (text.length > TEXT_LENGTH_MAX)
     return /[#?&](cluster|secret)=/.test(text) ? { fault: "the text around it is too long" } : undefined;
   const plain = unwrapped(text);
-  // The fields of a server's address can no longer be told from those of the link.
+  // After unescaping, the query fields of a server's URL cannot be distinguished from the link's own fields.
   if (SEED_WITH_QUERY.test(plain) && !SEED_WITH_QUERY.test(text)) return { fault: "the server's address was changed" };
   const found = plain
     .replace(/([^=/])(?=https?:\/\/)/gi, "$1\n")
     .split("\n")
     .filter((part) => TRACE_OF_INVITE.test(part.replaceAll(" ", "")))
     .map((part) => linkIn(part, names));
-  // A mail may show a shortened link beside the whole one.
+  // An email may show a shortened link next to the complete one.
   const whole = found.filter((link) => "fields" in link);
   if (new Set(whole.map(({ fields }) => String(fields))).size > 1) return { fault: "there are two different links" };
   return whole[0] ?? found[0];
 }
 
-/** The text without escapes and link scanners, and with one space for each gap. */
+/** Removes escapes and link scanner wrappers, and collapses each run of whitespace to one space. */
 function unwrapped(given: string): string {
-  // The source of a mail (quoted-printable) ends its lines with "=". An address bar drops the line break after it.
+  // Quoted-printable email source ends its lines with "=". An address bar drops the line break that follows.
   const joined = given.replace(/=\s+|=(?!3D)/g, "");
   let text = /cluster=3D.*secret=3D[\w-]{43}/.test(joined) ? joined.replaceAll("=3D", "=") : given;
   for (let i = 0; i < WRAPPINGS_MAX; i++) {
@@ -58,12 +60,12 @@ function unwrapped(given: string): string {
       .replace(/\bu=https?-3A__[^&]*/, (field) => field.replaceAll("-", "%").replaceAll("_", "/"));
     if (SECRET.test(text) && TRACE_OF_INVITE.test(text)) break;
     const escaped = text.split("&").find((field) => ESCAPED_FIELD.test(field));
-    // Other scanners have the link in one field of their own address.
+    // Other scanners embed the link in one query parameter of their own URL.
     const inner = escaped && /^[^#]*?=(https?[:%].*)/is.exec(escaped)?.[1];
     if (escaped !== undefined) text = decoded(inner ?? text, /(%[0-9a-f]{2})+/gi);
     else if (!text.includes("#")) text = text.replace("%23", "#");
   }
-  // An address bar escapes gaps, quotes and all that is not ASCII. Escapes in a server's address stay.
+  // An address bar escapes whitespace, quotes and non-ASCII characters. Escapes within a server's URL are kept.
   return decoded(text, /(%(0[9ad]|2[02]|3[ce]|5c|60|[89a-f][0-9a-f]))+/gi)
     .replace(/[\u00ad\u200b-\u200f\u202a-\u202e\u2060\ufeff\\]|<wbr>/g, "")
     .replace(/&(quot|gt|nbsp);/g, '"')
@@ -78,7 +80,7 @@ function linkIn(text: string, names: readonly string[]): FoundLink | LinkFault {
   const match = SECRET.exec(text);
   if (match === null) return faultOfSecret(text);
   const secret = match[1]!;
-  // Otherwise words after a link that was cut off have filled up its secret.
+  // A secret with spaces and an invalid last character was truncated, then filled up by the words after the link.
   if (secret.includes(" ") && !END_OF_SECRET.test(secret)) return CUT_OFF;
   const tail = tailIn(text.slice(match.index + match[0].length), names);
   if (typeof tail !== "string") return tail;

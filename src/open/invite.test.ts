@@ -19,19 +19,19 @@ describe.each<Partial<Invite>>([
   const given = { ...invite, ...more };
   const link = inviteLink(given, page);
 
-  test("gives the invite back, and sends nothing of it to a server", () => {
+  test("parses back to the invite, which is entirely in the fragment", () => {
     expect(parseInvite(link)).toEqual({ ...given, shared: true });
     expect(link.href.split("#")[0]).toBe(page);
   });
 
-  test("is refused wherever it is cut after the name of its first field", () => {
+  test("is rejected if it is truncated anywhere after the name of its first field", () => {
     for (let end = `${page}#cluster=`.length; end < link.href.length; end++)
       expect(() => parseInvite(link.href.slice(0, end))).toThrow(DamagedInviteError);
   });
 });
 
 test.each([invite.seeds, ["wss://other.test/school/signal"]])(
-  "a link to %s that was passed on gives the whole invite or a reason",
+  "a mangled link to %s is either fully repaired or rejected with a reason",
   (seed) => {
     const given = { ...invite, seeds: [seed], light: true, cache: true };
     const { href } = inviteLink(given, page);
@@ -42,7 +42,7 @@ test.each([invite.seeds, ["wss://other.test/school/signal"]])(
   },
 );
 
-test.each(["", "#", "#top", "#/lists?open=1", "#subcluster=1", "&cluster=west"])("%j is no invite", (rest) => {
+test.each(["", "#", "#top", "#/lists?open=1", "#subcluster=1", "&cluster=west"])("%j is not an invite", (rest) => {
   expect(parseInvite(page + rest)).toBeUndefined();
 });
 
@@ -70,14 +70,14 @@ test("a link that is made at localhost for a phone leads the phone to the same s
   expect(parseInvite(link)?.seeds).toEqual(["ws://laptop.test:8787/signal"]);
 });
 
-test("on plain http every invite opens a light client, which founds nothing", () => {
+test("on plain http every invite opens a light client, which cannot create a cluster", () => {
   vi.stubGlobal("isSecureContext", false);
   expect(parseInvite(`${page}#${fields}&found`)).toEqual({ ...invite, shared: true, light: true, cache: true });
 });
 
-test("wrong arguments are refused by name", () => {
+test("invalid arguments throw InvalidArgumentError", () => {
   expect(() => parseInvite(undefined as never)).toThrow(InvalidArgumentError);
   expect(() => inviteLink(undefined as never, page)).toThrow(InvalidArgumentError);
   expect(() => inviteLink({ secret, seeds: [] } as never, page)).toThrow(InvalidArgumentError);
-  expect(() => inviteLink(invite, "/todo")).toThrow("must be a whole address");
+  expect(() => inviteLink(invite, "/todo")).toThrow("must be an absolute URL");
 });

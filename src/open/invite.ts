@@ -1,10 +1,10 @@
 /**
- * Invite links. The invite is behind the "#" of an address, which browsers send to no server:
+ * Invite links. The invite is in the URL's fragment, which browsers never send to a server:
  *
  *     #cluster=ID [&seeds=ADDRESS … | &same-browser] [&found] [&light] &secret=BASE64URL
  *
- * Without `seeds` the server is the one that the page came from. The secret comes last, so a link that was cut
- * short is noticed. Other fields and a path, as in `#/shop?cluster=…`, belong to the page.
+ * Without `seeds`, the server is the one that served the page. The secret comes last so that a truncated link is
+ * detected. Other fields and a path, as in `#/shop?cluster=…`, belong to the page.
  */
 
 import type { Invite } from "../api.ts";
@@ -18,9 +18,9 @@ const CLUSTER = /^[A-Za-z0-9_-]{1,64}$/;
 const SECRET = /^[A-Za-z0-9_-]{43}$/;
 const FIELDS = ["cluster", "seeds", SAME_BROWSER, "found", "secret", "light"];
 
-const LINK = kind("text or a URL", (given) => typeof given === "string" || given instanceof URL);
+const LINK = kind("a string or a URL", (given) => typeof given === "string" || given instanceof URL);
 const PAGE: Kind = {
-  wanted: "a whole address, such as `location.href`",
+  wanted: "an absolute URL, such as `location.href`",
   own: (given) => {
     try {
       return new URL(given as string);
@@ -42,7 +42,7 @@ export const INVITE: Kind = {
 };
 
 /**
- * An address contains an invite that is incomplete or was changed. Nothing was opened.
+ * A URL contains an invite that is incomplete or was altered. Nothing was opened.
  *
  * ```ts
  * try {
@@ -59,14 +59,16 @@ export class DamagedInviteError extends TabringError {
 }
 
 /**
- * Reads the invite behind the "#" of an address, as options for `openStore`; undefined if there is none. It reads what
- * `inviteLink` makes and what the server prints. The store is `shared`. It is `light` if the link says so, or if this
- * page came by plain http, where browsers allow nothing else. A light client gets a `cache`.
+ * Parses the invite in a URL's fragment, and returns it as options for `openStore`. Returns undefined if there is no
+ * invite. Accepts the links that `inviteLink` creates and that the server prints.
  *
- * It repairs a link that was passed on: with punctuation or words around it, line breaks, `&amp;`, percent-encoding, or
- * inside the address of a link scanner.
+ * The result has `shared` set. It also has `light` and `cache` set if the link asks for a light client, or if this page
+ * was served over plain HTTP, where browsers support only light clients.
  *
- * Throws a `DamagedInviteError` if the address has a field `cluster` or `secret` behind its "#" but no whole invite.
+ * Links that were mangled in transit are repaired. This covers surrounding punctuation or words, line breaks, `&amp;`,
+ * percent-encoding, and wrapping by a link scanner.
+ *
+ * Throws a `DamagedInviteError` if the fragment has a `cluster` or `secret` field but no complete invite.
  *
  * ```ts
  * const store = await openStore(parseInvite(location.href) ?? { cluster: "my-app" });
@@ -88,11 +90,11 @@ export function parseInvite(link: string | URL): Invite | undefined {
 }
 
 /**
- * Returns the address `page` with the invite behind its "#". It keeps the page's own path and fields there, and
- * replaces an earlier invite. Whoever has the link can read and change all data. The link of a cluster without a server
- * works in this browser only.
+ * Returns the URL `page` with the invite in its fragment. The page's own path and fields in the fragment are kept, and
+ * any earlier invite is replaced. Anyone who has the link can read and change all data. The link for a cluster without
+ * a server works only in this browser.
  *
- * Throws an `InvalidArgumentError` if `invite` is incomplete or `page` is no whole address.
+ * Throws an `InvalidArgumentError` if `invite` is incomplete or `page` is not an absolute URL.
  *
  * ```ts
  * const link = inviteLink(store.invite, location.href);
@@ -100,7 +102,7 @@ export function parseInvite(link: string | URL): Invite | undefined {
  * ```
  */
 export function inviteLink(invite: Invite, page: string | URL): URL {
-  const nothing = "No link was made.";
+  const nothing = "No link was created.";
   const { cluster, secret, seeds, found, light } = parseArgument<Invite>("The invite", invite, INVITE, nothing);
   const url = parseArgument<URL>("The page of inviteLink", page, PAGE, nothing);
   const own = serverOf(url.href);
@@ -135,13 +137,13 @@ function fragmentOf(address: string): { path: string; query: string } {
   return { path, query: rest.join("?") };
 }
 
-/** The WebSocket address of the server that a page came from; empty if it came from none. */
+/** Returns the WebSocket URL of the server that served a page, or an empty string if the page is not from a server. */
 function serverOf(page: string): string {
   const [, secure, host] = /^http(s?):\/\/(?:[^/?#]*@)?([^/?#]+)/.exec(page) ?? [];
   return host === undefined ? "" : `ws${secure}://${host}/signal`;
 }
 
-/** A server at localhost with the port of the page is the page's server. A phone needs the page's name for it. */
+/** A localhost server on the page's port is the page's own server. Use the page's host name so a phone can reach it. */
 function seenFrom(page: URL, seed: string): string {
   if (!isLoopback(seed)) return seed;
   const renamed = new URL(seed);

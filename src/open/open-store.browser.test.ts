@@ -60,7 +60,7 @@ async function expectNothingLeft(): Promise<void> {
     const { held = [], pending = [] } = await navigator.locks.query();
     return [...held, ...pending].flatMap(({ name = "" }) => (name.includes(options.cluster) ? name : []));
   };
-  // `close` frees the lock of the room without waiting for the browser: a page that is left has no further task.
+  // `close` releases the room's lock without waiting, because a page that is being left gets no further task.
   expect((await locks()).filter((name) => !name.startsWith("tabring-room/"))).toEqual([]);
   await expect.poll(locks, { timeout: 60_000 }).toEqual([]);
   // An open connection would block the deletion of its database.
@@ -83,7 +83,7 @@ describe("a step that fails while a store opens leaves nothing open", () => {
     await expectNothingLeft();
   });
 
-  test("claiming the founding of the cluster", async () => {
+  test("claiming the lock for creating the cluster", async () => {
     const request = navigator.locks.request.bind(navigator.locks) as (...given: unknown[]) => Promise<unknown>;
     vi.spyOn(navigator.locks, "request").mockImplementation((...given: unknown[]) =>
       String(given[0]).endsWith("founding") ? broken() : request(...given),
@@ -174,7 +174,7 @@ describe("the database of a build without a journal", () => {
       name?.endsWith(`${options.cluster}/0`) ? [version] : [],
     );
 
-  test("keeps its schema under writesProtocol, and loses nothing by the upgrade or the option's return", async () => {
+  test("keeps its schema under writesProtocol, and keeps its data when the option is unset and set again", async () => {
     const steps = [
       [{ writesProtocol: 2 }, 3],
       [{}, 5],
@@ -190,7 +190,7 @@ describe("the database of a build without a journal", () => {
     await expectNothingLeft();
   });
 
-  test("is not upgraded by another tab that asks whether it may found the cluster", async () => {
+  test("is not upgraded by another tab that asks whether it may create the cluster", async () => {
     const older = await open({ writesProtocol: 2 });
     expect(await claimFounding(options.cluster, { databaseName: "another" })).toBeUndefined();
     await older.put("key", Uint8Array.of(1));
@@ -225,7 +225,7 @@ test.each([
   second.on("warning", (warning) => warnings.push(warning));
   await expect.poll(() => first.nodes().find(({ self }) => !self)?.link, { timeout: 60_000 }).toBe(link);
   expect(warnings).toContainEqual({ kind: "rtc-refused", key, count: 1 });
-  // The node with the lower id dials. The other one needs no connection if that fails.
+  // The node with the lower id initiates the link. If that fails, the other node never creates a connection.
   const { status } = first.status.node < second.status.node ? first : second;
   expect(status.rtcRefusal).toContain("NotSupportedError: Not here.");
   expect(status.reason).toContain(status.rtcRefusal);

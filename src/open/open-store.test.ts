@@ -1,4 +1,4 @@
-/** Opening a store, as far as it needs no browser. */
+/** Tests the parts of opening a store that need no browser. */
 
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -15,7 +15,7 @@ import { TabringStore } from "../store.ts";
 test("openStore is refused on a server, for members and light clients, and the process can end", async () => {
   const options = { ...newCluster(), seeds: ["ws://localhost/signal"] };
   const source = `
-    const { openStore } = await import("./src/open-store.ts");
+    const { openStore } = await import("./src/open/open-store.ts");
     for (const light of [false, true])
       await openStore({ ...${JSON.stringify(options)}, light })
         .catch((error) => console.log(error.name, error.message));`;
@@ -30,7 +30,7 @@ test("openStore is refused on a server, for members and light clients, and the p
     expect(refusal).toMatch(/^InsecureContextError A store opens only in a browser page.* Nothing was stored/);
 });
 
-test("programs that are typed against version 0.1 compile, and a forgotten secret opens no other cluster", async () => {
+test("programs that are typed against 0.1.0 compile, and seeds without a secret are rejected", async () => {
   type Released = { readonly secret: string; readonly seeds: readonly string[] };
   expectTypeOf<OpenStoreOptions>().toExtend<Released>();
   expectTypeOf<Parameters<typeof openStore>[0]>().toExtend<Released>();
@@ -43,18 +43,21 @@ test.each([
   ["connecting", "No server answers"],
   ["connected", "The server answers, but no node of this cluster is there"],
   ["same-browser", "No tab of this browser has this cluster open"],
-] as const)("ready() of a member or light client that meets nobody says why (%s)", async (seedState, text) => {
-  for (const light of [false, true]) {
-    const clock = new LeapingClock();
-    const parts = { node: nodeId(1), cluster: "a", clock, random: (count: number) => new Uint8Array(count).fill(1) };
-    const links = new MemoryTransport(new MemoryHub(), { ...parts, self: parts.node, secret: new Uint8Array(32) });
-    const transport = Object.assign(links, { seedState, setCut: () => {}, setServerCut: () => {} });
-    const store = new TabringStore({ ...parts, transport, storage: new MemoryStorage(), zone: "a", light });
-    await store.open(undefined);
-    const ready = clock.during(store.ready());
-    await expect(ready).rejects.toThrow(text);
-    await expect(ready).rejects.toMatchObject({ name: "NobodyThereError" });
-    await store.close();
-    await expect(store.ready()).rejects.toThrow("is closed");
-  }
-});
+] as const)(
+  "ready() of a member or light client that finds no member rejects with the reason (%s)",
+  async (seedState, text) => {
+    for (const light of [false, true]) {
+      const clock = new LeapingClock();
+      const parts = { node: nodeId(1), cluster: "a", clock, random: (count: number) => new Uint8Array(count).fill(1) };
+      const links = new MemoryTransport(new MemoryHub(), { ...parts, self: parts.node, secret: new Uint8Array(32) });
+      const transport = Object.assign(links, { seedState, setCut: () => {}, setServerCut: () => {} });
+      const store = new TabringStore({ ...parts, transport, storage: new MemoryStorage(), zone: "a", light });
+      await store.open(undefined);
+      const ready = clock.during(store.ready());
+      await expect(ready).rejects.toThrow(text);
+      await expect(ready).rejects.toMatchObject({ name: "NobodyThereError" });
+      await store.close();
+      await expect(store.ready()).rejects.toThrow("is closed");
+    }
+  },
+);

@@ -47,7 +47,7 @@ import type { TabringStore } from "../store.ts";
 
 const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
 
-/** Each put needs 16 random bytes, and a call for them costs as much as one for thousands. */
+/** Random bytes are fetched in batches: each put needs 16, and fetching 16 costs as much as fetching thousands. */
 const RANDOM_BYTES = 4_096;
 let unused = new Uint8Array();
 
@@ -59,7 +59,7 @@ function random(bytes: number): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Returns the 32 bytes of a secret in base64url, or undefined if the text is not one. Never throws.
+ * Decodes a base64url secret to its 32 bytes. Returns undefined if the string is not a valid secret. Never throws.
  *
  * ```ts
  * const isValid = parseSecret(newCluster().secret) !== undefined;
@@ -72,7 +72,7 @@ export function parseSecret(text: string): Uint8Array | undefined {
 }
 
 /**
- * Makes the id and the secret of a new cluster, for its invite link. Never throws.
+ * Generates a random id and secret for a new cluster. Never throws.
  *
  * ```ts
  * const store = await openStore({ ...newCluster(), seeds: ["wss://example.org/signal"], found: true });
@@ -88,22 +88,25 @@ export function newCluster(): { cluster: string; secret: string } {
 
 const stores = new SharedStores<TabringStore>();
 
-/** Runs a node on a slot that is claimed already, and frees the slot if that fails. */
+/** Runs a node on a slot that is already claimed, and releases the slot on failure. */
 export type Reopener = (slot: Identity) => Promise<TabringStore>;
-/** By cluster, with the options of this page's last member. The secret is kept in memory only. */
+/** One reopener per cluster, with the options of this page's last member. The secret is kept only in memory. */
 const reopeners = new Map<string, Reopener>();
 
-/** How to open the nodes of a cluster that this page has had open. It can be taken only once. */
+/** Removes and returns the function that reopens the nodes of a cluster that this page has had open. */
 export function takeReopener(cluster: string): Reopener | undefined {
   const reopener = reopeners.get(cluster);
   reopeners.delete(cluster);
   return reopener;
 }
 
-/** By cluster: opens a light client on the outbox, with the invite of this page's last store that had one. */
+/**
+ * One function per cluster that opens a light client on the outbox. It uses the invite of this page's last store that
+ * had an outbox.
+ */
 const couriers = new Map<string, () => Promise<TabringStore>>();
 
-/** How to deliver the outbox of a cluster that this page has had open. It can be taken only once. */
+/** Removes and returns the function that opens a light client to deliver a cluster's outbox, if this page has one. */
 export function takeCourier(cluster: string): (() => Promise<TabringStore>) | undefined {
   const courier = couriers.get(cluster);
   couriers.delete(cluster);
@@ -119,11 +122,15 @@ export function takeCourier(cluster: string): (() => Promise<TabringStore>) | un
  * await notes.put("today", "buy milk");
  * ```
  *
- * Resolves when the storage is open and the node looks for its cluster; `ready()` resolves when it answers
- * requests. Rejects with an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or
- * `WrongSecretError` for a wrong option; with an `InsecureContextError` or `StorageError` if this page cannot run a
- * node, for instance because it came by plain http; with a `NotReadyError` if the code of a light client cannot be
- * loaded; and with the reason of `signal` if that aborts.
+ * Resolves when the storage is open and the node has started looking for its cluster. Use `ready()` to wait until the
+ * node can serve requests.
+ *
+ * Rejects with:
+ * - an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or `WrongSecretError` if an option
+ *   is invalid;
+ * - an `InsecureContextError` or `StorageError` if this page cannot run a node, for example over plain HTTP;
+ * - a `NotReadyError` if the code for a light client cannot be loaded;
+ * - the abort reason if `signal` aborts.
  */
 export function openStore(options: OpenStoreOptions | LocalStoreOptions): Promise<TabringStore>;
 // Programs that use `Parameters<typeof openStore>` get the last signature, and rely on its `secret` and `seeds`.
@@ -132,18 +139,20 @@ export async function openStore(options: OpenStoreOptions | LocalStoreOptions): 
   const own = openOptions(options);
   const { cluster, light = false, signal } = own;
   const isLocal = own.secret === undefined && own.seeds === undefined;
-  const drawn = isLocal
+  const withDefaults = isLocal
     ? { found: !light, shared: true, ...own, secret: newCluster().secret, seeds: [SAME_BROWSER] }
     : own;
-  const parameters = assertSound(drawn);
+  const parameters = parseParameters(withDefaults);
   assertPage();
-  const full = isLocal ? { ...drawn, secret: await localSecret(cluster, () => drawn.secret) } : drawn;
+  const full = isLocal
+    ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
+    : withDefaults;
   const name = JSON.stringify([cluster, full.secret, light]);
   return stores.open(name, () => openOwn(full, parameters), full.shared === true, signal);
 }
 
-/** Throws a named error if an option is out of range or contradicts another. Returns the parameters for a founder. */
-function assertSound(options: OpenStoreOptions): ClusterParameters {
+/** Throws if an option is out of range or contradicts another. Returns the parameters for creating the cluster. */
+function parseParameters(options: OpenStoreOptions): ClusterParameters {
   const { seeds } = options;
   if (parseSecret(options.secret) === undefined)
     throw new WrongSecretError(
@@ -164,16 +173,16 @@ function assertSound(options: OpenStoreOptions): ClusterParameters {
   if (options.light === true && (options.found === true || options.canaryMs !== undefined))
     throw new InvalidClusterOptionsError(
       options.found === true
-        ? "A light client stores nothing and cannot found a cluster. Nothing was opened. Leave out `light` or `found`."
-        : `${LIGHT_CANARY}, so it cannot have a canary. Nothing was opened. Leave out \`light\` or \`canaryMs\`.`,
+        ? "A light client stores nothing and cannot create a cluster. Nothing was opened. Omit `light` or `found`."
+        : `${LIGHT_CANARY}, so it cannot have a canary. Nothing was opened. Omit \`light\` or \`canaryMs\`.`,
     );
   if (seeds.includes(SAME_BROWSER) && seeds.length > 1)
     throw new InvalidClusterOptionsError(
-      `"${SAME_BROWSER}" stands for no server at all, but \`seeds\` contains others too. Nothing was opened. ` +
-        "Use it alone, or only addresses.",
+      `"${SAME_BROWSER}" means that no server is used, but \`seeds\` has other entries. Nothing was opened. ` +
+        "Use it alone, or list only server addresses.",
     );
-  const canaryWrong = options.canaryMs === undefined ? undefined : validateCanaryInterval(options.canaryMs);
-  if (canaryWrong !== undefined) throw new InvalidClusterOptionsError(`${canaryWrong}. Nothing was opened.`);
+  const canaryFault = options.canaryMs === undefined ? undefined : validateCanaryInterval(options.canaryMs);
+  if (canaryFault !== undefined) throw new InvalidClusterOptionsError(`${canaryFault}. Nothing was opened.`);
   assertCluster(options.cluster);
   return parameters;
 }
@@ -214,7 +223,7 @@ async function memberOpening(
   // Builds before protocol version 3 cannot open a database with a journal.
   const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
   const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version }));
-  // A spare closes for good with its page's own node, so it never opens again on a slot that it has freed.
+  // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
   const openSpare = (slot: Identity) =>
     PageStore.open(
       (close) =>
@@ -244,7 +253,7 @@ async function memberOpening(
       random,
       zone: options.zone ?? (await profileZone()),
       expects: options.quorum,
-      // Without a server no other node can be met, and each node founds its own cluster.
+      // Without seeds, nodes cannot meet, so each node creates its own cluster and needs no claim.
       ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(options.cluster, identity) }),
       inTurnOfTabs,
       isSpare: spare !== undefined,
@@ -258,8 +267,8 @@ async function memberOpening(
     };
     if (options.persist !== false) void askToPersist();
     // If another tab took this page's node while the page was away, the new node joins the existing cluster.
-    const founds = options.found === true && (before === undefined || before === identity.node);
-    return { parts, found: founds ? parameters : undefined };
+    const mayCreate = options.found === true && (before === undefined || before === identity.node);
+    return { parts, found: mayCreate ? parameters : undefined };
   } catch (error) {
     await identity.release();
     throw error;
@@ -270,7 +279,7 @@ async function askToPersist(): Promise<void> {
   try {
     await navigator.storage.persist();
   } catch {
-    // This browser or frame has no such right. The store works without it.
+    // This browser or frame does not allow persistent storage. The store works without it.
   }
 }
 
@@ -282,9 +291,9 @@ const NO_DISK: Storage = {
   close: () => Promise.resolve(),
 };
 
-/** A light client has a new node id at each opening, and no replica, lock or zone. */
+/** A light client gets a new node id each time it opens, and has no replica, lock or zone. */
 async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
-  // The tabs of one browser find each other by Web Locks.
+  // The tabs of one browser discover each other through Web Locks.
   if (options.seeds.includes(SAME_BROWSER)) await assertLocks();
   const node = lightId(toHex(random(16)));
   const parts: StoreParts = {

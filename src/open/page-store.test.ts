@@ -1,7 +1,4 @@
-/**
- * The store of a page on memory links and disks: steps that fail while it opens, and a page that is left and shown
- * again.
- */
+/** Tests a page's store on in-memory links and disks: failures while it opens, and a page that is left and restored. */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
@@ -101,7 +98,7 @@ class Browser {
     };
   }
 
-  /** Everything that can happen now has happened. */
+  /** Advances time until all pending work has finished. */
   async settle(): Promise<void> {
     await this.clock.pass(5_000);
   }
@@ -150,8 +147,8 @@ describe("a page that is left and shown again", () => {
     const page = await opened();
     const notes = page.bucket<string>("notes", { codec: json<string>() });
     await notes.put("a", "before");
-    const told: StoreStatus["state"][] = [];
-    page.on("status", ({ state }) => told.push(state));
+    const states: StoreStatus["state"][] = [];
+    page.on("status", ({ state }) => states.push(state));
 
     browser.watcher!.onLeaving();
     await browser.settle();
@@ -159,7 +156,7 @@ describe("a page that is left and shown again", () => {
     expect(page.status).toMatchObject({ state: "closed" });
     browser.watcher!.onResumed("restored");
     expect(page.status).toMatchObject({ state: "starting", node: nodeId(1) });
-    await expect(notes.get("a")).rejects.toThrow(/Its page came back.* Nothing was sent\. Wait for it/);
+    await expect(notes.get("a")).rejects.toThrow(/The page was restored.* Nothing was sent\. Wait for `ready/);
     await expect(notes.get("a")).rejects.toBeInstanceOf(NotReadyError);
     const ready = page.ready();
     await browser.settle();
@@ -168,7 +165,7 @@ describe("a page that is left and shown again", () => {
     expect((await notes.get("a")).values).toEqual(["before"]);
     await notes.put("b", "after");
     await browser.settle();
-    expect(told.at(-1)).toBe("online");
+    expect(states.at(-1)).toBe("online");
   });
 
   test("becomes another node if another tab has taken its own", async () => {
@@ -184,7 +181,7 @@ describe("a page that is left and shown again", () => {
     await tab.close();
   });
 
-  test.each(["open", "closing"])("lets go of its disk before it freezes, if its store is %s", async (state) => {
+  test.each(["open", "closing"])("releases its disk before it freezes, if its store is %s", async (state) => {
     const page = await opened();
     browser.log.length = 0;
     if (state === "closing") void page.close();
@@ -243,9 +240,9 @@ describe("a page that is left and shown again", () => {
     await browser.settle();
     expect(page.status).toMatchObject({
       state: "closed",
-      reason: expect.stringContaining(`it could not open again (Error: ${broken} is broken)`) as string,
+      reason: expect.stringContaining(`the store could not reopen (Error: ${broken} is broken)`) as string,
     });
-    await expect(page.get("notes/a")).rejects.toThrow(/could not open again.*Nothing was sent/);
+    await expect(page.get("notes/a")).rejects.toThrow(/could not reopen.*Nothing was sent/);
     expect(browser.held.size).toBe(0);
     expect(browser.watcher).toBeUndefined();
   });
@@ -266,7 +263,7 @@ describe("a page that is left and shown again", () => {
     expect(steps).toBe(0);
   });
 
-  test("has a canary that continues for its caller", async () => {
+  test("keeps its canary running under the caller's handle", async () => {
     const page = await opened();
     const canary = page.startCanary({ intervalMs: 1_000 });
     browser.watcher!.onLeaving();
@@ -286,10 +283,10 @@ test("channels and presence continue when the page comes back", async () => {
   const other = await PageStore.open(browser.make, undefined, () => () => undefined);
   store = await PageStore.open(browser.make, undefined, browser.watch);
   browser.hub.transports.get(nodeId(2))!.connect(nodeId(1));
-  const heard: string[] = [];
+  const received: string[] = [];
   const [near, far] = [store.channel<string>("chat"), other.channel<string>("chat")];
   far.on((text) => far.send(`echo ${text}`));
-  near.on((text) => heard.push(text));
+  near.on((text) => received.push(text));
   presence(store, { name: "Ada" });
   const { others } = presence(other, { name: "Bob" });
   await browser.settle();
@@ -303,7 +300,7 @@ test("channels and presence continue when the page comes back", async () => {
   await browser.settle();
   near.send("after");
   await browser.settle();
-  expect(heard).toEqual(["echo before", "echo after"]);
+  expect(received).toEqual(["echo before", "echo after"]);
   expect(others.current).toEqual([{ node: nodeId(2), state: { name: "Ada" } }]);
   await other.close();
 });

@@ -1,10 +1,11 @@
 /**
- * The store of a page. Browsers can keep a page that the user leaves, and show it again with everything typed into
- * it. Links, locks and the disk do not survive that. So the store closes when the page is left, and opens again
- * when it returns, as the same object with its listeners and buckets. It is the same node unless another tab has
- * taken that one. Requests in between are refused, and `ready()` waits.
+ * The store of a page. Browsers can keep a page in the back/forward cache when the user leaves, and later restore it
+ * with all its state. Links, locks and the database connection do not survive that. The store therefore closes when the
+ * page is left, and reopens when the page is restored, as the same object with the same listeners and buckets. It
+ * resumes as the same node unless another tab has claimed that node. In between, requests are rejected and `ready()`
+ * waits.
  *
- * States: open, away, opening again, open. `close` ends each of them for good, and so does an opening that fails.
+ * States: open, away, reopening, open. `close` or a failed reopening closes the store permanently from any state.
  */
 
 import type { Canary, StoreStatus } from "../api.ts";
@@ -16,18 +17,18 @@ import { TabringStore } from "../store.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { Closure } from "../store/status.ts";
 
-const LEFT = "its page was left";
+const LEFT = "the user left the page";
 
 export interface Opening {
   readonly parts: StoreParts;
-  /** Given if this node is to found the cluster. */
+  /** The cluster's parameters, if this node should create the cluster. */
   readonly found: ClusterParameters | undefined;
 }
 
-/** Closes the store for good because its disk is gone. Says why, and what became of the data. */
+/** Closes the store permanently because its disk is gone. Takes the reason, and what happened to the data. */
 export type CloseBecause = (why: string, data?: Closure["data"]) => void;
 
-/** Creates what a node runs on. If it rejects, nothing stays open. */
+/** Creates the parts that a node runs on. If it rejects, nothing stays open. */
 export type MakeOpening = (
   closeBecause: CloseBecause,
   /** The node that this store ran before. */
@@ -39,7 +40,7 @@ export class PageStore extends TabringStore {
   readonly #watch: typeof watchPage;
   #unwatch: () => void = () => undefined;
   #page: "here" | "away" | "closed" = "here";
-  /** Changes whenever the page's state does, so that an opening notices that it is out of date. */
+  /** Incremented on every change of the page's state, so that a reopening in progress can detect that it is stale. */
   #turns = 0;
   #reopening: Promise<void> | undefined;
   #hidden = false;
@@ -65,7 +66,7 @@ export class PageStore extends TabringStore {
       return store;
     } catch (error) {
       const closed = store === undefined ? parts.onClosed?.() : store.closeBecause("it could not be opened");
-      // The caller must learn of the first error.
+      // Ignore errors from closing, so that the caller receives the original error.
       await Promise.allSettled([closed]);
       throw error;
     }
@@ -74,7 +75,7 @@ export class PageStore extends TabringStore {
   override get status(): StoreStatus {
     const status = super.status;
     return this.#page === "here" && status.state === "closed"
-      ? { ...status, state: "starting", reason: "Its page came back, and this node opens again." }
+      ? { ...status, state: "starting", reason: "The page was restored, and this node is reopening." }
       : status;
   }
 
@@ -85,12 +86,12 @@ export class PageStore extends TabringStore {
   override async closeBecause(why: string, data?: Closure["data"]): Promise<void> {
     this.#page = "closed";
     this.#turns++;
-    // The page may be left before the disk is closed.
+    // Keep watching until the disk is closed, because the user may leave the page before then.
     await super.closeBecause(why, data).finally(this.#unwatch);
     await this.#reopening;
   }
 
-  /** The canary continues after the page has come back, for the same caller. */
+  /** The canary resumes after the page is restored, and the caller's handle stays valid. */
   override startCanary(options: { intervalMs?: number } = {}): Canary {
     const current = super.startCanary(options);
     const canary = (this.#canary ??= { options, current });
@@ -105,7 +106,7 @@ export class PageStore extends TabringStore {
     };
   }
 
-  /** Moves the observers of the last node to the present one. */
+  /** Moves the previous node's observers to the current node. */
   #keepObservers(): void {
     const observe = this.inspector.observe.bind(this.inspector);
     for (const observer of this.#observers.keys()) this.#observers.set(observer, observe(observer));
@@ -130,10 +131,10 @@ export class PageStore extends TabringStore {
           this.#turns++;
           void super.closeBecause(LEFT);
         }
-        // Closing waits for the disk, whose answers a frozen page does not get. For the data, this is a crash.
+        // Closing waits for the disk, but a frozen page gets no replies from it. For the data, this equals a crash.
         this.abandon();
       },
-      // After "unfrozen" the node greets its peers again by itself.
+      // After "unfrozen", the node greets its peers again automatically.
       onResumed: (from) => {
         if (from !== "restored" || this.#page !== "away") return;
         this.#page = "here";
@@ -146,7 +147,7 @@ export class PageStore extends TabringStore {
     const isOver = (): boolean => this.#turns !== turn;
     try {
       await earlier;
-      // The page may have been left while the store opened.
+      // The user may have left the page while the store was opening.
       await super.closeBecause(LEFT);
       if (isOver()) return;
       const { parts, found } = await this.#make((...why) => void this.closeBecause(...why), super.status.node);
@@ -161,7 +162,7 @@ export class PageStore extends TabringStore {
       if (isOver()) return;
       this.#page = "closed";
       this.#unwatch();
-      const why = `its page came back, but it could not open again (${String(error)})`;
+      const why = `the page was restored, but the store could not reopen (${String(error)})`;
       await super.closeBecause(why);
       this.explainClosing(why);
     }

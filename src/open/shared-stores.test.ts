@@ -25,7 +25,7 @@ function page() {
   return { story, stores, open: (signal?: AbortSignal, shared = true) => stores.open("a", make, shared, signal) };
 }
 
-test("two callers get one store, which closes with the last of them however often the first closes", async () => {
+test("a shared store closes only with its last caller, even if the first caller closes twice", async () => {
   const { story, open } = page();
   const [first, second] = await Promise.all([open(), open()]);
   await first.close();
@@ -35,7 +35,7 @@ test("two callers get one store, which closes with the last of them however ofte
   expect(story).toEqual(["opens", "closed"]);
 });
 
-test("a store stays open if its last user closes right after the next has asked", async () => {
+test("a store stays open if its last user closes right after another caller starts to open it", async () => {
   const { open } = page();
   const first = await open();
   const [second] = await Promise.all([open(), first.close()]);
@@ -58,7 +58,7 @@ test.each([true, false])("open, abort, open never has two stores at once (shared
   expect(story).toEqual(["opens", "closed", "opens"]);
 });
 
-test("an abort opens nothing if it comes first, spares other callers, and does nothing afterwards", async () => {
+test("an abort prevents opening, does not affect other callers, and has no effect once the store is open", async () => {
   const { story, open } = page();
   await expect(open(AbortSignal.abort())).rejects.toMatchObject({ name: "AbortError" });
   expect(story).toEqual([]);
@@ -71,7 +71,7 @@ test("an abort opens nothing if it comes first, spares other callers, and does n
   expect(store.status.state).toBe("online");
 });
 
-test("an opening that fails rejects all who wait, and the next one starts anew", async () => {
+test("a failed open rejects all waiting callers, and the next open starts afresh", async () => {
   const { stores, open } = page();
   const all = await Promise.allSettled([stores.open("a", () => Promise.reject(new Error("full")), true), open()]);
   expect(all.map(({ status }) => status)).toEqual(["rejected", "rejected"]);

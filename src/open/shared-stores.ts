@@ -1,9 +1,9 @@
 /**
- * Keeps a page from becoming several members by accident. Frameworks mount a component twice, and a development server
- * runs a changed file again.
+ * Prevents a page from accidentally becoming several members, which could happen when a framework mounts a component
+ * twice or a development server reloads a module.
  *
- * Each caller of a shared store gets a handle of its own, and the store closes with the last handle. An opening first
- * waits for stores of the same name that are closing or were given up, so that it continues as the same node.
+ * Each caller of a shared store gets its own handle, and the store closes with the last handle. Opening a store first
+ * waits for stores of the same name that are closing or were aborted, so that it resumes as the same node.
  */
 
 import type { Store } from "../api.ts";
@@ -19,7 +19,7 @@ export class SharedStores<Opened extends Pick<Store, "close" | "status">> {
   readonly #shared = new Map<string, Entry<Opened>>();
   readonly #closing = new Map<string, Promise<unknown>>();
 
-  /** `signal` gives up this caller's part in the opening. */
+  /** `signal` aborts only this caller's wait. Other callers of a shared store are unaffected. */
   async open(name: string, open: () => Promise<Opened>, shared: boolean, signal?: AbortSignal): Promise<Opened> {
     if (signal?.aborted === true) throw asError(signal.reason);
     const entry: Entry<Opened> = (shared ? this.#usable(name) : undefined) ?? {
@@ -39,7 +39,7 @@ export class SharedStores<Opened extends Pick<Store, "close" | "status">> {
     return shared ? handleOf(entry.store, leave) : entry.store;
   }
 
-  /** A store also closes when it has left its cluster, or when its disk is gone. */
+  /** Skips a store that has closed by itself, which happens when it leaves its cluster or loses its disk. */
   #usable(name: string): Entry<Opened> | undefined {
     const entry = this.#shared.get(name);
     if (entry?.store?.status.state !== "closed") return entry;
@@ -58,7 +58,7 @@ export class SharedStores<Opened extends Pick<Store, "close" | "status">> {
   }
 }
 
-/** Calls `giveUp` within the abort, because the next opening may follow in the same turn. */
+/** Calls `giveUp` synchronously on abort, because the next `open` may follow in the same turn. */
 function untilAborted<Value>(
   work: Promise<Value>,
   signal: AbortSignal | undefined,
@@ -81,7 +81,7 @@ function handleOf<Opened extends object>(store: Opened, close: () => Promise<voi
       if (name === "close" || name === Symbol.asyncDispose) return close;
       const value: unknown = Reflect.get(target, name, target);
       if (typeof value !== "function") return value;
-      // Methods use private fields, which a proxy does not have.
+      // Bind methods to the target, because they use private fields, which the proxy does not have.
       if (!bound.has(value)) bound.set(value, value.bind(target));
       return bound.get(value);
     },

@@ -1,6 +1,7 @@
 /**
- * Small values as JSON in UTF-8, readable in any inspector. The form is canonical: arrays in a fixed order, no objects,
- * no spaces. Callers refuse bytes that would not be encoded the same way again, so that equal values are equal bytes.
+ * Encodes small values as JSON in UTF-8, so that they are readable in any inspector. The form is canonical: arrays in a
+ * fixed order, no objects and no whitespace. Callers reject bytes that would not re-encode identically, so equal values
+ * always have equal bytes.
  */
 
 import { bytesEqual, LoneSurrogateError, utf8Decode, utf8Encode } from "../base/bytes.ts";
@@ -11,7 +12,7 @@ export function encodeJson(value: Json): Uint8Array {
   return utf8Encode(JSON.stringify(value));
 }
 
-/** The parsed JSON; undefined if the bytes exceed `bytesMax` or are not JSON. */
+/** Parses JSON. Returns undefined if the bytes exceed `bytesMax` or are not JSON. */
 export function decodeJson(bytes: Uint8Array, bytesMax: number): unknown {
   if (bytes.length > bytesMax) return undefined;
   const text = utf8Decode(bytes);
@@ -33,7 +34,7 @@ export function isCanonical(value: Json, bytes: Uint8Array): boolean {
   }
 }
 
-/** The list as pairs of a name and a value; undefined if it has another form. */
+/** Parses an array of `[name, value]` pairs. Returns undefined if the input has any other shape. */
 export function pairsOf<T>(list: unknown, valueOf: (value: unknown) => T | undefined): [string, T][] | undefined {
   if (!Array.isArray(list)) return undefined;
   const pairs: [string, T][] = [];
@@ -47,7 +48,7 @@ export function pairsOf<T>(list: unknown, valueOf: (value: unknown) => T | undef
   return pairs;
 }
 
-/** A positive whole number; undefined if it is something else. */
+/** Returns the value if it is a positive safe integer, and undefined otherwise. */
 export function positiveOf(value: unknown): number | undefined {
   return Number.isSafeInteger(value) && (value as number) > 0 ? (value as number) : undefined;
 }

@@ -1,7 +1,8 @@
 /**
- * The cart merge of the paper (section 4.4): the union of the items, each in the largest quantity of any sibling. No
- * addition of an item is lost, but the union cannot tell "removed here" from "not yet added here". So removed items
- * come back, lowered quantities rise again, and of two concurrent additions of one item only the larger counts.
+ * The cart merge from the paper (section 4.4): the union of the items, each with its largest quantity in any sibling.
+ * An added item is never lost, but the union cannot distinguish "removed here" from "not yet added here". As a result,
+ * removed items reappear, lowered quantities go back up, and only the larger of two concurrent additions of an item
+ * counts.
  */
 
 import { sortedMap, type Quantities } from "./quantities.ts";

@@ -30,16 +30,16 @@ const edits = fc.array(
   { maxLength: 10 },
 );
 
-/** Carts of two shoppers who edit separately after a common beginning. */
+/** Returns the carts of two shoppers who edit independently after a common history. */
 function apart(common: readonly { who: number; item: string; copies: number }[], rest: typeof common): Cart[] {
-  const hands = cartWriters(2);
+  const shoppers = cartWriters(2);
   const change = (cart: Cart, step: (typeof common)[number]) =>
-    setCopies(cart, step.item, step.copies, hands[step.who]!, step.who === 0 ? "ada" : "bob");
+    setCopies(cart, step.item, step.copies, shoppers[step.who]!, step.who === 0 ? "ada" : "bob");
   const base = common.reduce(change, EMPTY_CART);
   return [0, 1].map((who) => rest.filter((step) => step.who === who).reduce(change, base));
 }
 
-test("the three forms show the same quantities after any edit or merge, and the encoding can be read back", () => {
+test("the three representations agree after any edit or merge, and the encoding round-trips", () => {
   fc.assert(
     fc.property(edits, edits, fc.constantFrom(...cartStrategies), (common, rest, strategy) => {
       const siblings = apart(common, rest);
@@ -84,7 +84,7 @@ describe("bytes that are not a cart", () => {
   const [ada] = cartWriters(1) as [CartWriter];
   const good = encodeCart(setCopies(setCopies(EMPTY_CART, "walden", 2, ada, "ada"), "emma", 1, ada, "ada"));
 
-  test("with one byte changed they are either refused with a named error or a consistent cart", () => {
+  test("with one byte changed they either throw MalformedCartError or decode to a consistent cart", () => {
     fc.assert(
       fc.property(fc.nat(good.length - 1), fc.nat(255), (at, byte) => {
         const bytes = good.slice();
@@ -100,7 +100,7 @@ describe("bytes that are not a cart", () => {
     );
   });
 
-  test("each fault is refused with a named error", () => {
+  test("each kind of malformed input throws MalformedCartError", () => {
     const text = utf8Decode(good)!;
     const faults: Record<string, Uint8Array> = {
       nothing: new Uint8Array(),
@@ -111,7 +111,7 @@ describe("bytes that are not a cart", () => {
       "unsorted items": utf8Encode(text.replace('[["emma",1],["walden",2]]', '[["walden",2],["emma",1]]')),
       "white space": utf8Encode(`${text} `),
       "a lone surrogate": utf8Encode(text.replace('"ada"', '"\\ud800"')),
-      "a name that is none": utf8Encode(text.replace('"ada"', '"<b>"')),
+      "an invalid shopper name": utf8Encode(text.replace('"ada"', '"<b>"')),
       "too long": new Uint8Array(CART_BYTES_MAX + 1),
     };
     for (const [what, bytes] of Object.entries(faults))

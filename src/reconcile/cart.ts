@@ -1,11 +1,12 @@
 /**
- * A cart as it is stored, in three forms: plain quantities (for the union of the paper), an observed-remove
- * set, and a Yjs document. So the same siblings can be reconciled in three ways, side by side. Every edit
- * changes all three forms, and all show the same quantities. After reconciling, the chosen strategy decides
- * the quantities and the other two forms follow.
+ * The stored form of a cart, which has three representations: plain quantities (for the paper's union), an
+ * observed-remove set, and a Yjs document. This allows the same siblings to be reconciled in three ways and compared.
+ * Every edit updates all three representations, so they always show the same quantities. When siblings are reconciled,
+ * the chosen strategy decides the quantities and the other two representations are adjusted to match.
  *
- * Limits: {@link QUANTITY_MAX} copies set by hand; {@link CART_BYTES_MAX} bytes encoded (each page that adds
- * to a cart leaves about 60 bytes in it forever, see `writer.ts`). The first element of the encoding is its version.
+ * Limits: a shopper can set at most {@link QUANTITY_MAX} copies, and the encoding has at most {@link CART_BYTES_MAX}
+ * bytes. Each page that adds to a cart permanently adds about 60 bytes (see `writer.ts`). The first element of the
+ * encoding is the format version.
  */
 
 import { fromHex, toHex } from "../base/bytes.ts";
@@ -41,7 +42,7 @@ export interface Cart {
 
 export const EMPTY_CART: Cart = { by: "nobody", items: NO_QUANTITIES, observed: EMPTY_OBSERVED, yjs: EMPTY_YJS };
 
-/** These bytes are not a cart of this version. */
+/** The bytes are not a cart in the current format. */
 export class MalformedCartError extends TabringError {
   constructor(reason: string) {
     super(
@@ -52,13 +53,13 @@ export class MalformedCartError extends TabringError {
   }
 }
 
-/** The cart has grown beyond its limit. */
+/** The encoded cart exceeds {@link CART_BYTES_MAX}. */
 export class CartTooLargeError extends TabringError {
   constructor(bytes: number) {
     super(
       "cart-too-large",
-      `The cart has ${bytes} bytes, over the limit of ${CART_BYTES_MAX}. The change was not saved; the cart before ` +
-        "it is safe. Continue with a new cart id.",
+      `The cart has ${bytes} bytes, over the limit of ${CART_BYTES_MAX}. The change was not saved; the previous ` +
+        "version is safe. Continue with a new cart id.",
     );
   }
 }
@@ -68,14 +69,14 @@ export class CartWriter {
   readonly observed: Writer;
   readonly yjs: Writer;
 
-  /** @param draw gives 16 random lower-case hexadecimal digits */
-  constructor(draw: () => string) {
-    this.observed = new Writer(draw);
-    this.yjs = new Writer(draw);
+  /** @param generateId Generates 16 random lower-case hexadecimal digits. */
+  constructor(generateId: () => string) {
+    this.observed = new Writer(generateId);
+    this.yjs = new Writer(generateId);
   }
 }
 
-/** Changes the other two forms so that all three show the target quantities. */
+/** Updates the observed-remove set and the Yjs document so that all three representations show `target`. */
 function inStep(cart: Omit<Cart, "items">, target: Quantities, writer: CartWriter): Cart {
   let observed = cart.observed;
   for (const item of new Set([...observed.copies.keys(), ...target.keys()]))
@@ -85,17 +86,17 @@ function inStep(cart: Omit<Cart, "items">, target: Quantities, writer: CartWrite
   return { by: cart.by, items: target, observed, yjs };
 }
 
-/** The cart with `copies` of the item, 0 to {@link QUANTITY_MAX}; 0 removes it. */
+/** Returns the cart with the item's quantity set to `copies`, from 0 to {@link QUANTITY_MAX}. 0 removes the item. */
 export function setCopies(cart: Cart, item: string, copies: number, writer: CartWriter, by: string): Cart {
-  assert(isItemId(item) && isShopperName(by), "an item or shopper that no cart can hold");
-  assert(Number.isInteger(copies) && copies >= 0 && copies <= QUANTITY_MAX, "copies outside 0 to the maximum");
+  assert(isItemId(item) && isShopperName(by), "invalid item id or shopper name");
+  assert(Number.isInteger(copies) && copies >= 0 && copies <= QUANTITY_MAX, "the number of copies is out of range");
   const target = new Map(cart.items);
   if (copies === 0) target.delete(item);
   else target.set(item, copies);
   return inStep({ ...cart, by }, sortedMap(target), writer);
 }
 
-/** The cart without its items. It remembers what it has seen, so that they do not come back. */
+/** Returns the cart without its items. The result remembers the removed items, so they do not reappear in a merge. */
 export function emptied(cart: Cart, writer: CartWriter, by: string): Cart {
   return inStep({ ...cart, by }, NO_QUANTITIES, writer);
 }
@@ -132,7 +133,7 @@ function toJson(cart: Cart): Json {
   ];
 }
 
-/** Deterministic: equal carts give equal bytes. Throws {@link CartTooLargeError}. */
+/** Encodes a cart deterministically: equal carts give equal bytes. Throws {@link CartTooLargeError}. */
 export function encodeCart(cart: Cart): Uint8Array {
   const bytes = encodeJson(toJson(cart));
   if (bytes.length > CART_BYTES_MAX) throw new CartTooLargeError(bytes.length);
@@ -151,8 +152,8 @@ function wellFormed(cart: Cart): boolean {
 }
 
 /**
- * Throws {@link MalformedCartError} unless the bytes are exactly what `encodeCart` produces for a cart with
- * three equal forms.
+ * Decodes a cart. Throws {@link MalformedCartError} unless the bytes are exactly what `encodeCart` produces for a cart
+ * whose three representations agree.
  */
 export function decodeCart(bytes: Uint8Array): Cart {
   if (bytes.length > CART_BYTES_MAX) throw new MalformedCartError(`it is longer than ${CART_BYTES_MAX} bytes`);
@@ -169,9 +170,9 @@ export function decodeCart(bytes: Uint8Array): Cart {
   const observed: ObservedCart = { seen: sortedMap(seen), copies: sortedMap(copies) };
   const cart: Cart = { by, items: sortedMap(items), observed, yjs };
   if (!wellFormed(cart) || !isCanonical(toJson(cart), bytes))
-    throw new MalformedCartError("a part of it holds something that no cart can hold");
+    throw new MalformedCartError("it contains invalid or non-canonical data");
   const inYjs = yjsQuantities(yjs);
   if (!quantitiesEqual(observedQuantities(observed), cart.items) || !inYjs || !quantitiesEqual(inYjs, cart.items))
-    throw new MalformedCartError("its three forms do not agree");
+    throw new MalformedCartError("its three representations disagree");
   return cart;
 }

@@ -15,8 +15,8 @@ import { sortedMap } from "./quantities.ts";
 import { Writer } from "./writer.ts";
 
 function writers(count: number): Writer[] {
-  let drawn = 0;
-  return Array.from({ length: count }, () => new Writer(() => `w${++drawn}`));
+  let generated = 0;
+  return Array.from({ length: count }, () => new Writer(() => `w${++generated}`));
 }
 const counter = fc
   .array(fc.tuple(fc.constantFrom("a", "b", "c"), fc.integer({ min: 1, max: 9 })), { maxLength: 4 })
@@ -50,7 +50,7 @@ test("a sale with an unknown outcome is not hidden by the next one based on an o
   expect(total(mergeGrowCounters([uncertain, next]))).toBe(2);
 });
 
-test("bytes that are not a counter cause a named error", () => {
+test("bytes that are not a counter throw MalformedCounterError", () => {
   const bad = [
     "",
     "[]",

@@ -1,10 +1,10 @@
 /**
- * A counter that only grows: each writer has its own count, the total is their sum, and a merge takes the
- * larger count of each writer. So concurrent sales add up, and a sale that arrives twice counts once. The
- * bookshop's sales rank uses it (paper, section 6: business-logic specific reconciliation).
+ * A grow-only counter (G-Counter). Each writer has its own count, the total is their sum, and a merge takes the larger
+ * count for each writer. Concurrent sales therefore add up, and a sale that arrives twice counts once. The bookshop's
+ * sales rank uses it (paper, section 6: business-logic specific reconciliation).
  *
- * Limits: one entry for each writer that ever counted; at most {@link COUNTER_BYTES_MAX} bytes, about 2,600
- * writers.
+ * Limits: one entry for each writer that has ever incremented the counter, and at most {@link COUNTER_BYTES_MAX} bytes,
+ * which is about 2,600 writers.
  */
 
 import { TabringError } from "../base/errors.ts";
@@ -16,7 +16,7 @@ import type { Writer } from "./writer.ts";
 export const COUNTER_BYTES_MAX = 65_536;
 const VERSION = 1;
 
-/** Counts by writer; positive whole numbers, sorted by writer. */
+/** Maps each writer to its count, a positive integer. Sorted by writer. */
 export type GrowCounter = ReadonlyMap<string, number>;
 
 export const ZERO: GrowCounter = new Map();
@@ -34,7 +34,7 @@ export function total(counter: GrowCounter): number {
   return sum;
 }
 
-/** The counter increased by `by`, a positive whole number. */
+/** Returns the counter increased by `by`, which must be a positive integer. */
 export function increment(counter: GrowCounter, by: number, writer: Writer): GrowCounter {
   const id = writer.idOver((known) => counter.get(known) ?? 0);
   const count = (counter.get(id) ?? 0) + by;
@@ -52,7 +52,7 @@ function toJson(counter: GrowCounter): Json {
   return [VERSION, [...counter]];
 }
 
-/** Throws {@link MalformedCounterError} beyond the limit. */
+/** Encodes a counter. Throws {@link MalformedCounterError} if the result exceeds {@link COUNTER_BYTES_MAX}. */
 export function encodeCounter(counter: GrowCounter): Uint8Array {
   const bytes = encodeJson(toJson(counter));
   if (bytes.length > COUNTER_BYTES_MAX)

@@ -7,8 +7,10 @@
 import { pairwise, type Reconcile } from "./strategy.ts";
 
 /**
- * @param atOf the wall-clock time of a value, in milliseconds since 1970 @param tieOf a text that differs for
- * different values, to order values of the same time alike everywhere
+ * Creates a last-write-wins strategy.
+ *
+ * @param atOf Returns a value's wall-clock time, in milliseconds since 1970.
+ * @param tieOf Returns a string that is unique to the value, so that every node breaks ties in the same way.
  */
 export function lastWriteWins<T>(atOf: (value: T) => number, tieOf: (value: T) => string): Reconcile<T> {
   return pairwise((a, b) => {

@@ -12,8 +12,8 @@ import { Writer } from "./writer.ts";
 const ITEMS = ["emma", "faust", "walden"];
 
 function writers(count: number): Writer[] {
-  let drawn = 0;
-  return Array.from({ length: count }, () => new Writer(() => (++drawn).toString(16).padStart(16, "0")));
+  let generated = 0;
+  return Array.from({ length: count }, () => new Writer(() => (++generated).toString(16).padStart(16, "0")));
 }
 
 /** Plain data in a fixed order: equal only if the carts are equal in every entry. */
@@ -32,12 +32,12 @@ const steps = fc.array(
 );
 
 function play(history: typeof steps extends fc.Arbitrary<infer T> ? T : never): ObservedCart[] {
-  const hands = writers(3);
+  const shoppers = writers(3);
   const carts: ObservedCart[] = [EMPTY_OBSERVED, EMPTY_OBSERVED, EMPTY_OBSERVED];
   const all: ObservedCart[] = [EMPTY_OBSERVED];
   for (const step of history) {
     const mine = carts[step.who]!;
-    if ("item" in step) carts[step.who] = setObservedQuantity(mine, step.item, step.copies, hands[step.who]!);
+    if ("item" in step) carts[step.who] = setObservedQuantity(mine, step.item, step.copies, shoppers[step.who]!);
     else if ("from" in step) carts[step.who] = observedRemoveCart([mine, carts[step.from]!]);
     else carts[step.who] = all[step.backTo % all.length]!; // an older version is read back
     all.push(carts[step.who]!);
@@ -76,7 +76,7 @@ describe("laws, for histories of three shoppers who also read older versions", (
     );
     fc.assert(
       fc.property(edits, (history) => {
-        const hands = writers(3);
+        const shoppers = writers(3);
         const carts = [EMPTY_OBSERVED, EMPTY_OBSERVED, EMPTY_OBSERVED];
         const naive: Naive[] = carts.map(() => ({ added: new Map(), removed: new Set() }));
         let tag = 0;
@@ -91,12 +91,12 @@ describe("laws, for histories of three shoppers who also read older versions", (
             naive[step.who] = { added, removed };
           } else if ("more" in step) {
             const copies = (observedQuantities(cart).get(step.item) ?? 0) + step.more;
-            carts[step.who] = setObservedQuantity(cart, step.item, copies, hands[step.who]!);
+            carts[step.who] = setObservedQuantity(cart, step.item, copies, shoppers[step.who]!);
             const added = new Map(model.added);
             for (let i = 0; i < step.more; i++) added.set(`t${++tag}`, step.item);
             naive[step.who] = { ...model, added };
           } else {
-            carts[step.who] = setObservedQuantity(cart, step.item, 0, hands[step.who]!);
+            carts[step.who] = setObservedQuantity(cart, step.item, 0, shoppers[step.who]!);
             const gone = [...model.added].filter(([, of]) => of === step.item).map(([t]) => t);
             naive[step.who] = {
               added: new Map([...model.added].filter(([t]) => !gone.includes(t))),

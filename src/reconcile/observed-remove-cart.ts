@@ -1,13 +1,14 @@
 /**
- * An observed-remove cart: every copy in the cart has its own tag, (writer, number). Adding a copy creates a
- * tag; removing deletes only tags that the remover saw. So concurrent additions of an item add up, an
+ * An observed-remove cart: every copy in the cart has its own tag, (writer, number). Adding a copy creates a tag, and
+ * removing deletes only tags that the remover has seen. As a result, concurrent additions of an item add up, an
  * addition that the remover did not see survives, and removed copies stay removed.
  *
- * It needs no tombstones: `seen` says how many tags of each writer this version ever knew. A tag that only one side has
- * is new if the other side has not seen it, and removed if it has. The store's own records follow the same rule
- * (`core/replica/dvvset.ts`; Bieniusa et al., "An optimized conflict-free replicated set", 2012).
+ * No tombstones are needed, because `seen` records how many tags of each writer this version has ever known. A tag that
+ * only one side has is new if the other side has not seen it, and was removed if the other side has. The store's own
+ * records follow the same rule (`core/replica/dvvset.ts`; Bieniusa et al., "An optimized conflict-free replicated set",
+ * 2012).
  *
- * Limits: one entry in `seen` per writer that ever added; `cart.ts` bounds the encoded size. Values are
+ * Limits: one entry in `seen` for each writer that has ever added a copy; `cart.ts` bounds the encoded size. Values are
  * immutable and canonical: maps and ranges are sorted, and ranges neither overlap nor touch.
  */
 
@@ -27,7 +28,7 @@ export interface CopyRange {
 export interface ObservedCart {
   /** How many tags of each writer this version has seen; sorted by writer. */
   readonly seen: ReadonlyMap<string, number>;
-  /** The copies present, by item; sorted by item, no empty lists. */
+  /** The copies in the cart, keyed and sorted by item. No array is empty. */
   readonly copies: ReadonlyMap<string, readonly CopyRange[]>;
 }
 
@@ -64,7 +65,7 @@ function common(ranges: readonly CopyRange[], others: readonly CopyRange[]): Cop
   );
 }
 
-/** All copies that are in at least one of the lists. */
+/** Returns the union of the given arrays of ranges. */
 export function allCopies(lists: readonly (readonly CopyRange[])[]): readonly CopyRange[] {
   return canonical(lists.flat());
 }
@@ -93,7 +94,7 @@ function withoutLast(ranges: readonly CopyRange[], count: number): CopyRange[] {
   const kept = ranges.slice();
   while (count > 0) {
     const last = kept.pop();
-    assert(last !== undefined, "more copies taken out than there are");
+    assert(last !== undefined, "removed more copies than the cart contains");
     const size = last.to - last.from + 1;
     if (size > count) kept.push({ ...last, to: last.to - count });
     count -= Math.min(size, count);
@@ -101,7 +102,7 @@ function withoutLast(ranges: readonly CopyRange[], count: number): CopyRange[] {
   return kept;
 }
 
-/** The cart with `copies` of the item; 0 removes it. Adds new copies or removes observed ones. */
+/** Returns the cart with the item's quantity set to `copies`, by adding new tags or removing observed ones. */
 export function setObservedQuantity(cart: ObservedCart, item: string, copies: number, writer: Writer): ObservedCart {
   const present = cart.copies.get(item) ?? [];
   const missing = copies - countCopies(present);
@@ -136,7 +137,7 @@ export const observedRemoveCart: Reconcile<ObservedCart> = pairwise((a, b) => {
   return { seen: sortedMap(seen), copies: sortedMap(copies) };
 });
 
-/** The ranges in parsed JSON; undefined if it has another form or they are out of order. */
+/** Reads ranges from parsed JSON. Returns undefined if the shape is wrong or the ranges are out of order. */
 export function rangesOf(list: unknown): readonly CopyRange[] | undefined {
   if (!Array.isArray(list) || list.length === 0) return undefined;
   const ranges: CopyRange[] = [];

@@ -1,9 +1,9 @@
 /**
- * A set in which a removal takes out only the inclusions that it has seen. Each item carries the changes that included
- * it, and the set knows all changes that it has seen. An inclusion that a set has seen and lacks was removed, so
- * removed items leave nothing behind.
+ * An observed-remove set (OR-Set): a removal undoes only the additions that it has seen. Each item carries the changes
+ * that added it, and the set records all changes that it has seen. If a set has seen an addition but does not contain
+ * it, the addition was removed, so removed items need no tombstones.
  *
- * Limit: one entry for each actor that ever included something.
+ * Limit: one entry for each actor that has ever added an item.
  */
 
 import { type Json, pairsOf, positiveOf } from "./canonical-json.ts";
@@ -23,7 +23,7 @@ export function isItem(given: unknown): given is SetItem {
   return typeof given === "string" || Number.isFinite(given);
 }
 
-/** In the same order everywhere: numbers by size, then texts by code units. */
+/** Returns the items in a deterministic order: numbers by value, then strings by code units. */
 export function itemsOf({ items }: ObservedSet): SetItem[] {
   return [...items.keys()].sort((a, b) => ((typeof a === typeof b ? a < b : typeof a === "number") ? -1 : 1));
 }
@@ -63,7 +63,7 @@ export function setToJson(set: ObservedSet): Json {
   return [FORMAT, sorted(set.seen), itemsOf(set).map((item) => [item, sorted(set.items.get(item)!)])];
 }
 
-/** Undefined if it is something else. */
+/** Reads a set from parsed JSON. Returns undefined if the JSON is not a valid set. */
 export function setFromJson(json: unknown): ObservedSet | undefined {
   if (!Array.isArray(json) || json[0] !== FORMAT || !Array.isArray(json[2])) return undefined;
   const seen = pairsOf(json[1], positiveOf);

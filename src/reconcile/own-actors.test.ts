@@ -9,8 +9,8 @@ import * as sets from "./observed-remove-set.ts";
 import { OwnActors } from "./own-actors.ts";
 import * as counters from "./up-down-counter.ts";
 
-let drawn = 0;
-const newPage = () => new OwnActors(() => `actor ${drawn++}`);
+let generated = 0;
+const newPage = () => new OwnActors(() => `actor ${generated++}`);
 
 interface Change {
   readonly by: number;
@@ -36,7 +36,7 @@ function check<Value>(
   empty: Value,
   merge: (a: Value, b: Value) => Value,
   apply: (value: Value, change: Change, page: OwnActors) => Value,
-  judge: (value: Value, changes: readonly Change[]) => void,
+  verify: (value: Value, changes: readonly Change[]) => void,
 ): void {
   const property = fc.property(STEPS, (steps) => {
     const pages = [newPage(), newPage(), newPage()];
@@ -48,9 +48,9 @@ function check<Value>(
       const value = apply(read.map((one) => one.value).reduce(merge, empty), change, pages[page]!);
       versions.push({ value, changes: [...change.past, change] });
     }
-    for (const { value, changes } of versions) judge(value, changes);
+    for (const { value, changes } of versions) verify(value, changes);
     const all = [...new Set(versions.flatMap(({ changes }) => changes))];
-    for (const order of [versions, versions.toReversed()]) judge(order.map(({ value }) => value).reduce(merge), all);
+    for (const order of [versions, versions.toReversed()]) verify(order.map(({ value }) => value).reduce(merge), all);
   });
   fc.assert(property, { numRuns: 300 });
 }

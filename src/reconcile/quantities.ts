@@ -1,6 +1,6 @@
-/** What a shopper sees of a cart: the number of copies of each item. All three cart strategies use it. */
+/** A cart as a shopper sees it: the number of copies of each item. All three cart strategies use this type. */
 
-/** Copies by item id: positive whole numbers, sorted by item. */
+/** Maps each item id to its quantity, a positive integer. Sorted by item. */
 export type Quantities = ReadonlyMap<string, number>;
 
 export const NO_QUANTITIES: Quantities = new Map();
@@ -9,7 +9,7 @@ export function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** The same entries sorted by key, so that equal maps are encoded to equal bytes. */
+/** Returns the entries sorted by key, so that equal maps encode to equal bytes. */
 export function sortedMap<T>(entries: Iterable<readonly [string, T]>): Map<string, T> {
   return new Map([...entries].sort((a, b) => compareText(a[0], b[0])));
 }

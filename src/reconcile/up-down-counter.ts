@@ -1,8 +1,8 @@
 /**
- * A counter that goes up and down. Each actor has its own sum, and a merge takes the later sum of each actor. So
- * concurrent additions add up, and one that arrives twice counts once.
+ * A counter that can increase and decrease. Each actor has its own sum, and a merge takes the later sum for each actor.
+ * Concurrent additions therefore add up, and an addition that arrives twice counts once.
  *
- * Limit: one entry for each actor that ever counted.
+ * Limit: one entry for each actor that has ever changed the counter.
  */
 
 import { type Json, pairsOf, positiveOf } from "./canonical-json.ts";
@@ -11,15 +11,15 @@ import type { OwnActors } from "./own-actors.ts";
 const FORMAT = "counter/1";
 
 type Share = readonly [step: number, sum: number];
-/** By actor. */
+/** Maps each actor to its latest step and its sum. */
 export type Shares = ReadonlyMap<string, Share>;
 
-/** Exact in any order of the actors. */
+/** Returns the total. It is summed as a BigInt, so the result does not depend on the order of the actors. */
 export function totalOf(shares: Shares): number {
   return Number([...shares.values()].reduce((total, [, sum]) => total + BigInt(sum), 0n));
 }
 
-/** Undefined if a sum would be too large to be exact. */
+/** Returns the counter with `by` added, or undefined if a sum would exceed the safe integer range. */
 export function added(shares: Shares, by: number, actors: OwnActors): Shares | undefined {
   const [actor, step] = actors.next([...shares].map(([actor, [step]]) => [actor, step]));
   const sum = (shares.get(actor)?.[1] ?? 0) + by;
@@ -37,7 +37,7 @@ export function sharesToJson(shares: Shares): Json {
   return [FORMAT, [...shares].sort(([a], [b]) => (a < b ? -1 : 1))];
 }
 
-/** Undefined if it is something else. */
+/** Reads a counter from parsed JSON. Returns undefined if the JSON is not a valid counter. */
 export function sharesFromJson(json: unknown): Shares | undefined {
   if (!Array.isArray(json) || json[0] !== FORMAT) return undefined;
   const shares = pairsOf(json[1], (share): Share | undefined =>

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { Writer } from "./writer.ts";
 
 function numbered(): () => string {
-  let drawn = 0;
-  return () => `w${++drawn}`;
+  let generated = 0;
+  return () => `w${++generated}`;
 }
 
 test("keeps its id while the value has seen everything written under it", () => {
@@ -17,7 +17,7 @@ test("keeps its id while the value has seen everything written under it", () => 
   }
 });
 
-test("draws a new id if the value lacks a write with an unknown outcome", () => {
+test("generates a new id if the value lacks a write with an unknown outcome", () => {
   const writer = new Writer(numbered());
   writer.idOver(() => 0);
   writer.wrote(1);

@@ -5,10 +5,10 @@ import { EMPTY_YJS, mergeYjsCarts, setYjsQuantities, yjsQuantities } from "./yjs
 import { Writer } from "./writer.ts";
 
 function writers(count: number): Writer[] {
-  let drawn = 0;
+  let generated = 0;
   return Array.from(
     { length: count },
-    () => new Writer(() => (++drawn).toString(16).padStart(12, "0").padEnd(16, "0")),
+    () => new Writer(() => (++generated).toString(16).padStart(12, "0").padEnd(16, "0")),
   );
 }
 const quantities = (bytes: Uint8Array) => [...(yjsQuantities(bytes) ?? [["not", "readable"]])];
@@ -22,13 +22,13 @@ test("merging is commutative, associative and idempotent in its quantities, for 
   );
   fc.assert(
     fc.property(steps, (history) => {
-      const hands = writers(3);
+      const shoppers = writers(3);
       const docs = [EMPTY_YJS, EMPTY_YJS, EMPTY_YJS];
       for (const step of history) {
         const mine = docs[step.who]!;
         docs[step.who] =
           "target" in step
-            ? setYjsQuantities(mine, new Map(Object.entries(step.target)), hands[step.who]!)
+            ? setYjsQuantities(mine, new Map(Object.entries(step.target)), shoppers[step.who]!)
             : mergeYjsCarts([mine, docs[step.from]!]);
         if ("target" in step)
           expect(new Map(quantities(docs[step.who]!) as never)).toEqual(new Map(Object.entries(step.target)));

@@ -1,11 +1,11 @@
 /**
- * The cart as a Yjs document: one Y.Map from item to quantity. A merge applies all siblings' updates to one
- * document. As a general-purpose CRDT it keeps all added items and removes removed ones. But a quantity is a
- * plain register: of two concurrent changes of one item only one survives (by client id), and a changed
- * quantity survives a concurrent removal with all its copies.
+ * The cart as a Yjs document: one Y.Map from item to quantity. A merge applies all siblings' updates to one document.
+ * As a general-purpose CRDT, Yjs keeps added items and drops removed ones. But a quantity is a plain register: only one
+ * of two concurrent changes to an item survives (chosen by client id), and a changed quantity survives a concurrent
+ * removal with all its copies.
  *
- * Limits: a document remembers each writer and a few bytes of each change; `cart.ts` bounds the encoded size.
- * Only this file imports Yjs, so that it can be loaded with the first cart.
+ * Limits: a document remembers every writer and a few bytes per change; `cart.ts` bounds the encoded size. No other
+ * cart module imports Yjs, so that Yjs can be loaded lazily with the first cart.
  */
 
 import * as Y from "yjs";
@@ -14,7 +14,7 @@ import { pairwise, type Reconcile } from "./strategy.ts";
 import type { Writer } from "./writer.ts";
 
 const ITEMS = "items";
-/** This many hexadecimal digits of the writer id make the Yjs client id: 48 bits, exact in a number. */
+/** The number of hexadecimal digits of the writer id that form the Yjs client id. 48 bits fit exactly in a number. */
 const CLIENT_DIGITS = 12;
 
 function open(bytes: Uint8Array): Y.Doc {
@@ -26,7 +26,7 @@ function open(bytes: Uint8Array): Y.Doc {
 /** The update of an empty document. */
 export const EMPTY_YJS: Uint8Array = Y.encodeStateAsUpdate(new Y.Doc());
 
-/** The quantities in a cart document; undefined if the bytes are something else. */
+/** Returns the quantities in a cart document, or undefined if the bytes are not a cart document. */
 export function yjsQuantities(bytes: Uint8Array): Quantities | undefined {
   try {
     const doc = open(bytes);
@@ -36,7 +36,7 @@ export function yjsQuantities(bytes: Uint8Array): Quantities | undefined {
     const quantities = entries.filter((entry): entry is [string, number] => Number.isSafeInteger(entry[1]));
     return quantities.length === entries.length ? sortedMap(quantities) : undefined;
   } catch {
-    return undefined; // Yjs throws plain errors on bytes that are no update
+    return undefined; // Yjs throws plain errors on bytes that are not an update
   }
 }
 
@@ -54,7 +54,7 @@ export function setYjsQuantities(bytes: Uint8Array, target: Quantities, writer: 
   return Y.encodeStateAsUpdate(doc);
 }
 
-/** Applies both to one document. `Y.mergeUpdates` would keep deleted content. */
+/** Merges by applying the updates to one document, because `Y.mergeUpdates` would keep deleted content. */
 export const mergeYjsCarts: Reconcile<Uint8Array> = pairwise((a, b) => {
   const doc = open(a);
   Y.applyUpdate(doc, b);

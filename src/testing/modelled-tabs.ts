@@ -1,7 +1,7 @@
 /**
- * For tests and benchmarks of large rings: many tabs in one process, on virtual time. Each has the real store, driver
- * and WebRTC transport with their limits. Disks, data channels and the signaling server, which has no node, are in
- * memory. The ring exists from the start, as if its members had joined one by one.
+ * For tests and benchmarks of large rings: many tabs in one process, on virtual time. Each tab has the real store,
+ * driver and WebRTC transport, with their limits. Disks, data channels and the signaling server (which runs no node)
+ * are in memory. The ring exists from the start, as if its members had joined one by one.
  */
 
 import { Prng } from "../base/prng.ts";
@@ -21,7 +21,7 @@ import type { StoreParts } from "../store/parts.ts";
 import { TabringStore } from "../store.ts";
 import { encodeMeta } from "../wire/record.ts";
 
-/** Of a frame or a signal, one way. */
+/** The one-way latency of a frame or a signal. */
 const LATENCY_MS = 5;
 const CALL_MS_MAX = 600_000;
 
@@ -32,14 +32,14 @@ export class ModelledTabs {
     wall: () => WALL_START + this.#queue.now,
     after: (delayMs, callback) => {
       let due: (() => void) | undefined = callback;
-      // Whole milliseconds, so that many timers share a turn of the real event loop.
+      // Round up to whole milliseconds, so that many timers share one turn of the real event loop.
       this.#queue.after(Math.ceil(delayMs), () => due?.());
       return () => (due = undefined);
     },
   };
   readonly room = new InMemoryRoom((callback) => this.#queue.after(LATENCY_MS, callback));
   readonly rtc = new VirtualRtc((callback) => this.#queue.after(LATENCY_MS, callback));
-  /** By the number of the tab. */
+  /** The open stores, by tab number. */
   readonly stores = new Map<number, TabringStore>();
   readonly #ids: NodeId[] = [];
   readonly #disks = new Map<number, MemoryDisk>();
@@ -59,7 +59,7 @@ export class ModelledTabs {
     return (this.#ids[n] ??= this.#prng.hex(16) as NodeId);
   }
 
-  /** A number beyond the members is a newcomer. No time passes. */
+  /** Opens tab `n`. A number beyond the initial members opens a new node. No time passes. */
   async open(n: number, parts: Partial<StoreParts> = {}): Promise<TabringStore> {
     const prng = this.#prng.fork();
     const { clock } = this;
@@ -84,7 +84,7 @@ export class ModelledTabs {
     return store;
   }
 
-  /** Closes these tabs, or all. */
+  /** Closes the given tabs, or all tabs by default. */
   async close(numbers: readonly number[] = [...this.stores.keys()]): Promise<void> {
     const closing = numbers.map((n) => this.stores.get(n)!.close());
     for (const n of numbers) this.stores.delete(n);
@@ -103,7 +103,7 @@ export class ModelledTabs {
     }
   }
 
-  /** Lets time pass until the call has ended. */
+  /** Advances time until the call has settled. */
   async during<Result>(call: Promise<Result>): Promise<Result> {
     let isOver = false;
     const end = (): boolean => (isOver = true);

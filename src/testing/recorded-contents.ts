@@ -1,4 +1,4 @@
-/** For tests: checks that a store has all that `tool/record/recorded-contents.mjs` wrote with an older build. */
+/** For tests: checks that a store has everything that `tool/record/recorded-contents.mjs` wrote with an older build. */
 
 import { expect } from "vitest";
 import type { Store } from "../api.ts";
@@ -12,7 +12,7 @@ export async function expectRecordedBuckets(store: Store): Promise<void> {
   expect(store.buckets()).toMatchObject([{ name: "sessions", properties: { policy: "last-write-wins" } }]);
 }
 
-/** It also writes, to show that the recorded operations are still known and that the history goes on. */
+/** Also writes, to check that the recorded operation ids are still known and that the history continues. */
 export async function expectRecordedTables(store: Store, cursor: string): Promise<void> {
   // An application declares its tables at every start.
   await store.setTable("stock", { partition: "isbn" });

@@ -1,4 +1,4 @@
-/** For tests: the store of the recorded build of protocol version 3. The types are today's, which still fit. */
+/** For tests: the store from the recorded build of protocol version 3, cast to the current, compatible types. */
 
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import type { MemoryTransport } from "../driver/memory-transport.ts";

@@ -1,6 +1,6 @@
 /**
- * The clock of `tabring/testing`. While a test waits for a call or for `pass`, it leaps from alarm to alarm, so such a
- * test runs the same way on every machine. While the test waits for anything else, it ticks like a real clock.
+ * The clock of `tabring/testing`. While a test awaits a store call or `pass`, the clock jumps from one timer to the
+ * next, so the test runs identically on every machine. While the test awaits anything else, it ticks like a real clock.
  */
 
 import { codeLoading } from "../driver/on-demand.ts";
@@ -9,16 +9,16 @@ import { callAside } from "../driver/request-errors.ts";
 
 const WALL_START = 1_700_000_000_000;
 const TICK_MS = 10;
-/** A call that takes longer waits for the test to do something, such as `heal`. */
+/** Stop fast-forwarding after this long: such a call is waiting for the test to do something, such as `heal`. */
 const CALL_MS = 120_000;
-/** After so many ticks without a call, a cluster that was not closed lets its process end. */
+/** After this many ticks without a call, a cluster that was not closed stops keeping the process alive. */
 const TICKS_AWAKE = 500;
 
-// Taken now, because tests may replace them with fake timers.
+// Capture these at load time, because tests may replace them with fake timers.
 const { setTimeout, clearTimeout } = globalThis;
 const { setImmediate, MessageChannel } = globalThis as Partial<typeof globalThis>;
 
-/** Resolves when all microtasks have run. Links and disks in memory need nothing else. */
+/** Resolves when all microtasks have run, which is all that in-memory links and disks need to finish their work. */
 function nextTask(): Promise<void> {
   return new Promise((resolve) => {
     if (setImmediate !== undefined) return void setImmediate(resolve);
@@ -32,7 +32,7 @@ function nextTask(): Promise<void> {
 interface Alarm {
   readonly at: number;
   readonly callback: () => void;
-  /** The test waits for it, so the clock leaps. */
+  /** True if the test is waiting for this alarm, which makes the clock fast-forward. */
   readonly isAwaited: boolean;
 }
 
@@ -54,7 +54,7 @@ export class TestClock implements Clock {
     return new Promise((resolve) => void this.#set(ms, resolve, true));
   }
 
-  /** Lets time pass until the call has ended, and a millisecond more: the next write is then the newer one. */
+  /** Advances time until the call has settled, plus one millisecond so that the next write has a later timestamp. */
   async during<Result>(call: Promise<Result>): Promise<Result> {
     const cancel = this.#set(CALL_MS, () => undefined, true);
     try {
@@ -65,7 +65,7 @@ export class TestClock implements Clock {
     }
   }
 
-  /** Ends the ticking. */
+  /** Stops the real-time ticks. */
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#tick);
@@ -103,7 +103,7 @@ export class TestClock implements Clock {
   }
 }
 
-/** The test continues after everything else that is due at the same moment. */
+/** Orders alarms by time. On a tie, awaited alarms come last, so the test resumes after everything else that is due. */
 function isBefore(a: Alarm, b: Alarm): boolean {
   return a.at < b.at || (a.at === b.at && b.isAwaited && !a.isAwaited);
 }

@@ -1,4 +1,4 @@
-/** The nodes of `tabring/testing`: real stores with links and disks in memory, and the cuts between them. */
+/** The nodes of `tabring/testing`: real stores with in-memory links and disks, and their network partitions. */
 
 import type { Store } from "../api.ts";
 import { Prng } from "../base/prng.ts";
@@ -21,7 +21,7 @@ interface TestNode {
   readonly device: MemoryDevice | undefined;
   readonly light: boolean;
   readonly transport: MemoryTransport;
-  /** What `store.faults` has cut. */
+  /** The nodes that `store.faults` has partitioned this node from. */
   cut: Parameters<StoreTransport["setCut"]>[0];
   hasDeparted: boolean;
 }
@@ -38,7 +38,9 @@ export class TestNodes {
     this.#clock = clock;
   }
 
-  /** Opens a new store, or a closed one again. As in a page, only a member that has not departed keeps its identity. */
+  /**
+   * Opens a new store or reopens a closed one. As in a page, only a member that has not departed keeps its identity.
+   */
   async open(
     index: number,
     asked: { light?: boolean; cache?: boolean; found?: ClusterParameters } = {},
@@ -78,13 +80,13 @@ export class TestNodes {
     return shown;
   }
 
-  /** Stores that are in no group form one more. */
+  /** Partitions the network. Stores that are in no group form one additional group. */
   cut(groups: readonly (readonly number[])[]): void {
     this.#groups = groups;
     this.#link();
   }
 
-  /** Applies all cuts, and introduces nodes to the members that they can reach, as a server would. */
+  /** Applies all partitions, and introduces nodes to the members that they can reach, as a server would. */
   #link(): void {
     const groupOf = (index: number) => this.#groups.findIndex((group) => group.includes(index));
     const cuts = ({ cut }: TestNode, { id }: TestNode) => cut === "all" || (cut !== "none" && cut.includes(id));
@@ -99,7 +101,7 @@ export class TestNodes {
 
 const proxies = new WeakMap<object, object>();
 
-/** The same store, bucket or table, but the clock leaps while one of its calls is under way. */
+/** Wraps a store, bucket or table so that the clock fast-forwards while one of its calls is in flight. */
 function withLeaps<Target extends object>(target: Target, clock: TestClock): Target {
   if (proxies.has(target)) return proxies.get(target) as Target;
   const methods = new WeakMap<object, unknown>();
@@ -107,7 +109,7 @@ function withLeaps<Target extends object>(target: Target, clock: TestClock): Tar
     get(_, name) {
       const member: unknown = Reflect.get(target, name);
       if (typeof member !== "function" || name === "constructor") return member;
-      // A proxy keeps the properties of the function, which a test's spy needs.
+      // A proxy preserves the function's properties, which test spies need.
       const apply = (_: unknown, __: unknown, given: unknown[]): unknown => {
         const result: unknown = Reflect.apply(member, target, given);
         if (name === "bucket" || name === "table") return withLeaps(result as object, clock);

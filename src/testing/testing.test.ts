@@ -22,7 +22,7 @@ test.each([1, 2, 5])("a cluster of %i is online, and its calls need only be awai
   expect(await notes(size - 1).list()).toMatchObject([{ key: "today", value: "tea" }]);
 });
 
-test("calls that wait for a time limit end, also under fake timers, and a healed cut leaves both values", async () => {
+test("calls time out even under fake timers, and a healed partition keeps both values", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const { cluster, notes } = await open();
@@ -52,7 +52,7 @@ test("time passes while a test waits for a live value", async () => {
   expect(await today(1)).toBeUndefined();
 });
 
-test("a restarted store is the same node with its data, and stays behind its cut", async () => {
+test("a restarted store is the same node with its data, and stays partitioned", async () => {
   const { cluster, notes, today } = await open();
   const before = cluster.stores[0]!;
   cluster.cut([0], [1, 2]);
@@ -78,7 +78,7 @@ test("members and light clients are added, and a member that has left returns as
   expect([await today(2), await today(3)]).toEqual(["tea", "tea"]);
 });
 
-test("a store's own faults cut its links, and its methods can be spied on", async () => {
+test("store.faults partitions the store, and its methods can be spied on", async () => {
   const { cluster, notes } = await open();
   const bucket = notes(0);
   const put = vi.spyOn(bucket, "put");
@@ -87,7 +87,7 @@ test("a store's own faults cut its links, and its methods can be spied on", asyn
   expect(put).toHaveBeenCalledOnce();
 });
 
-test("two runs of one test are the same", async () => {
+test("two runs of the same test give identical results", async () => {
   const run = async () => {
     const { cluster, notes } = await open();
     cluster.cut([1]);
@@ -97,7 +97,7 @@ test("two runs of one test are the same", async () => {
   expect(await run()).toEqual(await run());
 });
 
-test("wrong arguments and a closed cluster get named errors", async () => {
+test("wrong arguments and a closed cluster throw specific error classes", async () => {
   for (const size of [0, 1.5, 65, "3"]) await expect(testCluster(size as number)).rejects.toThrow(InvalidArgumentError);
   await expect(testCluster(3, { w: 4 })).rejects.toThrow(InvalidClusterOptionsError);
   const { cluster, today } = await open(2);
@@ -110,7 +110,7 @@ test("wrong arguments and a closed cluster get named errors", async () => {
   await expect(today(0)).rejects.toThrow(NotReadyError);
 });
 
-test("the clock does not leap while a call loads its code", async () => {
+test("the clock does not fast-forward while a call loads its code", async () => {
   const clock = new TestClock();
   onTestFinished(() => clock.stop());
   const before = clock.now();

@@ -1,4 +1,4 @@
-/** Updates as text, because channels carry JSON. Only for as many bytes as fit into a message. */
+/** Encodes updates as strings, because channels carry JSON. Intended only for inputs that fit into a message. */
 
 export function toBase64(bytes: Uint8Array): string {
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));

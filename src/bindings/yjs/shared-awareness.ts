@@ -1,4 +1,4 @@
-/** Carries the awareness of a document as presence, which repeats what was lost and notices a page that has gone. */
+/** Syncs a document's awareness through presence, which resends lost state and detects pages that have left. */
 
 import {
   type Awareness,
@@ -11,14 +11,14 @@ import { callAside } from "../../driver/request-errors.ts";
 import { presence } from "../../presence.ts";
 import { fromBase64, toBase64 } from "./base64.ts";
 
-/** Returns the function that ends it, and removes the others from this awareness. */
+/** Returns a function that stops sharing and removes the other clients from this awareness. */
 export function shareAwareness(store: Store, room: string, awareness: Awareness, origin: object): () => void {
   const client = awareness.clientID;
   const own = () => ({ client, update: toBase64(encodeAwarenessUpdate(awareness, [client])) });
   const here = presence(store, own(), room);
   const onUpdate = (): void => {
     const state = own();
-    // A state that is too large must not break the editor that has set it.
+    // An oversized state must not throw into the editor that set it.
     if (state.update !== here.state.update) callAside(() => here.set(state));
   };
   awareness.on("update", onUpdate);
@@ -29,7 +29,7 @@ export function shareAwareness(store: Store, room: string, awareness: Awareness,
     const gone = shown.filter((other) => other !== client && !clients.includes(other));
     shown = clients;
     removeAwarenessStates(awareness, gone, origin);
-    // Otherwise a page that comes back with the same state would be ignored.
+    // Clear the metadata too, or a page that returns with the same state would be ignored.
     for (const other of gone) awareness.meta.delete(other);
     for (const { state } of others) applyAwarenessUpdate(awareness, fromBase64(state.update), origin);
   });

@@ -1,10 +1,12 @@
 /**
- * A Yjs document in a store, as pieces. A piece is one update with a random id and one writer, so that saving needs no
- * read and meets no conflict. Its writer adds to it until it has PIECE_BYTES, and then begins another. An update larger
- * than PART_BYTES is cut into parts, and counts when all are there. Keys: `$yjs/"name"/id/part/parts`.
+ * Stores a Yjs document as pieces. A piece is one update with a random id and a single writer, so saving needs no read
+ * and never conflicts. The writer appends to its piece until the piece reaches PIECE_BYTES, and then starts another. An
+ * update larger than PART_BYTES is split into parts, and is applied only when all parts are present. Keys have the form
+ * `$yjs/"name"/id/part/parts`.
  *
- * Compaction writes many pieces as one, without deleted content. Only when a quorum has that piece does it delete the
- * others, each with the context of its read: what their writers have added since then stays.
+ * Compaction rewrites many pieces as one, without deleted content. It deletes the old pieces only after a quorum has
+ * the new piece. Each delete uses the context of compaction's read, so anything appended to a piece since then
+ * survives.
  */
 
 import * as Y from "yjs";
@@ -19,7 +21,7 @@ import { reportAside } from "../../store/live.ts";
 const PIECE_BYTES = 8_192;
 const PART_BYTES = 262_144;
 const COMPACT_FROM_PIECES = 32;
-const AGAIN_MS: Millis = 1_000;
+const RETRY_MS: Millis = 1_000;
 
 type Part = Pick<Entry<Uint8Array>, "key" | "value">;
 
@@ -30,14 +32,14 @@ export class StoredDocument {
   readonly #prefix: string;
   readonly #ended: AbortSignal;
   readonly #onUpdate: (update: Uint8Array) => void;
-  /** What the store is known to have. */
+  /** The content that the store is known to have. */
   readonly #stored: Y.Doc;
   readonly #applied = new WeakSet<Part>();
   #pieces: readonly (readonly Part[])[] = [];
   #open: { readonly id: string; readonly update: Uint8Array; readonly context: Context } | undefined;
   #isCompacting = false;
 
-  /** `onUpdate` gets what is stored, and what others store later, until `ended` aborts. */
+  /** `onUpdate` receives the stored content, and anything that others store later, until `ended` aborts. */
   constructor(
     store: Store,
     host: ExtensionHost,
@@ -52,21 +54,21 @@ export class StoredDocument {
     this.#stored = new Y.Doc({ gc });
     this.#bucket = store.bucket<Uint8Array>("$yjs", {
       codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
-      // A restored archive can leave an earlier version of a piece beside the present one.
+      // Restoring an archive can leave an earlier version of a piece as a sibling of the current version.
       reconcile: (all) => (all.every((one) => bytesEqual(one, all[0]!)) ? all[0]! : Y.mergeUpdates([...all])),
       policy: "siblings",
       offline: "keep",
     });
   }
 
-  /** Resolves when all that the reachable nodes have was given to `onUpdate`. */
+  /** Resolves when everything that the reachable nodes have has been passed to `onUpdate`. */
   async load(): Promise<void> {
     const stop = this.#bucket.live({ prefix: this.#prefix }).subscribe((parts) => this.#take(parts));
     this.#ended.addEventListener("abort", stop);
-    await this.#insist(() => this.#takeAll(), this.#ended);
+    await this.#retry(() => this.#takeAll(), this.#ended);
   }
 
-  /** Those of the updates that the store is not known to have. */
+  /** Returns the parts of the updates that the store is not known to have. */
   lacking(updates: readonly Uint8Array[]): Uint8Array[] {
     if (updates.length === 0) return [];
     const snapshot = Y.snapshot(this.#stored);
@@ -74,7 +76,7 @@ export class StoredDocument {
     return updates.filter((one) => !Y.snapshotContainsUpdate(snapshot, one)).map((one) => Y.diffUpdate(one, vector));
   }
 
-  /** Stores an update, however long it takes. Returns whether a quorum has it. One call at a time. */
+  /** Stores an update, retrying as long as necessary. Returns whether a quorum has it. Calls must not overlap. */
   async add(added: Uint8Array): Promise<boolean> {
     const open = added.length < PIECE_BYTES ? this.#open : undefined;
     const id = open?.id ?? this.#host.randomHex(12);
@@ -101,25 +103,27 @@ export class StoredDocument {
     this.#apply(fresh);
   }
 
-  /** Returns the pieces that could be read. Others are reported, and stay in the store. */
+  /** Returns the pieces that could be decoded. The others are reported and remain in the store. */
   #apply<Piece extends readonly Part[]>(pieces: readonly Piece[]): Piece[] {
     const updates: Uint8Array[] = [];
-    const sound = pieces.filter((piece) => {
+    const valid = pieces.filter((piece) => {
       const update = joined(piece);
       try {
         Y.decodeUpdate(update);
       } catch (cause) {
-        reportAside(new SyntaxError(`$yjs/${piece[0]!.key} is no Yjs update. It is left out, and kept.`, { cause }));
+        reportAside(
+          new SyntaxError(`$yjs/${piece[0]!.key} is not a Yjs update. It was skipped, not deleted.`, { cause }),
+        );
         return false;
       }
       updates.push(update);
       return true;
     });
-    if (updates.length === 0) return sound;
+    if (updates.length === 0) return valid;
     const update = mergeAll(updates);
     Y.applyUpdate(this.#stored, update);
     this.#onUpdate(update);
-    return sound;
+    return valid;
   }
 
   async #write(id: string, update: Uint8Array, context?: Context): Promise<BucketPutResult> {
@@ -128,12 +132,12 @@ export class StoredDocument {
     for (let part = 0; part < parts; part++) {
       const bytes = update.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
       const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
-      results.push(await this.#insist(() => this.#bucket.put(`${this.#prefix}${id}/${part}/${parts}`, bytes, options)));
+      results.push(await this.#retry(() => this.#bucket.put(`${this.#prefix}${id}/${part}/${parts}`, bytes, options)));
     }
     return { ...results[0]!, reached: results.every(({ reached }) => reached) };
   }
 
-  /** A large document is written again only when enough was added to pay for that. */
+  /** A large document is rewritten only when enough has been added to justify the cost. */
   #isWorthCompacting(): boolean {
     const sizes = this.#pieces.map(bytesOf).sort((a, b) => b - a);
     const [largest = 0, ...others] = sizes;
@@ -141,13 +145,13 @@ export class StoredDocument {
     return rest > (sizes.length >= COMPACT_FROM_PIECES ? largest / 8 : 2 * Math.max(largest, PART_BYTES));
   }
 
-  /** Whether a new piece has as many copies as those that it replaces were promised. */
+  /** Whether a new piece has as many copies as the pieces that it replaces were guaranteed. */
   #isSafe(reached: boolean): boolean {
     return reached || this.#store.preferenceList("$yjs/").length === 1;
   }
 
   async #compact(): Promise<void> {
-    // Writers wait for different times, up to five seconds, so that mostly one of them does it.
+    // Each writer waits a random time of up to five seconds, so that usually only one of them compacts.
     await pause(this.#host, 20 * Number.parseInt(this.#host.randomHex(1), 16), this.#ended);
     if (this.#ended.aborted || !this.#isWorthCompacting()) return;
     const read: (Part & { readonly context: Context })[] = [];
@@ -159,27 +163,27 @@ export class StoredDocument {
     if (replaced.length < 2) return;
     const { reached } = await this.#write(this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
     if (!this.#isSafe(reached)) return;
-    for (const { key, context } of replaced.flat()) await this.#insist(() => this.#bucket.delete(key, { context }));
+    for (const { key, context } of replaced.flat()) await this.#retry(() => this.#bucket.delete(key, { context }));
   }
 
-  /** Repeats a request while no node takes it: a light client is offline, the page is away, or the disk is full. */
-  async #insist<Result>(request: () => Promise<Result>, until = this.#host.over): Promise<Result> {
+  /** Retries a request while no node accepts it: a light client is offline, the page is away, or the disk is full. */
+  async #retry<Result>(request: () => Promise<Result>, until = this.#host.over): Promise<Result> {
     for (;;)
       try {
         return await request();
       } catch (error) {
         if (until.aborted || !(error instanceof TabringError)) throw error;
-        await pause(this.#host, AGAIN_MS, until);
+        await pause(this.#host, RETRY_MS, until);
       }
   }
 }
 
-/** Work in the background may fail because nodes are away or the store closes. It is done another time. */
+/** Ignores Tabring's errors: background work fails when nodes are down or the store closes, and is redone later. */
 export function reportUnexpected(error: unknown): void {
   if (!(error instanceof TabringError)) reportAside(error);
 }
 
-/** The pieces of which all parts are there, each with its parts in order. */
+/** Returns the pieces whose parts are all present, each with its parts in order. */
 function wholePieces<Found extends Part>(found: readonly Found[]): Found[][] {
   const byKey = new Map(found.map((part) => [part.key, part]));
   return found.flatMap(({ key }) => {
@@ -204,7 +208,7 @@ function joined(piece: readonly Part[]): Uint8Array {
   return update;
 }
 
-/** Merges by halves, because the time of `mergeUpdates` grows with the square of their number. */
+/** Merges by halves, because `mergeUpdates` takes quadratic time in the number of updates. */
 export function mergeAll(updates: readonly Uint8Array[]): Uint8Array {
   if (updates.length <= 16) return Y.mergeUpdates([...updates]);
   const half = updates.length >> 1;

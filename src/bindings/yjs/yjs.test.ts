@@ -38,7 +38,7 @@ function cutAll(): void {
   for (const n of [1, 2, 3]) cluster.hub.cut(nodeId(n), nodeId((n % 3) + 1));
 }
 
-/** Leaves so many pieces, and no content. */
+/** Creates the given number of pieces without leaving any content in the document. */
 async function churn(provider: TabringProvider, pieces: number): Promise<void> {
   for (let i = 0; i < pieces; i++) {
     provider.doc.getText("scratch").insert(0, "x".repeat(9_000));
@@ -47,7 +47,7 @@ async function churn(provider: TabringProvider, pieces: number): Promise<void> {
   }
 }
 
-/** A store that runs `step` before the first such request of a bucket. Only compaction gets and deletes. */
+/** Patches a store to run `step` before a bucket's first `request`. Only compaction calls get and delete. */
 function interrupted(store: Store, request: "get" | "delete", step: () => Promise<void>): Store {
   const bucketOf = store.bucket.bind(store);
   let stepped: Promise<void> | undefined;
@@ -62,7 +62,7 @@ function interrupted(store: Store, request: "get" | "delete", step: () => Promis
   return store;
 }
 
-test("typing is seen before it is saved, and one node alone has it the next morning", async () => {
+test("peers see an edit before it is saved, and a single node still has it after all nodes restart", async () => {
   const [ada, bob, other] = [await opened(phone), await opened(b), await opened(b, new Y.Doc(), "note")];
   for (const letter of "Hi") {
     type(ada, letter);
@@ -118,7 +118,7 @@ test.each([
   expect(textOf(await opened(a))).toBe(`last words${added}`);
 });
 
-test("content from before the provider is stored once, and an edit just before its end is saved", async () => {
+test("content from before the provider is stored once, and an edit just before destroy() is saved", async () => {
   const doc = new Y.Doc();
   doc.getText().insert(0, "draft");
   const first = await opened(a, doc);
@@ -176,7 +176,7 @@ test("awareness reaches a newcomer, ends with the provider, and returns with the
   expect(states.has(doc.clientID)).toBe(false);
 });
 
-test("wrong arguments and a closed store are refused by name, and nothing is called saved or synced", async () => {
+test("invalid arguments throw, and synced and flush() reject if the store closes first", async () => {
   const doc = new Y.Doc();
   expect(() => new TabringProvider("notes" as never, "notes", doc)).toThrow(InvalidArgumentError);
   expect(() => new TabringProvider(a, "", doc)).toThrow(InvalidArgumentError);

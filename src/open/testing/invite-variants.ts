@@ -1,4 +1,4 @@
-/** For tests: what becomes of a link when people pass it on. */
+/** For tests: the ways in which a link gets mangled when people share it. */
 
 type Change = (link: string) => string;
 
@@ -6,7 +6,7 @@ const inSecret = (link: string, text: string): string => link.replace(/secret=.{
 const inFragment = (link: string, change: Change): string => link.replace(/(?<=#).*/, change);
 const scanned: Change = (link) => `https://scanner.test/?url=${encodeURIComponent(link)}&data=05%7C02&reserved=0`;
 
-/** The whole invite is still in these. */
+/** Variants that still contain the complete invite. */
 export const REPAIRED: Readonly<Record<string, Change>> = {
   "a full stop": (link) => `${link}.`,
   "a comma and words": (link) => `${link}, see you & bring a phone`,
@@ -49,7 +49,7 @@ export const REPAIRED: Readonly<Record<string, Change>> = {
   "being pasted twice": (link) => link + link,
 };
 
-/** Something is lost in these. The text is a part of the reason that the user is given. */
+/** Variants that lose information, each with a fragment of the expected error message. */
 export const REFUSED: Readonly<Record<string, readonly [Change, string]>> = {
   "a cut in the secret": [(link) => link.replace(/(secret=.{40}).*/, "$1"), "cut off"],
   "a cut and words": [(link) => link.replace(/(secret=.{40}).*/, "$1 see you"), "cut off"],
