@@ -1,27 +1,23 @@
-/** Opens the measured systems in tabs, with their servers, and links them. */
+/** Opens the systems under test in tabs, starts their servers, and connects the tabs. */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import type { Page } from "@playwright/test";
 import { PEERS, type PeerName } from "./compare/peers.ts";
 import { startLibraryServer } from "./compare/start-server.ts";
 import type { OpenStoreOptions } from "../src/index.ts";
 import { inviteParts } from "../e2e/support/cluster.ts";
+import { ChildServer } from "../signaling/testing/child-server.ts";
 import type { SystemName } from "./page.ts";
 import { type Tabs, call } from "./tabs.ts";
 
 export const TABS = 3;
 const LINKING = { polling: 50, timeout: 60_000 };
-const REPOSITORY = fileURLToPath(new URL("..", import.meta.url));
 
-/** What one measurement is about. Tabring shares its tabs with the floor. */
+/** The system that a measurement is about. Tabring shares its tabs with the baseline. */
 export type Subject = "tabring" | PeerName;
 
-/** Opens three tabs, and returns the systems in them. */
+/** Opens three tabs, and returns the names of the systems that run in them. */
 export async function openSystems(tabs: Tabs, subject: Subject): Promise<readonly SystemName[]> {
   await tabs.grow(TABS);
   if (subject !== "tabring") {
@@ -34,37 +30,24 @@ export async function openSystems(tabs: Tabs, subject: Subject): Promise<readonl
   return ["tabring", "floor"];
 }
 
-/** Opens this many tabs with a floor in which each key has three of them as its owners. */
+/** Opens `of` tabs with a sharded baseline, in which three of the tabs own each key. */
 export async function openShardedFloor(tabs: Tabs, of: number): Promise<void> {
   await tabs.grow(of);
   await Promise.all(tabs.pages.map((page, tab) => call(page, "openFloor", { tab, of })));
   await link(tabs.pages, "floor");
 }
 
-/** Starts the server as `npm start` does, but without the demo: signaling, and a seed node that keeps no data. */
+/** Starts a server that provides signaling and a seed node that stores no data. Returns the options to join it. */
 export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenStoreOptions> {
   const data = await scope.folder("data");
-  const server = spawn(process.execPath, ["--import", "tsx", "signaling/main.ts", "--port", "0", "--data", data], {
-    cwd: REPOSITORY,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const exit = once(server, "exit");
-  scope.defer(() => {
-    server.kill("SIGKILL");
-    return exit;
-  });
-  return new Promise((resolve, reject) => {
-    createInterface({ input: server.stdout }).on("line", (line) => {
-      const invite = /Invite: (\S+)/.exec(line)?.[1];
-      if (invite === undefined) return;
-      const { cluster, secret } = inviteParts(invite);
-      resolve({ cluster, secret, seeds: [`ws://${new URL(invite).host}/signal`] });
-    });
-    server.once("exit", (code) => reject(new Error(`The server ended before it was ready (code ${code}).`)));
-  });
+  const server = await ChildServer.launch(["--port", "0", "--data", data]);
+  scope.defer(() => server.ended("SIGKILL"));
+  server.process.stderr?.pipe(process.stderr);
+  const invite = await server.invite();
+  return { ...inviteParts(invite), seeds: [`ws://${new URL(invite).host}/signal`] };
 }
 
-/** Opens a store in each tab, and waits until the ring is at rest. */
+/** Opens a store in each tab, and waits until the ring has settled. */
 export async function joinTabring({ pages }: Tabs, options: OpenStoreOptions): Promise<void> {
   for (const page of pages) await call(page, "openTabring", options);
   for (const page of pages)
@@ -88,7 +71,7 @@ async function openPeer({ scope, pages, builtFolder }: Tabs, name: PeerName): Pr
   await link(pages, "receipts");
 }
 
-/** Carries the descriptions of each pair from tab to tab. */
+/** Connects each pair of tabs by passing their WebRTC offer and answer between them. */
 async function link(pages: readonly Page[], what: "floor" | "receipts"): Promise<void> {
   for (const [i, answering] of pages.entries())
     for (const offering of pages.slice(0, i)) {

@@ -7,7 +7,6 @@
  */
 
 import { fileURLToPath } from "node:url";
-import { buildServer } from "../support/store-page/build.ts";
 import { runChaos } from "./chaos.ts";
 import { USAGE, settingsOf, summary } from "./command-line.ts";
 
@@ -24,7 +23,6 @@ async function main(): Promise<number> {
   say(`Seed ${seed}, ${minutes} minutes.`);
   const logPath = fileURLToPath(new URL(`../../test-results/chaos-${seed}.jsonl`, import.meta.url));
   try {
-    await buildServer();
     const result = await runChaos({ minutes, seed, visitors, logPath, say, signal: stop.signal });
     process.stdout.write(`${json ? JSON.stringify(result) : summary(result)}\n`);
     return result.violations.length === 0 ? 0 : 1;

@@ -12,7 +12,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { ServerProcess, type Tab } from "../support/cluster.ts";
+import { ServerProcess, type Tab, waitUntil } from "../support/cluster.ts";
 import { BrowserProcess } from "./browser-process.ts";
 import type { Read } from "./judge.ts";
 
@@ -223,14 +223,8 @@ export class Stage {
   }
 }
 
-/** Polls until the condition returns true; its text says why it does not yet. */
-async function until(what: string, condition: () => Promise<true | string>): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
-  for (let said = await condition(); said !== true; said = await condition()) {
-    if (performance.now() > deadline) throw new Error(`Gave up waiting until ${what}. The last state:\n${said}`);
-    await pause(POLL_MS);
-  }
-}
+const until = (what: string, condition: () => Promise<true | string>): Promise<void> =>
+  waitUntil(condition, { what, timeoutMs: PATIENCE_MS });
 
 function readIn({ page }: Tab, keys: readonly string[], r: number): Promise<Read[]> {
   return page.evaluate(([keys, r]) => window.chaos.readAll(keys, r), [keys, r] as const);

@@ -1,13 +1,15 @@
-/** Finds a Chromium for the tests and says how to start it. `test.mjs` installs one if there is none. */
+/** Finds the browsers for the tests and provides launch options. `tool/install-browsers.mjs` installs missing ones. */
 
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { chromium, type LaunchOptions } from "@playwright/test";
 
-/** The environment variable that names the browser to use. It is looked at first. */
+/** The environment variable that selects the browser. It takes precedence over any installed browser. */
 export const CHROMIUM_PATH = "CHROMIUM_PATH";
 
-/** The usual places of Chromium, Chrome and Edge. */
+const PATH = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
+
+/** The usual install locations of Chromium, Chrome and Edge. */
 function systemPlaces(): readonly string[] {
   switch (process.platform) {
     case "darwin":
@@ -34,46 +36,42 @@ function systemPlaces(): readonly string[] {
         "chrome",
         "microsoft-edge",
       ];
-      const folders = [
-        ...(process.env["PATH"] ?? "").split(":").filter((folder) => folder !== ""),
-        "/usr/bin",
-        "/snap/bin",
-      ];
+      const folders = [...PATH, "/usr/bin", "/snap/bin"];
       return names.flatMap((name) => folders.map((folder) => join(folder, name)));
     }
   }
 }
 
 export interface FoundBrowser {
-  /** Says in words which of the three ways found it. */
+  /** Describes where the browser was found, for the log. */
   readonly source: string;
   readonly launch: Pick<LaunchOptions, "executablePath" | "channel">;
 }
 
 /**
- * Looks at `CHROMIUM_PATH`, then at Playwright's own download, then at the system's browsers. Undefined if
- * there is none; throws if `CHROMIUM_PATH` names no file.
+ * Tries `CHROMIUM_PATH`, then Playwright's own download, then the system's browsers. Returns undefined if there is no
+ * browser, and throws if `CHROMIUM_PATH` is set to a file that does not exist.
  */
 export function findChromium(): FoundBrowser | undefined {
   const named = process.env[CHROMIUM_PATH];
   if (named !== undefined && named !== "") {
-    if (!existsSync(named)) throw new Error(`${CHROMIUM_PATH} names ${named}, but there is no such file.`);
+    if (!existsSync(named)) throw new Error(`${CHROMIUM_PATH} is set to ${named}, which does not exist.`);
     return { source: `${CHROMIUM_PATH}: ${named}`, launch: { executablePath: named } };
   }
-  // Playwright names the place of its full browser even if it was not downloaded. By default it starts
-  // another one, the headless shell.
+  // Playwright returns the path of its full browser even if it has not been downloaded. `channel` selects that browser,
+  // because by default Playwright starts its headless shell.
   if (existsSync(chromium.executablePath()))
     return { source: `Playwright's download: ${chromium.executablePath()}`, launch: { channel: "chromium" } };
   const found = systemPlaces().find((place) => existsSync(place));
-  return found === undefined ? undefined : { source: `the system's: ${found}`, launch: { executablePath: found } };
+  return found === undefined ? undefined : { source: `the system: ${found}`, launch: { executablePath: found } };
 }
 
 /**
- * The options with which Playwright and Vitest start the browser. WebRTC between tabs of one machine needs no
- * flag, because its `*.local` candidates connect.
+ * The launch options for Playwright and Vitest. WebRTC between tabs on one machine needs no flags, because the
+ * `*.local` ICE candidates connect.
  *
- * The headless shell is the same engine without windows and toolbars, and needs less of the processor. Tests of the
- * back/forward cache, of settings and of killed processes ask for the whole browser.
+ * The headless shell is the same engine without windows and toolbars, and uses less CPU. Tests of the back/forward
+ * cache, of browser settings and of killed processes need the full browser, and pass "whole".
  */
 export function chromiumLaunch(wanted: "shell" | "whole" = "shell"): LaunchOptions {
   const found = findChromium();
@@ -96,9 +94,39 @@ export function chromiumLaunch(wanted: "shell" | "whole" = "shell"): LaunchOptio
   };
 }
 
-/** For tests that measure nothing. Their tabs close before optimised code has paid for its compilation. */
+/**
+ * Launch options for tests that measure nothing. Their tabs are too short-lived to benefit from V8's optimizing
+ * compiler, so it is turned off.
+ */
 export function briefLaunch(...flags: readonly string[]): LaunchOptions {
   const { args = [], ...launch } = chromiumLaunch();
   const engine = "--no-turbofan --invocation-count-for-maglev=3000 --min-semi-space-size=16";
   return { ...launch, args: [...args, `--js-flags=${engine}`, ...flags] };
+}
+
+const onPath = (name: string): string | undefined =>
+  PATH.map((folder) => join(folder, name)).find((path) => existsSync(path));
+
+/** Returns `FIREFOX_PATH`, or else the path of an installed Firefox, or undefined if there is none. */
+export function findFirefox(): string | undefined {
+  const elsewhere = [
+    "/Applications/Firefox.app/Contents/MacOS/firefox",
+    join(process.env["ProgramFiles"] ?? "", "Mozilla Firefox", "firefox.exe"),
+  ];
+  return (
+    process.env["FIREFOX_PATH"] ??
+    onPath("firefox-esr") ??
+    onPath("firefox") ??
+    elsewhere.find((path) => existsSync(path))
+  );
+}
+
+/** Returns the three programs that a test in WebKitGTK needs, or undefined if one of them is not installed. */
+export function findWebKit(): { driver: string; display: string; browser: string } | undefined {
+  const [driver, display] = [onPath("WebKitWebDriver"), onPath("Xvfb")];
+  if (driver === undefined || display === undefined) return undefined;
+  const browser = ["/usr/libexec", ...readdirSync("/usr/lib").map((name) => join("/usr/lib", name))]
+    .flatMap((folder) => ["webkit2gtk-4.1", "webkit2gtk-4.0"].map((name) => join(folder, name, "MiniBrowser")))
+    .find((path) => existsSync(path));
+  return browser === undefined ? undefined : { driver, display, browser };
 }

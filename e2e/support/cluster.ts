@@ -1,135 +1,105 @@
 /**
- * Real tabs and a real server for the tests. The server is a process, with the code that `npm start` runs. The
- * tabs are pages of one browser profile on disk, so that IndexedDB, Web Locks and WebRTC are the browser's
- * own. Nothing here waits a fixed time.
+ * Starts real tabs and a real server for tests. The server is a child process that runs the same code as `npm start`.
+ * The tabs share one browser profile on disk, so they use the browser's own IndexedDB, Web Locks and WebRTC. Every wait
+ * in this file is for a condition, never for a fixed time.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { type BrowserContext, chromium, expect, type Page } from "@playwright/test";
+import { ChildServer } from "../../signaling/testing/child-server.ts";
 import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../../src/api.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { RequestReport } from "../../src/core/protocol/message.ts";
 import { briefLaunch } from "./browser.ts";
-import { TEST_PAGES, TEST_SERVER } from "./store-page/build.ts";
+import { TEST_PAGES } from "./store-page/build.ts";
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const READY_MS = 30_000;
-/** On a busy machine, copying to a new member gives way to the reads of the shop. */
+/** This is long because data transfer to a new member yields to the shop's reads, which is slow on a busy machine. */
 const SETTLED_MS = 150_000;
 
 declare global {
   interface Window {
     /** Set by the shop while a store is open. */
     tabring?: { readonly store: Store } | undefined;
-    /** Refusals that the store has reported since {@link Tab.listenForRefusals}. */
+    /** The `refused` events that the store has emitted since {@link Tab.listenForRefusals}. */
     refusals?: Refusal[];
   }
 }
 
-/** Polls until the condition holds. The error names `what` it waited for. */
+/**
+ * Polls until `condition` returns true. Instead of false, the condition may return a string that describes the current
+ * state. The timeout error includes `what` and the last such description.
+ */
 export async function waitUntil(
-  condition: () => boolean | Promise<boolean>,
+  condition: () => boolean | string | Promise<boolean | string>,
   { what, timeoutMs = READY_MS }: { readonly what: string; readonly timeoutMs?: number },
 ): Promise<void> {
-  // `expect.poll` would build an error with a mapped stack for each attempt.
+  // `expect.poll` is avoided here, because it builds an error with a source-mapped stack for every attempt.
   const deadline = performance.now() + timeoutMs;
-  for (let pauseMs = 50; !(await condition()); pauseMs = Math.min(2 * pauseMs, 250)) {
-    if (performance.now() > deadline) throw new Error(`Gave up after ${timeoutMs} ms of waiting until ${what}.`);
+  for (let pauseMs = 50; ; pauseMs = Math.min(2 * pauseMs, 250)) {
+    const state = await condition();
+    if (state === true) return;
+    if (performance.now() > deadline) {
+      const details = state === false ? "" : ` The last state was:\n${state}`;
+      throw new Error(`Timed out after ${timeoutMs} ms while waiting until ${what}.${details}`);
+    }
     await pause(pauseMs);
   }
 }
 
 // ---- The server
 
+/** A running server that serves the test pages, and can be killed and restarted on the same port. */
 export class ServerProcess {
   readonly port: number;
-  /** The plain address: `http://localhost:port/`. */
+  /** The address without an invite: `http://localhost:port/`. */
   readonly address: string;
   /** The invite link of the server's own cluster. */
   readonly invite: string;
-  readonly #given: readonly [data: string, pages: string, flags: readonly string[]];
-  readonly #process: ChildProcess;
-  readonly #output: string[];
+  /** Starts a new process on the same port, by default with the same data folder. Kill this process first. */
+  readonly restart: (data?: string) => Promise<ServerProcess>;
+  readonly #child: ChildServer;
 
-  private constructor(
-    process: ChildProcess,
-    given: readonly [data: string, pages: string, flags: readonly string[]],
-    output: string[],
-    address: string,
-    invite: string,
-  ) {
-    this.#process = process;
-    this.#given = given;
-    this.#output = output;
+  private constructor(child: ChildServer, address: string, invite: string, restart: ServerProcess["restart"]) {
+    this.#child = child;
     this.address = address;
     this.invite = invite;
     this.port = Number(new URL(address).port);
+    this.restart = restart;
   }
 
-  /** Resolves when the server has printed its address and its invite link. It serves the folder `pages`. */
+  /** Starts a server that serves the folder `pages`. Resolves when it has printed its address and its invite link. */
   static async start(
     port: number,
     data: string,
     pages = TEST_PAGES,
     flags: readonly string[] = [],
   ): Promise<ServerProcess> {
-    const process = spawn(
-      globalThis.process.execPath,
-      [TEST_SERVER, "--port", String(port), "--data", data, "--static", pages, ...flags],
-      { cwd: ROOT, stdio: ["ignore", "pipe", "pipe"] },
-    );
-    // An interrupted run does not reach its `close`.
-    const kill = (): void => void process.kill("SIGKILL");
-    globalThis.process.once("exit", kill);
-    process.once("exit", () => globalThis.process.off("exit", kill));
-    const output: string[] = [];
-    process.stderr.setEncoding("utf8").on("data", (text: string) => output.push(text));
-    const found = await new Promise<{ address: string; invite: string }>((resolve, reject) => {
-      let address: string | undefined;
-      createInterface({ input: process.stdout }).on("line", (line) => {
-        output.push(`${line}\n`);
-        const invite = /Invite: (\S+)/.exec(line)?.[1];
-        address ??= /Tabring is at (\S+)/.exec(line)?.[1];
-        if (address !== undefined && invite !== undefined) resolve({ address, invite });
-      });
-      process.once("exit", (code) =>
-        reject(new Error(`The server ended with code ${code} before it was up. It said:\n${output.join("")}`)),
-      );
-    });
-    return new ServerProcess(process, [data, pages, flags], output, found.address, found.invite);
+    const child = await ChildServer.launch(["--port", String(port), "--data", data, "--static", pages, ...flags]);
+    const address = await child.printed(/Tabring is at (\S+)\s/);
+    const restart = (folder = data) => ServerProcess.start(Number(new URL(address).port), folder, pages, flags);
+    return new ServerProcess(child, address, await child.invite(), restart);
   }
 
-  /** Everything that the server has printed so far. */
+  /** The server's standard output so far, followed by its standard error. */
   get output(): string {
-    return this.#output.join("");
+    return this.#child.output + this.#child.errors;
   }
 
   get running(): boolean {
-    return this.#process.exitCode === null && this.#process.signalCode === null;
+    return this.#child.running;
   }
 
-  /** Ends the server by SIGKILL, so that it cannot say goodbye. */
+  /** Ends the server with SIGKILL, so that it cannot shut down cleanly. */
   async kill(): Promise<void> {
-    if (!this.running) return;
-    const exit = once(this.#process, "exit");
-    this.#process.kill("SIGKILL");
-    await exit;
-  }
-
-  /** Starts a new process on the same port, with the same or other data. This one must have been killed. */
-  restart(data = this.#given[0]): Promise<ServerProcess> {
-    return ServerProcess.start(this.port, data, this.#given[1], this.#given[2]);
+    await this.#child.ended("SIGKILL");
   }
 }
 
-/** The cluster and secret in an invite link. */
+/** Extracts the cluster name and the secret from an invite link. */
 export function inviteParts(invite: string): { readonly cluster: string; readonly secret: string } {
   const fields = new URLSearchParams(new URL(invite).hash.replace(/^#([^?]*\?)?/, ""));
   return { cluster: fields.get("cluster") ?? "", secret: fields.get("secret") ?? "" };
@@ -137,7 +107,7 @@ export function inviteParts(invite: string): { readonly cluster: string; readonl
 
 // ---- Tabs
 
-/** A named error of the store, as it came out of the page. */
+/** A store's error, copied out of the page as plain data. */
 export interface Refusal {
   readonly name: string;
   readonly code: string;
@@ -145,7 +115,7 @@ export interface Refusal {
   readonly peer?: string | undefined;
 }
 
-/** Thrown here when the store in the page has thrown. */
+/** Thrown in the test process when the store in the page throws. */
 export class StoreRefusal extends Error {
   readonly refusal: Refusal;
   constructor(refusal: Refusal) {
@@ -154,13 +124,13 @@ export class StoreRefusal extends Error {
   }
 }
 
-/** Bytes as they pass into and out of the page. */
+/** Bytes as a plain array, which can be passed into and out of the page. */
 export type Bytes = readonly number[];
 
 export interface TabGet {
-  /** Values that are not deleted, as text, sorted. */
+  /** The values that are not deleted, as sorted strings. */
   readonly values: readonly string[];
-  /** The operation id of each sibling, sorted, deletes included. */
+  /** The sorted operation ids of all siblings, including deletes. */
   readonly operations: readonly string[];
   readonly context: Bytes;
   readonly report: RequestReport;
@@ -179,7 +149,7 @@ function unwrap<Result>(answer: Answer<Result>): Result {
   return answer.result;
 }
 
-/** Returns the named error with which the store refuses. Throws if the store accepts. */
+/** Returns the error with which the store rejects the request. Throws if the request succeeds. */
 export async function refusalOf(attempt: Promise<unknown>): Promise<Refusal> {
   try {
     await attempt;
@@ -187,13 +157,13 @@ export async function refusalOf(attempt: Promise<unknown>): Promise<Refusal> {
     if (error instanceof StoreRefusal) return error.refusal;
     throw error;
   }
-  throw new Error("The store accepted what it should have refused.");
+  throw new Error("The store accepted a request that it should have refused.");
 }
 
-/** One page of the shop, and the store in it. */
+/** One page and the store that it has opened. */
 export class Tab {
   readonly page: Page;
-  /** Errors that nothing in the page caught. */
+  /** Uncaught errors in the page. */
   readonly uncaught: string[] = [];
 
   constructor(page: Page) {
@@ -201,23 +171,23 @@ export class Tab {
     page.on("pageerror", (error) => this.uncaught.push(error.stack ?? String(error)));
   }
 
-  /** Undefined until the shop has opened a store. */
+  /** Undefined until the page has opened a store. */
   status(): Promise<StoreStatus | undefined> {
     return this.page.evaluate(() => window.tabring?.store.status);
   }
 
-  /** Waits until the store is open. The id does not change while it is. */
+  /** Waits until the store is open and returns its node id, which does not change while it is open. */
   async node(): Promise<NodeId> {
     await this.opened();
     return this.page.evaluate(() => window.tabring!.store.status.node);
   }
 
-  /** Waits until the shop has opened its store, which may still wait for its cluster. */
+  /** Waits until the page has opened its store. The store may still be waiting for its cluster. */
   async opened(): Promise<void> {
     await this.page.waitForFunction(() => window.tabring !== undefined, undefined, { timeout: READY_MS });
   }
 
-  /** Waits until the shop's shelves are full. A tab that joins before that gets its data slowly. */
+  /** Waits until the shop has written its catalogue. A tab that joins earlier receives its data slowly. */
   async stocked(): Promise<void> {
     await expect(this.page.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready", { timeout: SETTLED_MS });
   }
@@ -226,7 +196,7 @@ export class Tab {
     return this.page.evaluate(() => window.tabring!.store.nodes());
   }
 
-  /** The kind of link from this tab to that node. */
+  /** The kind of link between this tab and `node`. */
   async linkTo(node: NodeId): Promise<NodeInfo["link"]> {
     return (await this.nodes()).find((info) => info.node === node)?.link;
   }
@@ -253,7 +223,7 @@ export class Tab {
     return unwrap(answer);
   }
 
-  /** `context` comes from a get or a put. */
+  /** `context` comes from an earlier get or put. */
   async put(
     key: string,
     text: string,
@@ -290,12 +260,12 @@ export class Tab {
     return this.page.evaluate(() => window.tabring!.store.faults.heal());
   }
 
-  /** How many hints this tab keeps for others. */
+  /** The number of hints that this tab stores for other nodes. */
   async hints(): Promise<number> {
     return (await this.status())?.hintsOwed ?? 0;
   }
 
-  /** From now on, {@link refusals} returns what the store refuses. */
+  /** Starts recording the store's `refused` events for {@link refusals}. */
   async listenForRefusals(): Promise<void> {
     await this.page.evaluate(() => {
       const refusals: Refusal[] = [];
@@ -311,16 +281,16 @@ export class Tab {
     return this.page.evaluate(() => window.refusals ?? []);
   }
 
-  /** Closes the tab as a user does. */
+  /** Closes the tab as a user would. */
   close(): Promise<void> {
     return this.page.close({ runBeforeUnload: false });
   }
 
-  /** Crashes the renderer, so that the page cannot say goodbye, and closes the page. */
+  /** Crashes the renderer, so that the store cannot shut down cleanly, and then closes the page. */
   async kill(): Promise<void> {
     const session = await this.page.context().newCDPSession(this.page);
     const crashed = this.page.waitForEvent("crash");
-    // The answer dies with the page.
+    // The page crashes before it can reply to this command.
     void session.send("Page.crash").catch(() => undefined);
     await crashed;
     await this.page.close();
@@ -373,22 +343,21 @@ export class Tabs {
     this.tabs.splice(this.tabs.indexOf(tab), 1);
   }
 
-  /** The tab of this node. */
+  /** Finds the tab that runs `node`. */
   async tabOf(node: NodeId): Promise<Tab> {
     for (const tab of this.tabs) if ((await tab.node()) === node) return tab;
-    throw new Error(`No tab is ${node}.`);
+    throw new Error(`No tab runs node ${node}.`);
   }
 
   /**
-   * Waits until the tabs form a settled cluster: each is a member with all of its data, all see each other as
-   * up, and all see the same, evenly shared tokens. Tabs that join at the same moment claim the same tokens,
-   * and correct this only when their views have settled.
+   * Waits until the tabs form a settled cluster: each tab is a member with all of its data, all tabs see each other as
+   * up, and all see the same, even distribution of tokens. Tabs that join simultaneously claim the same tokens, and
+   * correct this only after their membership views have settled.
    *
-   * `members` is the number of members with data, by default the number of open tabs.
+   * `members` is the number of members that store data. It defaults to the number of open tabs.
    */
   async settled({ members = this.tabs.length, timeoutMs = SETTLED_MS } = {}): Promise<void> {
-    let last = "";
-    const isSettled = async (): Promise<boolean> => {
+    const isSettled = async (): Promise<true | string> => {
       const views = await Promise.all(
         this.tabs.map(({ page }) =>
           page.evaluate(() => {
@@ -402,14 +371,14 @@ export class Tabs {
       const agreed = tokensOf(views[0]);
       const share = agreed.reduce((sum, tokens) => sum + tokens, 0) / agreed.length;
       const even = agreed.every((tokens) => tokens >= Math.floor(share) && tokens <= Math.ceil(share));
-      last = views
+      const description = views
         .map((view) =>
           view === undefined
             ? "no store"
             : `${view.status.node.slice(0, 6)} ${view.status.reason} Tokens: ${tokensOf(view).join(" ")}`,
         )
-        .join("\n  ");
-      return views.every((view) => {
+        .join("\n");
+      const allAgree = views.every((view) => {
         if (view === undefined || !even) return false;
         const withData = view.nodes.filter((info) => info.capacity > 0);
         return (
@@ -420,15 +389,12 @@ export class Tabs {
           withData.filter((info) => info.self || info.reachability === "up").length >= this.tabs.length
         );
       });
+      return allAgree || description;
     };
-    try {
-      await waitUntil(isSettled, { what: `${this.tabs.length} tabs form one cluster of ${members}`, timeoutMs });
-    } catch (error) {
-      throw new Error(`${String(error)}\nThe tabs said last:\n  ${last}`, { cause: error });
-    }
+    await waitUntil(isSettled, { what: `${this.tabs.length} tabs form one cluster of ${members}`, timeoutMs });
   }
 
-  /** Cuts every tab of the first group off from every tab of the second, both ways. */
+  /** Creates a network partition between the two groups of tabs, in both directions. */
   async partition(first: readonly Tab[], second: readonly Tab[]): Promise<void> {
     const idsOf = (tabs: readonly Tab[]): Promise<NodeId[]> => Promise.all(tabs.map((tab) => tab.node()));
     const [left, right] = [await idsOf(first), await idsOf(second)];
@@ -439,19 +405,19 @@ export class Tabs {
     await Promise.all(this.tabs.map((tab) => tab.heal()));
   }
 
-  /** How many hints all open tabs keep together. */
+  /** The total number of hints in all open tabs. */
   async hints(): Promise<number> {
     return (await Promise.all(this.tabs.map((tab) => tab.hints()))).reduce((sum, hints) => sum + hints, 0);
   }
 
-  /** Ends everything and removes its files. */
+  /** Closes the browser and removes its temporary folders. */
   async close(): Promise<void> {
     await this.context.close();
     for (const folder of this.#folders) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
-/** What the tabs of a cluster show: only a store, which is quicker, or the shop. */
+/** What a cluster's tabs load: a page with only a store, which is faster, or the shop. */
 export type TabKind = "store" | "shop";
 
 /** The tabs of one browser profile, and a server. */
@@ -465,7 +431,7 @@ export class Cluster extends Tabs {
     this.#kind = kind;
   }
 
-  /** The server's invite link, for tabs of this cluster's kind. */
+  /** The server's invite link, pointing to the page that this cluster's tabs load. */
   get invite(): string {
     const { invite } = this.server;
     return this.#kind === "shop" ? invite : invite.replace("/#", "/store/#");
@@ -480,7 +446,7 @@ export class Cluster extends Tabs {
     try {
       await super.settled(options);
     } catch (error) {
-      throw new Error(`${String(error)}\nThe server said:\n${this.server.output}`, { cause: error });
+      throw new Error(`${String(error)}\nThe server's output:\n${this.server.output}`, { cause: error });
     }
   }
 
@@ -492,34 +458,34 @@ export class Cluster extends Tabs {
 }
 
 /**
- * Starts a browser with a fresh profile, without a server. Its first, empty page stays open, because the
- * browser ends with its last page.
+ * Starts a browser with a fresh profile and no server. The initial blank page stays open, because the browser exits
+ * when its last page closes.
  */
 export async function openTabs(): Promise<Tabs> {
   const profile = await mkdtemp(join(tmpdir(), "tabring-profile-"));
   return new Tabs(await chromium.launchPersistentContext(profile, briefLaunch()), [profile]);
 }
 
-/** Starts a server on a free port, and a browser with a fresh profile and no tab of the cluster yet. */
+/** Starts a server on a free port and a browser with a fresh profile, but opens no tabs yet. */
 export async function openBrowser(kind: TabKind = "shop"): Promise<Cluster> {
   const data = await mkdtemp(join(tmpdir(), "tabring-data-"));
   const profile = await mkdtemp(join(tmpdir(), "tabring-profile-"));
   const server = await ServerProcess.start(0, data);
   const context = await chromium.launchPersistentContext(profile, briefLaunch());
-  // The first, empty page stays open, because the browser ends with its last page.
+  // The initial blank page stays open, because the browser exits when its last page closes.
   return new Cluster(server, context, [data, profile], kind);
 }
 
 /**
- * Opens a browser with a settled cluster of this many tabs, which show only a store. With `shop` they show the shop,
- * and its shelves are full; with `cart`, also a shared cart.
+ * Opens a browser with a settled cluster of `tabs` tabs. By default the tabs run only a store. With `shop` they show
+ * the shop with a complete catalogue, and with `cart` they also share that cart.
  */
 export async function openCluster({ tabs, shop = false, cart }: ClusterOptions): Promise<Cluster> {
   const cluster = await openBrowser(shop ? "shop" : "store");
   const address = cart === undefined ? cluster.invite : `${cluster.invite}&cart=${cart}`;
   try {
-    // One after another, because tabs that join together claim the same tokens and correct that later. The first tab
-    // fills the shelves while it is alone, and has nothing else to do.
+    // Open the tabs one at a time, because tabs that join together claim the same tokens and need time to correct that.
+    // The first tab writes the catalogue while it is alone and otherwise idle.
     for (let i = 0; i < tabs; i++) {
       const tab = await cluster.openTab(address);
       if (shop) await tab.stocked();
@@ -538,7 +504,7 @@ interface ClusterOptions {
   readonly cart?: string;
 }
 
-/** Finds `count` keys that `node` owns, by the preference lists that `tab` sees. */
+/** Finds `count` keys that `node` owns, according to the preference lists in `tab`. */
 export async function keysOwnedBy(tab: Tab, node: NodeId, count: number, prefix = "keys/"): Promise<string[]> {
   return tab.page.evaluate(
     ({ node, count, prefix }) => {

@@ -1,35 +1,29 @@
-/** An installed Firefox, driven by WebDriver BiDi. Playwright would need a build of its own. */
+/** Drives an installed Firefox through WebDriver BiDi. Playwright would need its own patched build of Firefox. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { WebSocket } from "ws";
+import { findFirefox } from "./browser.ts";
 import { waitUntil } from "./cluster.ts";
 
-/** Undefined if none is installed. */
-export const FIREFOX =
-  process.env["FIREFOX_PATH"] ??
-  [
-    ...(process.env["PATH"] ?? "").split(delimiter).flatMap((at) => [join(at, "firefox-esr"), join(at, "firefox")]),
-    "/Applications/Firefox.app/Contents/MacOS/firefox",
-    join(process.env["ProgramFiles"] ?? "", "Mozilla Firefox", "firefox.exe"),
-  ].find((path) => existsSync(path));
+/** The path of the executable, or undefined if Firefox is not installed. */
+export const FIREFOX = findFirefox();
 
-/** Firefox must call no other host, so it looks up no names. WebRTC then needs plain addresses. */
+/** DNS is disabled so that Firefox contacts no other host. WebRTC then needs IP addresses instead of mDNS names. */
 const PREFERENCES = {
   "network.dns.disabled": true,
   "network.proxy.type": 0,
   "media.peerconnection.ice.obfuscate_host_addresses": false,
 };
 
-/** Its one tab. */
+/** The browser's only tab. */
 export interface FirefoxTab {
   readonly version: string;
   goto(url: string): Promise<void>;
-  /** The function sees nothing of the test, and its result travels as JSON. */
+  /** Runs `work` in the page. It cannot use the test's variables, and its result is serialized as JSON. */
   evaluate<Result>(work: () => Result | Promise<Result>): Promise<Result>;
 }
 
@@ -56,7 +50,7 @@ export async function withFirefox(path: string, use: (tab: FirefoxTab) => Promis
 async function tabAt(address: string): Promise<FirefoxTab> {
   const socket = new WebSocket(address).on("error", () => {});
   await once(socket, "open");
-  /** One at a time. */
+  /** Sends one command and waits for its reply. Calls must not overlap. */
   const call = async <Result>(method: string, params: object): Promise<Result> => {
     socket.send(JSON.stringify({ id: 1, method, params }));
     const text = String((await once(socket, "message"))[0]);

@@ -1,3 +1,6 @@
-/** Tests tagged `@full` are small in `npm test`. `npm run e2e:classroom` runs them at the size of a real class. */
+/**
+ * Tests tagged `@full` run at a reduced size in `npm test`. `npm run test:long -- full` and `npm run e2e:classroom` run
+ * them at full size, such as a class of thirty phones.
+ */
 
 export const FULL = process.env["TABRING_FULL"] === "1" || process.env["npm_lifecycle_event"] === "e2e:classroom";

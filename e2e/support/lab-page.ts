@@ -1,10 +1,9 @@
 /**
- * Opens the lab from plain files, for tests of one page at a time. `test` adds these fixtures to Playwright's: a file
- * server with the built pages, shared by all tests of a process; pages, each in its own browser context; and the lab
- * on such a page.
+ * Fixtures for tests that use one page of the lab at a time. `test` extends Playwright's fixtures with a static file
+ * server for the built pages (one per worker process), pages in separate browser contexts, and the lab on such a page.
  *
- * After a test its pages are closed and their data is deleted. If one of them has logged an error or a warning, or has
- * thrown, the test fails.
+ * After each test, its pages are closed and their data is deleted. The test fails if a page has thrown an exception or
+ * logged an error or a warning.
  */
 
 import { readFileSync } from "node:fs";
@@ -25,29 +24,29 @@ import { defaultLabOptions } from "../../src/lab/worlds/options.ts";
 import { type StaticFiles, serveStaticFiles } from "./static-files.ts";
 
 /**
- * The first page asks here whether there is a server. A file server has no answer, and the browser logs that
- * as an error.
+ * The start page requests this path to find out whether there is a server. A static file server returns 404, which the
+ * browser logs as an error.
  */
 const HEALTH_PATH = "/health";
 
-/** The five nodes of the free lab, paused at their first moment, so that only the test lets time pass. */
+/** The free lab with its five nodes, paused at the start, so that time passes only when the test advances it. */
 export const PAUSED_LAB = `#/lab?run=${encodeRun({ run: { options: defaultLabOptions, acts: [] }, position: 0 })}`;
 const DESK = { width: 1280, height: 720 };
 
-/** `place` is the part behind the address, "#/lab" or nothing. */
+/** `place` is the part of the URL after the origin, such as "#/lab", or an empty string. */
 export type OpenPage = (place: string, options?: BrowserContextOptions) => Promise<Page>;
 
 interface Fixtures {
   readonly openPage: OpenPage;
-  /** Lends a context to the test, and watches its pages. */
+  /** Lends a browser context to the test, and records the errors of its pages. */
   readonly borrow: (options?: BrowserContextOptions) => Promise<BrowserContext>;
-  /** Shows a new PAUSED_LAB in a page that earlier tests have used, because loading costs more than most tests. */
+  /** Shows a new PAUSED_LAB in a page reused from earlier tests, because loading takes longer than most tests. */
   readonly openLab: (options?: BrowserContextOptions) => Promise<Page>;
 }
 
 interface WorkerFixtures {
   readonly files: StaticFiles;
-  /** Contexts that no page uses, by their options. To make one takes as long as to open a page. */
+  /** Idle contexts, keyed by their options. They are reused because creating one takes as long as opening a page. */
   readonly spare: Map<string, BrowserContext[]>;
 }
 
@@ -111,7 +110,7 @@ export const test = plainTest.extend<Fixtures, WorkerFixtures>({
   },
 });
 
-/** Its first page stays open. It keeps the site's process alive, with the scripts that it has compiled. */
+/** The context's first page stays open, to keep the renderer process and its compiled scripts alive. */
 async function newContext(browser: Browser, options: BrowserContextOptions): Promise<BrowserContext> {
   const context = await browser.newContext(options);
   await (await context.newPage()).goto("/empty.html");
@@ -123,7 +122,7 @@ async function forget(context: BrowserContext, address: string): Promise<void> {
   const [first, ...pages] = context.pages();
   for (const page of pages) await page.close();
   if (first!.url().includes("#")) {
-    // A page on which nothing runs.
+    // Navigate to a route on which no simulation runs.
     await first!.goto("/#/lab/tabs");
     await first!.getByText("How to start one").waitFor();
   }
@@ -132,7 +131,7 @@ async function forget(context: BrowserContext, address: string): Promise<void> {
   await session.detach();
 }
 
-/** The labels of the panels in each place. */
+/** The labels of the panels in each group. */
 export const PLACES = {
   Data: ["Key", "Request", "Versions", "Carts", "Side by side"],
   Faults: ["Node", "World", "Messages"],
@@ -141,7 +140,7 @@ export const PLACES = {
   Details: ["Trace", "Bytes", "Figures"],
 };
 
-/** Opens a panel. A real click waits for several frames, so only `lab-access` opens each panel by mouse. */
+/** Opens a panel by script, because a real click waits for several frames. Only `access.e2e.ts` uses the mouse. */
 export async function look(page: Page, panel: string): Promise<void> {
   const [place] = Object.entries(PLACES).find(([, panels]) => panels.includes(panel))!;
   await page.locator(`[data-place=${place}]`).evaluate(async (button: HTMLElement, label) => {
@@ -156,13 +155,13 @@ export async function look(page: Page, panel: string): Promise<void> {
   }, panel);
 }
 
-/** Chooses a node on the ring, and closes its menu. */
+/** Selects a node on the ring, and closes its menu. */
 export async function chooseNode(page: Page, name: string): Promise<void> {
   await page.locator(`[data-node="${name}"]`).click();
   await page.locator("[role=dialog]").press("Escape");
 }
 
-/** Lets this many simulated seconds pass. */
+/** Advances the simulation by `seconds`. */
 export async function pass(page: Page, seconds: number): Promise<void> {
   await page.getByTestId("lab-skip").evaluate(async (button: HTMLElement, clicks) => {
     for (let i = 0; i < clicks; i++) {
@@ -172,10 +171,10 @@ export async function pass(page: Page, seconds: number): Promise<void> {
   }, seconds);
 }
 
-/** The only rules that another theme can break. The other rules check the structure of the page. */
+/** The only axe rules that depend on the theme. The other rules check the structure of the page. */
 const RULES_OF_COLOUR = ["color-contrast", "link-in-text-block"];
 
-/** The only rule that another width can break in a panel, whose elements and colours are the same at every width. */
+/** The only axe rule that depends on the width within a panel, whose elements and colours never change with it. */
 const RULES_OF_WIDTH = ["scrollable-region-focusable"];
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
@@ -183,8 +182,8 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
 type Theme = "dark" | "light";
 
 /**
- * Checks the page, or one part of it, in these themes: axe finds nothing. Afterwards the page is light and has
- * reduced motion.
+ * Asserts that axe finds no violations in the page, or in the part `within`, in each of the themes. Leaves the page in
+ * the last theme, with reduced motion.
  */
 export async function assertNoViolations(
   page: Page,
@@ -199,7 +198,7 @@ export async function assertNoViolations(
     await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
     const rules =
       colorScheme === "dark" ? { runOnly: RULES_OF_COLOUR } : isNarrowPanel ? { runOnly: RULES_OF_WIDTH } : {};
-    // Only the violations leave the page: the whole report takes long to copy.
+    // Return only the violations, because copying the whole report out of the page is slow.
     const violations = await page.evaluate(
       async ({ within, rules }) => {
         const { axe } = window as unknown as { axe: typeof axeCore };
@@ -223,13 +222,13 @@ export async function assertWidth(page: Page, width: number, what?: string): Pro
 }
 
 /**
- * Checks the page in both themes and at both widths: axe finds nothing, and nothing is wider than the window. The width
- * changes no colours, so the dark theme is checked at one of them.
+ * Asserts that axe finds no violations and that nothing overflows the window, at phone and desktop widths. Colours do
+ * not depend on the width, so the dark theme is checked only once.
  */
 export async function assertAccessible(page: Page, within?: string): Promise<void> {
   for (const width of [360, 1280]) {
     await page.setViewportSize({ width, height: 900 });
-    // The page has then handled the new size. On a phone, the panels are in a sheet that may be closed.
+    // Wait a frame for the page to handle the new size. On a phone, the panels are in a sheet that may be closed.
     await page.evaluate(async () => {
       await new Promise(requestAnimationFrame);
       const handle = document.querySelector<HTMLElement>("[data-testid=sheet-handle][aria-expanded=false]");

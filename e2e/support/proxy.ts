@@ -1,4 +1,4 @@
-/** A reverse proxy as schools have them: it ends HTTPS, answers below one path only, and removes that path. */
+/** A reverse proxy like those in schools: it terminates TLS, serves only one path prefix, and strips that prefix. */
 
 import { once } from "node:events";
 import { request as forward } from "node:http";
@@ -9,11 +9,11 @@ import { newCertificate } from "../../signaling/http/certificate.ts";
 
 export interface ReverseProxy {
   readonly port: number;
-  /** Requests outside its path. */
+  /** The URLs of requests outside the prefix. */
   readonly strays: readonly string[];
-  /** How many WebSockets it has passed on. */
+  /** The number of WebSockets that the proxy has forwarded. */
   sockets(): number;
-  /** The present WebSockets stay open and carry nothing, as after a device has slept. */
+  /** Keeps the current WebSockets open but stops forwarding their data, as happens after a device has slept. */
   silence(): void;
   close(): void;
 }

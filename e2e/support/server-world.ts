@@ -1,4 +1,4 @@
-/** For tests: real servers with stores that run in Node like tabs without WebRTC, each as a browser of its own. */
+/** Real servers, and stores in Node that behave like tabs without WebRTC. Each store acts as a separate browser. */
 
 import { randomBytes } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";

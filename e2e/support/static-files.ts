@@ -1,10 +1,10 @@
-/** Serves the built pages as plain files: no signaling, no relay, no seed. */
+/** A static file server for tests and benchmarks. It provides no signaling, no relay and no seed node. */
 
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
-import { createServer, type Server } from "node:http";
+import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { extname, join, normalize } from "node:path";
+import { extname, join } from "node:path";
 import { TEST_PAGES } from "./store-page/build.ts";
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -16,41 +16,35 @@ const TYPES: Readonly<Record<string, string>> = {
 export interface StaticFiles {
   /** `http://localhost:port/`. */
   readonly address: string;
-  /** The requested files, in the order of the requests. */
-  readonly asked: readonly string[];
   close(): Promise<void>;
 }
 
-export async function serveStaticFiles(): Promise<StaticFiles> {
-  const asked: string[] = [];
-  const server: Server = createServer((request, response) => {
-    const path = normalize(new URL(request.url ?? "/", "http://localhost").pathname);
-    const file = path === "/" ? "/index.html" : path;
-    asked.push(file);
-    readFile(join(TEST_PAGES, file)).then(
+/** Serves `folder` on a free port, and adds `headers` to each successful response. */
+export async function serveStaticFiles(
+  folder = TEST_PAGES,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<StaticFiles> {
+  const server = createServer((request, response) => {
+    const { pathname } = new URL(request.url ?? "/", "http://localhost");
+    const file = pathname === "/" ? "/index.html" : pathname;
+    readFile(join(folder, file)).then(
       (content) => {
         response.writeHead(200, {
           "content-type": TYPES[extname(file)] ?? "application/octet-stream",
           "cache-control": file.startsWith("/assets/") ? "max-age=31536000, immutable" : "no-cache",
+          ...headers,
         });
         response.end(content);
       },
-      () => {
-        response.writeHead(404);
-        response.end();
-      },
+      () => response.writeHead(404).end(),
     );
   });
-  server.listen(0, "localhost");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
+  await once(server.listen(0, "localhost"), "listening");
   return {
-    address: `http://localhost:${port}/`,
-    asked,
+    address: `http://localhost:${(server.address() as AddressInfo).port}/`,
     close: async () => {
       server.closeAllConnections();
-      server.close();
-      await once(server, "close");
+      await once(server.close(), "close");
     },
   };
 }

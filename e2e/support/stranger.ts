@@ -1,6 +1,6 @@
 /**
- * A client that speaks the protocol but is not a tab. It joins a room at the server by a plain WebSocket, and
- * opens a relayed link to a node there. The tests use it to send what no honest node sends.
+ * A client that speaks the protocol but is not a tab. It joins a room on the server through a plain WebSocket, and
+ * opens a relayed link to a node in that room. Tests use it to send input that a correct node never sends.
  */
 
 import { randomBytes } from "node:crypto";
@@ -23,7 +23,7 @@ import { waitUntil } from "./cluster.ts";
 
 /** A WebSocket to the server's signaling address. */
 export class Stranger {
-  /** Almost certainly lower than any tab's id, because of two nodes the one with the lower id dials. */
+  /** The node with the lower id initiates a link, so this id is almost certainly lower than any tab's. */
   readonly node = `00000000${randomBytes(12).toString("hex")}` as NodeId;
   /** All text messages from the server. */
   readonly heard: ServerMessage[] = [];
@@ -70,7 +70,7 @@ export class Stranger {
     return this.hear("joined");
   }
 
-  /** Dials a node in the room, through the server. The {@link StrangerLink} may come up or be refused. */
+  /** Opens a relayed link to a node in the room. The node may accept or refuse the {@link StrangerLink}. */
   dial(options: { to: NodeId; cluster: string; secret: string; protocol?: ProtocolRange }): StrangerLink {
     const session = ++this.#sessions;
     const link = new StrangerLink({ ...options, self: this.node }, (kind, frame) =>
@@ -86,9 +86,9 @@ export class Stranger {
   }
 }
 
-/** One relayed link of a stranger: first the handshake, then messages, honest or not. */
+/** A stranger's relayed link. It performs the handshake, and can then send both valid and invalid messages. */
 export class StrangerLink {
-  /** How the link ended; undefined while it has not. */
+  /** Why the link closed, or undefined if it has not closed. */
   ended: { readonly reason: string; readonly error: TabringError | undefined } | undefined;
   readonly #link: Link;
   readonly #put: (kind: "open" | "frame", frame: Uint8Array) => void;
@@ -131,13 +131,13 @@ export class StrangerLink {
     this.#flush();
   }
 
-  /** Sends these bytes as a node's message, in a correct frame. */
+  /** Sends these bytes as a node message inside a valid frame. */
   sendMessage(bytes: Uint8Array): void {
     this.#link.send(wrapNodeMessage(bytes), "foreground");
     this.#flush();
   }
 
-  /** Sends these bytes as a frame. */
+  /** Sends these bytes as a raw frame. */
   sendFrame(frame: Uint8Array): void {
     this.#put("frame", frame);
   }

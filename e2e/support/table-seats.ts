@@ -1,10 +1,10 @@
-/** Who has the votes of the tables, for tests in real tabs. */
+/** Waits for the voters of the tables, in tests with real tabs. */
 
 import { expect } from "@playwright/test";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { Tab } from "./cluster.ts";
 
-/** Waits until these tabs agree on a leader and each reaches all of so many votes. Returns the leader. */
+/** Waits until the tabs agree on a leader and each tab reaches all `wanted.votes` votes. Returns the leader. */
 export async function seated(tabs: readonly Tab[], wanted: { votes: number; leader?: NodeId }): Promise<NodeId> {
   let { leader } = wanted;
   await expect(async () => {

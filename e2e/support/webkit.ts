@@ -1,43 +1,28 @@
 /**
- * An installed WebKitGTK on a virtual display, driven by classic WebDriver. Playwright would need a build of its own.
- * Debian's packages are `webkit2gtk-driver` and `xvfb`.
+ * Drives an installed WebKitGTK on a virtual display through classic WebDriver. Playwright would need its own patched
+ * build of WebKit. The Debian packages are `webkit2gtk-driver` and `xvfb`.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
+import { findWebKit } from "./browser.ts";
 import { waitUntil } from "./cluster.ts";
 
 const CALL_MS = 60_000;
 
-const onPath = (name: string): string | undefined =>
-  (process.env["PATH"] ?? "")
-    .split(delimiter)
-    .map((folder) => join(folder, name))
-    .find((path) => existsSync(path));
-
-function findPrograms(): { driver: string; display: string; browser: string } | undefined {
-  const [driver, display] = [onPath("WebKitWebDriver"), onPath("Xvfb")];
-  if (driver === undefined || display === undefined) return undefined;
-  const browser = ["/usr/libexec", ...readdirSync("/usr/lib").map((name) => join("/usr/lib", name))]
-    .flatMap((folder) => ["webkit2gtk-4.1", "webkit2gtk-4.0"].map((name) => join(folder, name, "MiniBrowser")))
-    .find((path) => existsSync(path));
-  return browser === undefined ? undefined : { driver, display, browser };
-}
-
 /** Undefined if WebKit or Xvfb is not installed. */
-export const WEBKIT = findPrograms();
+export const WEBKIT = findWebKit();
 
-/** Its one tab. */
+/** The browser's only tab. */
 export interface WebKitTab {
   readonly version: string;
   goto(url: string): Promise<void>;
   reload(): Promise<void>;
-  /** The function sees nothing of the test but its argument. Argument and result travel as JSON. */
+  /** Runs `work` in the page. It cannot use the test's variables; its argument and result are serialized as JSON. */
   evaluate<Result, Argument = undefined>(
     work: (argument: Argument) => Result | Promise<Result>,
     argument?: Argument,
@@ -61,7 +46,7 @@ export async function withWebKit(
   };
   process.once("exit", kill);
   try {
-    // With -fbdir the screen is the XWD image `Xvfb_screen0`. The driver's own screenshot command hangs.
+    // -fbdir exposes the screen as the XWD image `Xvfb_screen0`, because the driver's screenshot command hangs.
     const screen = ["-displayfd", "1", "-screen", "0", "1400x1100x24", "-nolisten", "tcp", "-fbdir", home];
     const display = spawn(programs.display, screen, { detached: true, stdio: ["ignore", "pipe", "ignore"] });
     started.push(display);

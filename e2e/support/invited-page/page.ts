@@ -1,4 +1,4 @@
-/** A page that opens its store with the line from the documentation, twice. */
+/** A page that opens its store twice, with the line of code that the documentation recommends. */
 
 import { forgetCluster, openStore, parseInvite } from "../../../src/index.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Puts the pages that the tests open into one folder: the built demo, and `store-page` under `store/`. Playwright
- * does this once before all tests. It also bundles the server, which then starts in a quarter of the time.
+ * Assembles the pages that the tests open in one folder: the built demo, and this folder's page under `store/`.
+ * Playwright runs this once before all tests.
  */
 
 import { existsSync } from "node:fs";
@@ -10,19 +10,6 @@ import { fileURLToPath } from "node:url";
 
 const DEMO = fileURLToPath(new URL("../../../app/dist", import.meta.url));
 export const TEST_PAGES = fileURLToPath(new URL("../../../test-results/pages", import.meta.url));
-export const TEST_SERVER = fileURLToPath(new URL("../../../test-results/server.mjs", import.meta.url));
-
-export async function buildServer(): Promise<void> {
-  const { build } = await import("esbuild");
-  await build({
-    entryPoints: [fileURLToPath(new URL("../../../signaling/main.ts", import.meta.url))],
-    outfile: TEST_SERVER,
-    bundle: true,
-    packages: "external",
-    platform: "node",
-    format: "esm",
-  });
-}
 
 export default async function buildTestPages(): Promise<void> {
   if (!existsSync(join(DEMO, "index.html")))
@@ -30,7 +17,6 @@ export default async function buildTestPages(): Promise<void> {
   await rm(TEST_PAGES, { recursive: true, force: true });
   await cp(DEMO, TEST_PAGES, { recursive: true });
   await writeFile(join(TEST_PAGES, "empty.html"), '<!doctype html><link rel="icon" href="data:,">');
-  await buildServer();
   const { build } = await import("vite");
   await build({
     root: fileURLToPath(new URL(".", import.meta.url)),

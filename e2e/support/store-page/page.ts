@@ -1,6 +1,6 @@
 /**
- * A tab that opens a store by an invite link, and does nothing else. Most tests of clusters use it: tabs with a shop
- * read their carts all the time, and copying data to new members gives way to that.
+ * A page that opens a store from an invite link and does nothing else. Most cluster tests use it instead of the shop,
+ * because the shop reads its cart continually, and data transfer to new members yields to those reads.
  */
 
 import { parseInvite } from "../../../app/shared/invite.ts";
@@ -12,7 +12,7 @@ import { forgetCluster, openStore } from "../../../src/index.ts";
 
 declare global {
   interface Window {
-    /** For tests that read databases themselves, or that need folds sooner. */
+    /** For tests that read the databases directly, or that need checkpoints sooner. */
     journal?: { readonly entriesOf: typeof entriesOf; readonly limits: typeof JOURNAL_LIMITS };
     forgetCluster?: typeof forgetCluster;
   }
@@ -23,9 +23,9 @@ window.journal = { entriesOf, limits: JOURNAL_LIMITS };
 window.forgetCluster = forgetCluster;
 
 const invite = parseInvite(location.href);
-if (invite === undefined) throw new Error(`This is no invite link: ${location.href}`);
+if (invite === undefined) throw new Error(`Not an invite link: ${location.href}`);
 const { cluster, secret, light = false } = invite;
 const place = invite.sameBrowser === true ? { seeds: ["same-browser"], found: true } : { seeds: [seedAddress()] };
-// A tab with a zone of its own stands for another device.
+// A tab in its own zone simulates a separate device.
 const zone = location.search === "?own-zone" ? { zone: crypto.randomUUID() } : {};
 window.tabring = { store: await openStore({ cluster, secret, light, cache: true, ...place, ...zone }) };
