@@ -1,4 +1,4 @@
-/** The rules for Svelte components. Oxlint checks everything else, in a fraction of the time (`.oxlintrc.json`). */
+/** Lint rules for Svelte components. Oxlint checks all other files, and is much faster (`.oxlintrc.json`). */
 
 import js from "@eslint/js";
 import prettier from "eslint-config-prettier";
@@ -25,7 +25,7 @@ export default defineConfig(
     },
     rules: {
       "@typescript-eslint/switch-exhaustiveness-check": ["error", { considerDefaultExhaustiveForUnions: true }],
-      // With noUncheckedIndexedAccess, every loop over a typed array needs them.
+      // With noUncheckedIndexedAccess, every loop over a typed array needs non-null assertions.
       "@typescript-eslint/no-non-null-assertion": "off",
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true, allowBoolean: true }],
       "@typescript-eslint/consistent-type-imports": "error",
@@ -33,7 +33,7 @@ export default defineConfig(
       eqeqeq: "error",
       "no-restricted-globals": [
         "error",
-        { name: "localStorage", message: "It outlives the database. Use IndexedDB (`kept-map.ts`)." },
+        { name: "localStorage", message: "localStorage can outlive the database. Use IndexedDB (`kept-map.ts`)." },
       ],
       "svelte/no-at-html-tags": "error",
     },

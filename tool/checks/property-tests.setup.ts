@@ -1,5 +1,12 @@
-/** Gives property tests a fixed seed, so that a failure can be repeated on every machine. */
+/** Seeds all property tests, so that a failure can be reproduced on any machine. `vitest.config.ts` picks the seed. */
 
 import fc from "fast-check";
+import { inject } from "vitest";
 
-fc.configureGlobal({ seed: 2_007 });
+declare module "vitest" {
+  interface ProvidedContext {
+    propertySeed: number;
+  }
+}
+
+fc.configureGlobal({ seed: inject("propertySeed") });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 const CLOSED_MS = 60_000;
 const closed = new Set<unknown>();
 
-/** The stores that a page has opened: the next page begins without them. */
+/** Closes the stores that a page's blocks have opened, so that the next page starts without them. */
 async function closeStores(modules: readonly Readonly<Record<string, unknown>>[]): Promise<void> {
   for (const value of modules.flatMap((module) => Object.values(module))) {
     if (typeof value !== "object" || value === null || !("close" in value) || closed.has(value)) continue;

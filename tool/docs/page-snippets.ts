@@ -1,11 +1,12 @@
 /**
- * The code blocks of README.md and docs/*.md, so that tests can run every one of them.
+ * Extracts the code blocks of README.md and docs/*.md, so that tests can run them.
  *
- * `pageSnippets` is a plugin of Vite: it serves each TypeScript or JavaScript block as a module in which `tabring` is
- * this package. A block sees what earlier blocks of its page have declared, as a reader does, and nothing else. Its
- * module is named after the page and the line, so a stack trace says where it is.
+ * `pageSnippets` is a Vite plugin that serves each TypeScript or JavaScript block as a module, with `tabring` resolved
+ * to this repository. A block can use what earlier blocks on the same page declare, as a reader would expect. Its
+ * module is named after the page and the line, so that stack traces point to the block.
  *
- * Limits: names are found by their spelling, and a block can read the variables of an earlier one but not assign them.
+ * Names are matched by spelling, without scope analysis. A block can read an earlier block's variables but cannot
+ * assign to them.
  */
 
 import { readFileSync, readdirSync } from "node:fs";
@@ -15,9 +16,9 @@ import type { Plugin } from "vite";
 import { ENTRY_POINTS } from "../package/entry-points.ts";
 
 export interface CodeBlock {
-  /** Path from the repository's root. */
+  /** The path from the repository root. */
   readonly page: string;
-  /** Of its first line of code, from 1. */
+  /** The number of the first line of code, starting at 1. */
   readonly line: number;
   readonly language: string;
   readonly code: string;
@@ -26,7 +27,7 @@ export interface CodeBlock {
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const LIST = "virtual:page-snippets";
 const BLOCK = "virtual:page-snippet/";
-/** Languages of blocks that run as modules, by where they run. */
+/** The languages of the blocks that are run, grouped by where they run. */
 export const RUN = { browser: ["ts", "js"], node: ["ts node"] };
 
 /** README.md and the pages under docs/. The reference is generated, and has a test of its own. */
@@ -39,7 +40,7 @@ export function textOf(page: string): string {
   return readFileSync(ROOT + page, "utf8");
 }
 
-/** Throws where a block has no end. */
+/** Throws if a block has no closing fence. */
 export function codeBlocks(page: string, text: string): CodeBlock[] {
   const blocks: CodeBlock[] = [];
   const lines = text.split("\n");
@@ -47,7 +48,7 @@ export function codeBlocks(page: string, text: string): CodeBlock[] {
     const [, indent, fence, language] = /^( *)(`{3,}|~{3,})(.*)$/.exec(lines[at]!) ?? [];
     if (indent === undefined || fence === undefined || language === undefined) continue;
     const end = lines.findIndex((line, i) => i > at && line.trim() === fence);
-    if (end < 0) throw new Error(`${page}:${at + 1}: this code block has no end`);
+    if (end < 0) throw new Error(`${page}:${at + 1}: this code block has no closing fence`);
     const code = lines.slice(at + 1, end).map((line) => line.slice(indent.length));
     blocks.push({ page, line: at + 2, language: language.trim(), code: code.join("\n") });
     at = end;
@@ -64,7 +65,7 @@ function scripts(place: keyof typeof RUN): CodeBlock[] {
 interface Names {
   readonly values: readonly string[];
   readonly types: readonly string[];
-  /** Every identifier that stands in it. */
+  /** Every identifier that occurs in the block. */
   readonly used: ReadonlySet<string>;
 }
 
@@ -97,7 +98,7 @@ function namesIn(code: string): Names {
   return { values, types, used };
 }
 
-/** The code of a block with its imports and exports. `earlier`: blocks of the same page. */
+/** Returns a block's code with imports and exports added. `earlier` holds the preceding blocks of the same page. */
 export function moduleOf(
   block: CodeBlock,
   earlier: readonly CodeBlock[],
@@ -119,7 +120,7 @@ export function moduleOf(
 
 const idOf = ({ page, line }: Pick<CodeBlock, "page" | "line">): string => `${BLOCK}${page}:${line}`;
 
-/** Serves `virtual:page-snippets`, the list of all blocks, and the blocks themselves. */
+/** Serves each block as a module, and the array of all blocks as `virtual:page-snippets`. */
 export function pageSnippets(place: keyof typeof RUN): Plugin {
   const resolved = (id: string): string => `\0${id}`;
   return {
@@ -140,7 +141,7 @@ export function pageSnippets(place: keyof typeof RUN): Plugin {
       if (!id.startsWith(resolved(BLOCK))) return undefined;
       const all = scripts(place);
       const block = all.find((each) => resolved(idOf(each)) === id);
-      if (block === undefined) throw new Error(`${id.slice(1)} is no code block any more`);
+      if (block === undefined) throw new Error(`${id.slice(1)} is no longer a code block`);
       const earlier = all.filter(({ page, line }) => page === block.page && line < block.line);
       const { outputText } = ts.transpileModule(moduleOf(block, earlier, idOf), {
         compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },

@@ -1,0 +1,252 @@
+/**
+ * Checks which files may import which. Oxlint checks for import cycles (`.oxlintrc.json`).
+ *
+ * Each rule maps a tree of files to a list of violations. Its test first shows that the rule detects a violation in a
+ * small example, and then applies the rule to the repository.
+ */
+
+import { expect, test } from "vitest";
+import { importsOf } from "./imports.ts";
+import { type Files, SCRIPT, files, isTest, readTree } from "./source-tree.ts";
+
+/** A file may import from its own layer and from lower layers. The longest matching prefix gives a file's layer. */
+const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
+  ["src/base/", 0],
+  ["src/core/", 1],
+  ["src/reconcile/", 1],
+  ["src/wire/", 2],
+  ["src/driver/", 3],
+  ["src/sim/", 3],
+  ["src/paper/", 3],
+  ["src/browser/", 4],
+  ["src/lab/", 4],
+  ["src/", 5],
+  ["app/", 6],
+  ["signaling/", 6],
+  ["e2e/", 6],
+  ["bench/", 6],
+];
+
+/** Files in `from` must not import anything in `to`, even where the layers would allow it. */
+const FORBIDDEN_IMPORTS: readonly { readonly from: string; readonly to: readonly string[] }[] = [
+  { from: "src/sim/", to: ["src/driver/", "src/paper/"] },
+  { from: "src/paper/", to: ["src/driver/"] },
+  { from: "src/driver/", to: ["src/sim/", "src/paper/"] },
+  { from: "src/core/", to: ["src/reconcile/"] },
+  { from: "src/reconcile/", to: ["src/core/"] },
+  { from: "src/browser/", to: ["src/sim/", "src/paper/", "src/lab/"] },
+  { from: "src/lab/", to: ["src/driver/", "src/browser/"] },
+  { from: "app/", to: ["signaling/", "e2e/"] },
+  { from: "signaling/", to: ["app/", "e2e/"] },
+];
+
+interface AllowedImports {
+  readonly from: string;
+  readonly modules: readonly string[];
+  /** Only types may be imported from these. */
+  readonly types: readonly string[];
+}
+
+/** Files in `from` may import only the listed parts of `src`. */
+const ALLOWED_IMPORTS: readonly AllowedImports[] = [
+  {
+    from: "app/",
+    modules: [
+      "src/index.ts",
+      "src/bindings/hint-news.ts",
+      "src/store.ts",
+      "src/api.ts",
+      "src/open/invite-text.ts",
+      "src/open/testing/invite-variants.ts",
+      "src/testing.ts",
+      "src/reconcile/",
+      "src/sim/",
+      "src/paper/",
+      "src/lab/",
+      "src/core/protocol/identifiers.ts",
+      "src/base/assert.ts",
+      "src/base/errors.ts",
+    ],
+    types: ["src/core/"],
+  },
+  {
+    from: "signaling/",
+    modules: [
+      "src/wire/",
+      "src/driver/",
+      "src/core/",
+      "src/base/",
+      "src/api.ts",
+      "src/store.ts",
+      "src/open/invite.ts",
+      "src/bindings/hint-news.ts",
+    ],
+    types: ["src/store/parts.ts"],
+  },
+];
+
+/** Code in a `testing/` folder supports tests. Apart from tests, only these files may import it. */
+const TESTING_FOLDER = /(^|\/)testing\//;
+const TEST_CODE = /^(e2e|bench|tool)\/|(^|\/)testing\/|\.(test|bench)\.ts$/;
+/** The exception: the entry point `tabring/testing` publishes part of `src/testing/` for the tests of applications. */
+const isPublishedTesting = (from: string, to: string): boolean =>
+  from === "src/testing.ts" && to.startsWith("src/testing/");
+
+/**
+ * The core has three tiers:
+ *
+ * - A node is a file directly in `src/core`. It may import anything in the core.
+ * - A mechanism is a file that uses the node's `Environment`. It may import values, and the types of other mechanisms.
+ * - A value is any other file. It may import only values.
+ */
+type Tier = "value" | "mechanism" | "node";
+const CORE_NODE = /^src\/core\/[^/]+\.ts$/;
+const CORE_ENVIRONMENT = "src/core/protocol/environment.ts";
+
+/** Applies `check` to every import. `check` returns the violation, or undefined if the import is allowed. */
+const eachImport = (
+  files: Files,
+  check: (from: string, to: string, typeOnly: boolean) => string | undefined,
+): string[] =>
+  [...files].flatMap(([from, text]) =>
+    SCRIPT.test(from)
+      ? importsOf(from, text).flatMap(({ to, typeOnly }) => {
+          const violation = check(from, to, typeOnly);
+          return violation === undefined ? [] : [`${from} imports ${to}: ${violation}`];
+        })
+      : [],
+  );
+
+function layerOf(path: string): number | undefined {
+  const matching = LAYERS.filter(([prefix]) => path.startsWith(prefix));
+  return matching.sort(([a], [b]) => b.length - a.length)[0]?.[1];
+}
+
+function upwardImports(files: Files): string[] {
+  return eachImport(files, (from, to) => {
+    const [own, other] = [layerOf(from), layerOf(to)];
+    return own !== undefined && other !== undefined && other > own
+      ? `layer ${own} may not import layer ${other}`
+      : undefined;
+  });
+}
+
+function forbiddenImports(files: Files): string[] {
+  return eachImport(files, (from, to) => {
+    const rule = FORBIDDEN_IMPORTS.find(
+      (each) => from.startsWith(each.from) && each.to.some((prefix) => to.startsWith(prefix)),
+    );
+    return rule === undefined ? undefined : "FORBIDDEN_IMPORTS forbids this import";
+  });
+}
+
+function unlistedImports(files: Files): string[] {
+  return eachImport(files, (from, to, typeOnly) => {
+    const rule = ALLOWED_IMPORTS.find((each) => from.startsWith(each.from));
+    if (rule === undefined || !to.startsWith("src/")) return undefined;
+    const isAllowed = [...rule.modules, ...(typeOnly ? rule.types : [])].some((prefix) => to.startsWith(prefix));
+    return isAllowed ? undefined : `${rule.from} may import only ${rule.modules.join(", ")}`;
+  });
+}
+
+function importsOfTestCode(files: Files): string[] {
+  return eachImport(files, (from, to) =>
+    !TESTING_FOLDER.test(to) || TEST_CODE.test(from) || isPublishedTesting(from, to)
+      ? undefined
+      : "only tests, benchmarks and tools may import from a testing/ folder",
+  );
+}
+
+/** Returns undefined for test code and for files outside the core. */
+function tierOf(path: string, files: Files): Tier | undefined {
+  if (!/^src\/core\/.*\.ts$/.test(path) || isTest(path) || TESTING_FOLDER.test(path)) return undefined;
+  if (CORE_NODE.test(path)) return "node";
+  const usesEnvironment = importsOf(path, files.get(path) ?? "").some(({ to }) => to === CORE_ENVIRONMENT);
+  return usesEnvironment ? "mechanism" : "value";
+}
+
+function importsAcrossTiers(files: Files): string[] {
+  return eachImport(files, (from, to, typeOnly) => {
+    const [own, other] = [tierOf(from, files), tierOf(to, files)];
+    if (own === undefined || own === "node" || other === undefined || other === "value") return undefined;
+    if (own === "mechanism" && other === "mechanism" && typeOnly) return undefined;
+    return `a ${own} may not import a ${other}`;
+  });
+}
+
+const tree = readTree();
+
+test("imports are found in every syntactic form, but not in comments or strings", () => {
+  const text = `
+      import a from "./a.ts"; import type { B } from "../b.ts"; import { type C } from "./c.ts";
+      import "./d.ts"; import e from "yjs";
+      export * from "./f.ts"; export type { G } from "./g.ts"; const h = import("./h.ts"); type I = import("./i.ts").I;
+      new Worker(new URL("./j.ts?worker", import.meta.url)); new URL("../k", import.meta.url); // import "./comment.ts"
+      const text = 'import "./text.ts"';`;
+  const types = new Set(["b", "c", "g", "i"]);
+  const expected = ["a", "c", "d", "f", "g", "h", "i", "j"].map((name) => ({
+    to: `x/y/${name}.ts`,
+    typeOnly: types.has(name),
+  }));
+  expect(importsOf("x/y/z.ts", text)).toEqual(expected.toSpliced(1, 0, { to: "x/b.ts", typeOnly: true }));
+  expect(importsOf("app/index.html", `<script type="module" src="/main.ts"></script>`)).toEqual([
+    { to: "app/main.ts", typeOnly: false },
+  ]);
+  const component = `<script lang="ts">import A from "./A.svelte";</script><p>import "./b.ts"</p>`;
+  expect(importsOf("app/B.svelte", component)).toEqual([{ to: "app/A.svelte", typeOnly: false }]);
+});
+
+test("no file imports from a higher layer", () => {
+  expect(upwardImports(files({ "src/base/a.ts": `import type { X } from "../core/x.ts";` }))).toHaveLength(1);
+  expect(upwardImports(files({ "src/browser/a.ts": `import "../store.ts";` }))).toHaveLength(1);
+  expect(upwardImports(files({ "src/store.ts": `import "./browser/a.ts";` }))).toEqual([]);
+  expect(upwardImports(tree)).toEqual([]);
+});
+
+test("no file has a forbidden import", () => {
+  expect(forbiddenImports(files({ "src/sim/a.ts": `import "../driver/b.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "src/driver/b.ts": `import type { A } from "../sim/a.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "src/sim/a.ts": `import "../wire/b.ts";` }))).toEqual([]);
+  expect(forbiddenImports(files({ "src/reconcile/a.ts": `import "../core/ring.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(tree)).toEqual([]);
+});
+
+test("the demo and the server use only their allowed imports", () => {
+  expect(unlistedImports(files({ "app/a.ts": `import "../src/driver/driver.ts";` }))).toHaveLength(1);
+  expect(unlistedImports(files({ "app/a.ts": `import { x } from "../src/core/x.ts";` }))).toHaveLength(1);
+  expect(
+    unlistedImports(files({ "app/A.svelte": `<script lang="ts">import type { X } from "../src/core/x.ts";</script>` })),
+  ).toEqual([]);
+  expect(unlistedImports(files({ "signaling/a.ts": `import "../src/browser/b.ts";` }))).toHaveLength(1);
+  expect(unlistedImports(tree)).toEqual([]);
+});
+
+// Paper: D48, E21.
+test("in the core, values import only values, and mechanisms import only the types of other mechanisms", () => {
+  const [gossip, replica] = ["gossip", "replica"].map((name) => `src/core/x/${name}.ts`) as [string, string];
+  const mechanism = `import type { Environment } from "../protocol/environment.ts";`;
+  const violations = (texts: Record<string, string>): string[] =>
+    importsAcrossTiers(files({ [gossip]: mechanism, [replica]: mechanism, ...texts }));
+  expect(violations({})).toEqual([]);
+  expect(violations({ [gossip]: `${mechanism} import "./replica.ts";` })).toHaveLength(1);
+  expect(violations({ [gossip]: `${mechanism} import type { R } from "./replica.ts";` })).toEqual([]);
+  expect(violations({ [gossip]: `${mechanism} import "../node.ts";` })).toHaveLength(1);
+  expect(violations({ [gossip]: `${mechanism} import "./ring.ts";` })).toEqual([]);
+  expect(violations({ "src/core/x/value.ts": `import type { G } from "./gossip.ts";` })).toHaveLength(1);
+  expect(violations({ "src/core/node.ts": `import "./x/gossip.ts"; import "./x/ring.ts";` })).toEqual([]);
+  expect(violations({ "src/core/testing/exchange-pair.ts": `import "../x/replica.ts";` })).toEqual([]);
+  expect(importsAcrossTiers(tree)).toEqual([]);
+});
+
+test("only tests, benchmarks and tools import from testing/ folders", () => {
+  const violations = (path: string, specifier: string): string[] =>
+    importsOfTestCode(files({ [path]: `import "${specifier}";` }));
+  expect(violations("src/core/node.ts", "./testing/exchange-pair.ts")).toHaveLength(1);
+  expect(violations("src/wire/a.ts", "../core/testing/exchange-pair.ts")).toHaveLength(1);
+  expect(violations("src/index.ts", "./testing/test-clock.ts")).toHaveLength(1);
+  expect(violations("src/testing.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
+  expect(violations("src/testing.ts", "./testing/test-clock.ts")).toEqual([]);
+  expect(violations("src/wire/a.test.ts", "../core/testing/exchange-pair.ts")).toEqual([]);
+  expect(violations("bench/a.ts", "../src/testing/test-clock.ts")).toEqual([]);
+  expect(importsOfTestCode(tree)).toEqual([]);
+});
