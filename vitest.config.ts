@@ -1,6 +1,5 @@
-/** Unit tests in one run: in Node, and in a browser with its own IndexedDB, locks and WebRTC. */
+/** Unit tests. Most run in Node; those that need real IndexedDB, Web Locks or WebRTC run in Chromium. */
 
-import { readFileSync, readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { svelte } from "@sveltejs/vite-plugin-svelte";
@@ -11,7 +10,7 @@ import { chromiumLaunch } from "./e2e/support/browser.ts";
 import { ENTRY_POINTS } from "./tool/package/entry-points.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
 
-// Otherwise Vite finds these packages in the first run on a fresh machine, and reloads the page under a test.
+// Without this list, Vite discovers these packages during the first run on a machine, and reloads the page mid-test.
 const optimizeDeps = {
   include: [
     "svelte/reactivity",
@@ -42,16 +41,9 @@ const chromium = (): BrowserConfigOptions => ({
   instances: [{ browser: "chromium" }],
 });
 
-/** Tests that only compute. `npm test` runs them in Chromium, which starts slowly but is faster than Node 20. */
-function pureTests(): string[] {
-  if (process.env["TABRING_PURE_IN_BROWSER"] !== "1") return [];
-  return ["src/core", "src/lab", "src/paper", "src/reconcile", "src/sim", "src/wire", "app/lab"]
-    .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`))
-    .filter((path) => /^[^.]+\.test\.ts$/.test(path) && !/"node:|\bBuffer\b/.test(readFileSync(path, "utf8")))
-    .map((path) => path.replaceAll("\\", "/"));
-}
-
-const pure = pureTests();
+/** Property tests are deterministic by default. `npm run test:long` sets PROPERTY_SEED to a new number every day. */
+const propertySeed = Number(process.env["PROPERTY_SEED"] ?? 2_007);
+if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be an integer.");
 
 /** The examples import the package by its name. */
 const ownPackage = Object.entries(ENTRY_POINTS).map(([name, path]) => ({
@@ -68,7 +60,16 @@ export default defineConfig({
     maxWorkers: availableParallelism(),
     restoreMocks: true,
     setupFiles: ["./tool/checks/property-tests.setup.ts"],
+    provide: { propertySeed },
     unstubGlobals: true,
+    coverage: {
+      provider: "v8",
+      // Report on the library and the server. The simulator, the lab and the paper's experiments are not shipped.
+      include: ["{src,signaling}/**/*.ts"],
+      exclude: ["src/{sim,lab,paper}/**", "**/*.d.ts", "{src/*,src/*/*,signaling}/testing/**"],
+      reporter: ["text-summary", "html"],
+      reportOnFailure: true,
+    },
     projects: [
       {
         extends: true,
@@ -77,11 +78,11 @@ export default defineConfig({
         test: {
           name: "node",
           environment: "node",
-          // Files share a process and load common modules once, which takes a third of the time. It is safe because
-          // the modules keep nothing but caches.
+          // Test files share a process and load common modules only once, which is three times as fast. This is safe
+          // because the only module-level state is caches.
           isolate: false,
           include: ["{src,signaling,app,e2e,bench,tool}/**/*.test.ts"],
-          exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**", ...pure],
+          exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**"],
         },
       },
       {
@@ -107,7 +108,6 @@ export default defineConfig({
           browser: chromium(),
         },
       },
-      { extends: true, optimizeDeps, test: { name: "pure", include: pure, isolate: false, browser: chromium() } },
     ],
   },
 });

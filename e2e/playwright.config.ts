@@ -1,13 +1,15 @@
 /**
- * Tests in real tabs, without retries, because a flaky test is a bug. Each project is a folder, and runs one
- * test at a time:
+ * Tests in real tabs. There are no retries, because a flaky test is a bug. Each project is a folder, and runs one test
+ * at a time. Two projects run in parallel.
  *
- * - `load`: tabs that read, write and copy as fast as they can. They need the whole machine, so test.mjs runs them
- *   first.
- * - `shops`: clusters of tabs that show the shop. They take longest, so the other kinds run beside them.
- * - `stores`: clusters of tabs, most with only a store, which mostly wait for each other.
- * - `lab`: one page, served from files, which keeps one core busy.
+ * - `load`: tabs that read, write and replicate as fast as they can. They need the whole machine, so they run alone, in
+ *   `npm run test:long`.
+ * - `shops`: clusters of tabs that show the shop. This project takes longest, so it starts first.
+ * - `lab`: a single page, served from static files, which keeps one core busy.
+ * - `stores`: clusters of tabs that mostly run only a store, and spend their time waiting for each other.
  * - `package`: the projects and examples that `package/run.ts` has built from the installed package.
+ * - `site`: the documentation site that `tool/site/build.ts` has built.
+ * - `full`: the files named `*.full.e2e.ts`. This project exists only in full-size runs (`support/full.ts`).
  */
 
 import { defineConfig } from "@playwright/test";
@@ -28,9 +30,9 @@ export default defineConfig({
   retries: 0,
   forbidOnly: true,
   timeout: 300_000,
-  globalTimeout: 45 * 60_000,
+  globalTimeout: (FULL ? 120 : 45) * 60_000,
   expect: { timeout: 20_000 },
-  // Each fresh profile would cache the whole build. The tests of the service worker allow it.
+  // A service worker would cache the whole build in every fresh profile. Its own tests enable it.
   use: { launchOptions: briefLaunch(), serviceWorkers: "block" },
   reporter: [["list"], ["json", { outputFile: "../test-results/e2e.json" }]],
   projects: [
@@ -40,6 +42,7 @@ export default defineConfig({
     { ...folder("lab"), use: { launchOptions: briefLaunch("--process-per-site") } },
     folder("stores"),
     { ...folder("package"), expect: { timeout: 60_000 } },
+    folder("site"),
     ...(FULL ? [{ name: "full", testMatch: ONLY_FULL, workers: 1 }] : []),
   ],
 });

@@ -1,0 +1,55 @@
+/**
+ * Finds the browsers that the tests need, and installs missing ones where possible. System packages are installed only
+ * when running as root on Debian or a derivative, as in a container. Each function throws if its browser is missing.
+ */
+
+import { existsSync } from "node:fs";
+import { run, runTool } from "./packages.mjs";
+
+const canUseApt = process.platform === "linux" && process.getuid() === 0 && existsSync("/etc/debian_version");
+
+let loading;
+/** Loads the module lazily, because it needs packages that may not be installed yet when this file is loaded. */
+const finders = () =>
+  (loading ??= import("tsx/esm/api").then(({ tsImport }) => tsImport("../e2e/support/browser.ts", import.meta.url)));
+
+/** Installs the packages one by one, so that a package that this release lacks does not block the others. */
+async function aptInstall(...packages) {
+  if (!canUseApt) return;
+  console.log(`Installing ${packages.join(" and ")} with apt-get …`);
+  const env = { DEBIAN_FRONTEND: "noninteractive" };
+  await run("apt-get", ["update", "-q"], { env });
+  for (const name of packages) await run("apt-get", ["install", "-y", "-q", name], { env });
+}
+
+export async function requireChromium() {
+  const { findChromium } = await finders();
+  // Older Debian releases have no headless shell. The tests then use the full browser, which is slower.
+  if (findChromium() === undefined) await aptInstall("chromium", "chromium-headless-shell");
+  if (findChromium() === undefined) {
+    const args = ["install", ...(canUseApt ? ["--with-deps"] : []), "chromium"];
+    console.log(`No Chromium was found. Downloading it (playwright ${args.join(" ")}) …`);
+    await runTool("@playwright/test/cli.js", args);
+  }
+  const found = findChromium();
+  if (found === undefined)
+    throw new Error(
+      'Chromium is missing and could not be installed. Install Chromium, Chrome or Edge, run "npx playwright install ' +
+        'chromium", or set CHROMIUM_PATH to the executable.',
+    );
+  console.log(`Using Chromium from ${found.source}`);
+}
+
+export async function requireFirefox() {
+  const { findFirefox } = await finders();
+  if (findFirefox() === undefined) await aptInstall("firefox-esr");
+  if (!existsSync(findFirefox() ?? ""))
+    throw new Error("Firefox is missing. Install it (Debian: firefox-esr), or set FIREFOX_PATH to the executable.");
+}
+
+export async function requireWebKit() {
+  const { findWebKit } = await finders();
+  if (findWebKit() === undefined) await aptInstall("webkit2gtk-driver", "xvfb");
+  if (findWebKit() === undefined)
+    throw new Error("WebKitGTK or Xvfb is missing. On Debian or Ubuntu, install webkit2gtk-driver and xvfb.");
+}
