@@ -1,7 +1,7 @@
 /**
- * `npm start`: installs missing packages, builds the demo if its sources are newer than the last build, and becomes
- * the server, which prints the address and the invite link. Arguments after `npm start --` are passed to the server
- * (`--port 9000`, `--https`, see `--help`).
+ * `npm start`: installs missing packages, rebuilds the demo if its sources have changed, and starts the server, which
+ * prints its address and the invite link. Arguments after `npm start --` are passed to the server, for example `--port
+ * 9000`, `--https` or `--help`.
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -9,14 +9,14 @@ import { join } from "node:path";
 import { installPackages, requireNode, root, runTool } from "./tool/packages.mjs";
 
 /**
- * When the newest file or folder under `path` was written; 0 if there is none. Tests and earlier builds do not
- * count.
+ * Returns the latest modification time of any file or folder under `path`, or 0 if `path` does not exist. Ignores tests
+ * and build output.
  */
 function newestMs(path) {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (stat === undefined || /\.test\.ts$/.test(path)) return 0;
   if (!stat.isDirectory()) return stat.mtimeMs;
-  // A folder's own time changes when a file in it is deleted.
+  // Include the folder's own time, which changes when a file in it is deleted.
   return readdirSync(path)
     .filter((name) => name !== "dist" && name !== "node_modules")
     .reduce(
@@ -39,10 +39,10 @@ if (sources.some((source) => newestMs(source) > builtMs)) {
   }
 }
 
-// So the shop is still there when all tabs were closed, phones reach it, and its tabs can show a vote among themselves.
-// A later flag of the same name wins.
+// These defaults keep the shop's data after all tabs have closed, let phones connect, and give the tabs votes for
+// tables. The user's flags come later, so they override the defaults.
 process.argv.splice(2, 0, "--keep", "--host", "0.0.0.0", "--table-votes", "shared");
-// The server runs in this same process, so that Ctrl-C reaches it once and directly.
+// Run the server in this process, so that it receives Ctrl-C directly and only once.
 const server = join(root, "signaling", "main.ts");
 process.argv[1] = server;
 const { tsImport } = await import("tsx/esm/api");

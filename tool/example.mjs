@@ -1,11 +1,11 @@
-/** `npm run example NAME`: starts an application of `examples/` in Vite. Arguments after `--` are Vite's. */
+/** `npm run example NAME`: serves an application from `examples/` with Vite. Arguments after `--` go to Vite. */
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { installPackages, requireNode, root } from "./packages.mjs";
 
-const FLAGS = { host: "lets phones in this network open it", port: "followed by a number, chooses the port" };
+const FLAGS = { host: "lets phones on this network open the example", port: "sets the port, as in --port 3000" };
 
 requireNode();
 const examples = join(root, "examples");
@@ -19,7 +19,7 @@ if (!names.includes(name)) {
 await installPackages();
 await import("./package/build-package.mjs");
 
-// Vite runs in this same process, so that Ctrl-C reaches it once and directly.
+// Run Vite in this process, so that it receives Ctrl-C directly and only once.
 const vite = join(root, "node_modules", "vite", "bin", "vite.js");
 process.chdir(join(examples, name));
 process.argv = [process.execPath, vite, "--config", "../vite.config.ts", ...flags];

@@ -1,6 +1,6 @@
 /**
- * The rows of `mechanisms.ts` as a table or as data, and their checks against the source and against test
- * results. It reads no files itself: texts and results are passed in.
+ * Formats the rows of `mechanisms.ts` as a table or as data, and validates them against the source and against test
+ * results. The caller supplies file contents and results, so this module does no I/O.
  */
 
 import { type Mechanism, type Verdict, verdicts } from "./mechanisms.ts";
@@ -34,14 +34,14 @@ export function nameOf({ file, title }: NamedTest): string {
   return `${file} > ${title}`;
 }
 
-/** All rows with their tests and scenarios. `files`: the paths of all tests. Throws if a test names an unknown row. */
+/** Returns every row with its tests and scenarios. `files` lists all test files. Throws on an unknown row id. */
 export function rowsOf(mechanisms: readonly Mechanism[], files: readonly string[], read: ReadText): Row[] {
   const byRow = new Map<string, NamedTest[]>(mechanisms.map(({ id }) => [id, []]));
   for (const file of [...files].sort())
     for (const { title, rows } of testsIn(file, read))
       for (const id of rows) {
         const tests = byRow.get(id);
-        if (tests === undefined) throw new Error(`${file} > ${title} proves ${id}, and there is no such row`);
+        if (tests === undefined) throw new Error(`${file} > ${title} refers to the unknown row ${id}`);
         tests.push({ file, title });
       }
   return mechanisms.map((mechanism) => {
@@ -51,7 +51,7 @@ export function rowsOf(mechanisms: readonly Mechanism[], files: readonly string[
   });
 }
 
-/** Playwright runs these in real tabs. */
+/** True for the files that Playwright runs in real tabs. */
 export function runsInTabs(file: string): boolean {
   return file.endsWith(".e2e.ts");
 }
@@ -66,7 +66,7 @@ export function countVerdicts(rows: readonly Mechanism[]): Record<Verdict, numbe
   return counts;
 }
 
-/** One row as data, with all its tests in one list. */
+/** Converts a row to plain data, with all its tests in one array. */
 export function entryOf(row: Row): Readonly<Record<string, unknown>> {
   const { id, from, title, verdict, reason, scenarios = [], points = [], invariants = [], faults = [] } = row;
   const tests = row.tests.map(nameOf);
@@ -99,7 +99,7 @@ export function formatCounts(rows: readonly Row[]): string {
   );
 }
 
-/** Everything that is known about one row. */
+/** Formats every detail of one row. */
 export function formatRow(row: Row): string {
   const list = (head: string, items: readonly string[]): string[] =>
     items.length === 0 ? [] : [`  ${head}`, ...items.map((item) => `    ${item}`)];
@@ -109,11 +109,11 @@ export function formatRow(row: Row): string {
     ...(row.limits === undefined ? [] : wrapped(`Limits: ${row.limits}`, TITLE_COLUMNS).map((line) => `  ${line}`)),
     ...list("where", row.source ?? []),
     ...list("tests", row.tests.map(nameOf)),
-    ...list("the simulator judges", row.invariants ?? []),
+    ...list("the simulator checks", row.invariants ?? []),
     ...list("the simulator must reach", row.points ?? []),
-    ...list("the simulator does", row.faults ?? []),
+    ...list("the simulator injects", row.faults ?? []),
     ...list(
-      "see it",
+      "commands",
       (row.commands ?? []).map((command) => `npm run ${command}`),
     ),
   ].join("\n");
@@ -130,23 +130,24 @@ function wrapped(text: string, columns: number): string[] {
 }
 
 /**
- * Problems with the rows: missing or duplicate rows, names of things that do not exist, and verdicts without
- * a reason or proof.
+ * Validates the rows. Reports missing or duplicate rows, references to things that do not exist, and verdicts without a
+ * reason or a test.
  */
 export function faultsOf(rows: readonly Row[], read: ReadText, scripts: readonly string[]): string[] {
   const faults: string[] = [];
   for (const id of ROW_IDS) {
     const times = rows.filter((row) => row.id === id).length;
-    if (times !== 1) faults.push(`${id} is there ${times} times`);
+    if (times !== 1) faults.push(`${id} occurs ${times} times`);
   }
   for (const row of rows) {
     const fault = (what: string): void => void faults.push(`${row.id}: ${what}`);
     if (!ROW_IDS.includes(row.id)) fault("there is no such row");
-    if (!verdicts.includes(row.verdict)) fault(`${String(row.verdict)} is no verdict`);
-    if (row.title === "" || row.from === "") fault("has no title, or comes from nowhere");
-    if (row.verdict !== "works" && (row.reason ?? "") === "") fault(`is ${row.verdict}, and nobody says why`);
-    if (row.verdict === "works" && row.tests.length === 0) fault("works, and nothing proves it");
-    if (row.verdict === "works" && (row.source ?? []).length === 0) fault("works, and is nowhere");
+    if (!verdicts.includes(row.verdict)) fault(`${String(row.verdict)} is not a verdict`);
+    if (row.title === "" || row.from === "") fault("has no title or no `from`");
+    if (row.verdict !== "works" && (row.reason ?? "") === "") fault(`is "${row.verdict}" but gives no reason`);
+    if (row.verdict === "works" && row.tests.length === 0) fault("is marked as working but has no test");
+    if (row.verdict === "works" && (row.source ?? []).length === 0)
+      fault("is marked as working but names no source file");
     for (const file of row.source ?? []) if (read(file) === undefined) fault(`there is no file ${file}`);
     for (const name of row.scenarios ?? [])
       if (read(`${SCENARIOS}${name}.txt`) === undefined) fault(`there is no scenario ${name}`);
@@ -156,8 +157,8 @@ export function faultsOf(rows: readonly Row[], read: ReadText, scripts: readonly
 }
 
 /**
- * Problems with a test run: one line for each named test that failed, was skipped or was not found. A title
- * with placeholders stands for all titles that match it.
+ * Validates a test run. Returns one line for each named test that failed, was skipped or was not found. A title with
+ * placeholders covers every title that matches it.
  */
 export function faultsOfRun(named: readonly NamedTest[], results: readonly TestResult[]): string[] {
   const byFile = new Map<string, TestResult[]>();

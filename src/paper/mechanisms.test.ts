@@ -1,4 +1,4 @@
-/** Checks that every name in the rows of the papers exists, and that wrong names are found. */
+/** Checks that everything the rows in `mechanisms.ts` refer to exists, and that the validation detects mistakes. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -58,19 +58,19 @@ describe("the rows", () => {
   });
 });
 
-describe("a mistake in the rows is found:", () => {
+describe("validation detects", () => {
   const changed = (id: string, change: object): Row[] =>
     rows.map((row) => (row.id === id ? { ...row, ...change } : row));
   const slips: Readonly<Record<string, [Row[], string]>> = {
-    "a missing row": [rows.filter(({ id }) => id !== "E9"), "E9 is there 0 times"],
-    "a row twice": [[...rows, rows[0]!], "D1 is there 2 times"],
+    "a missing row": [rows.filter(({ id }) => id !== "E9"), "E9 occurs 0 times"],
+    "a row twice": [[...rows, rows[0]!], "D1 occurs 2 times"],
     "an unknown row": [changed("D1", { id: "D52" }), "D52: there is no such row"],
     "a missing source file": [changed("D3", { source: ["src/base/sha1.ts"] }), "D3: there is no file src/base/sha1.ts"],
     "a missing scenario": [changed("D3", { scenarios: ["figure-4"] }), "D3: there is no scenario figure-4"],
     "a missing command": [changed("D3", { commands: ["paper:costs"] }), "D3: there is no npm run paper:costs"],
-    "no proof": [changed("D3", { tests: [] }), "D3: works, and nothing proves it"],
-    "no reason": [changed("E3", { reason: "" }), "E3: is out, and nobody says why"],
-    "an unknown verdict": [changed("E1", { verdict: "nearly" }), "E1: nearly is no verdict"],
+    "no proof": [changed("D3", { tests: [] }), "D3: is marked as working but has no test"],
+    "no reason": [changed("E3", { reason: "" }), 'E3: is "out" but gives no reason'],
+    "an unknown verdict": [changed("E1", { verdict: "nearly" }), "E1: nearly is not a verdict"],
   };
   for (const [name, [slipped, fault]] of Object.entries(slips))
     test(name, () => {
@@ -131,9 +131,7 @@ describe("titles of tests", () => {
       { title: "a > c", rows: ["D1"] },
       { title: "d", rows: ["D6"] },
     ]);
-    expect(() => rowsOf([], ["x.test.ts"], () => source)).toThrow(
-      "x.test.ts > a > b proves D1, and there is no such row",
-    );
+    expect(() => rowsOf([], ["x.test.ts"], () => source)).toThrow("x.test.ts > a > b refers to the unknown row D1");
   });
 
   test("with placeholders match the titles at run time", () => {

@@ -1,13 +1,13 @@
 /**
- * Every mechanism of the two papers, with its state here and its proof. D1 to D51 come from "Dynamo: Amazon's
- * Highly Available Key-value Store" (SOSP 2007) and later discussions of it, E1 to E22 from "Amazon DynamoDB"
- * (ATC 2022). `npm run paper` prints them; `mechanisms.test.ts` checks that every name here exists. Verdicts:
+ * Every mechanism in the two papers, with its status in Tabring and the evidence for it. Rows D1 to D51 come from
+ * "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007) and later discussions of it. Rows E1 to E22 come from
+ * "Amazon DynamoDB" (ATC 2022). `npm run paper` prints the rows, and `mechanisms.test.ts` checks that everything they
+ * refer to exists. Each row has one of these verdicts:
  *
- *   works      it is built, and its tests would fail without it; `limits` says how it differs from the paper
- *   lesson     there is nothing to build: an outcome, an assumption, or a part without a counterpart among
- *              tabs
- *   out        left out on purpose
- *   missing    not built, or not proved yet
+ *   works      implemented, and its tests would fail without it; `limits` says how it differs from the paper
+ *   lesson     nothing to implement: an outcome, an assumption, or a part that has no counterpart among tabs
+ *   out        deliberately omitted
+ *   missing    not implemented, or not yet tested
  *
  * A test names the rows that it proves in a comment above it: `// Paper: D3, E9.` (`test-titles.ts`).
  */
@@ -20,33 +20,33 @@ export const verdicts = ["works", "lesson", "out", "missing"] as const;
 export type Verdict = (typeof verdicts)[number];
 
 interface Evidence {
-  /** The paper and its section; "notes on …" if it comes from a discussion of the paper. */
+  /** The paper and its section, or "notes on …" if the mechanism comes from a discussion of the paper. */
   readonly from: string;
   readonly title: string;
-  /** The files that implement it. */
+  /** The files that implement the mechanism. */
   readonly source?: readonly string[];
   /** Files of `src/sim/scenarios`, without `.txt`. */
   readonly scenarios?: readonly string[];
   /**
-   * Points, invariants and faults belong to the simulator (`sometimes.ts`, `invariant.ts`,
-   * `fault-plan.ts`). Seeds 1 to 100 reach every point.
+   * The simulator's coverage points, invariants and fault classes (`sometimes.ts`, `invariant.ts`, `fault-plan.ts`).
+   * Seeds 1 to 100 reach every point.
    */
   readonly points?: readonly (SometimesPoint | (typeof versionsReadPoints)[number])[];
   readonly invariants?: readonly Invariant[];
   readonly faults?: readonly FaultClass[];
-  /** Scripts of package.json that measure or show it. */
+  /** The npm scripts that measure or demonstrate the mechanism. */
   readonly commands?: readonly string[];
-  /** How it differs from the paper. */
+  /** How the implementation differs from the paper. */
   readonly limits?: string;
 }
 
-/** A row whose verdict is not "works" has one of these, which says why. */
+/** A row whose verdict is not "works" gives its reason in a field that is named after the verdict. */
 type Reasons = { readonly [Other in Exclude<Verdict, "works">]?: string };
 
 export interface Mechanism extends Evidence {
   readonly id: string;
   readonly verdict: Verdict;
-  /** For every verdict other than "works". */
+  /** Defined for every verdict other than "works". */
   readonly reason: string | undefined;
 }
 
@@ -180,7 +180,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     scenarios: ["always-writable"],
     points: ["put forwarded", "stand-in coordinated", "owners out of reach"],
     invariants: ["routing", "answered"],
-    limits: "If no owner can be reached, the node that was asked coordinates as a stand-in.",
+    limits: "If no owner can be reached, the node that was asked coordinates as a fallback.",
   },
   D15: {
     from: "Dynamo 5",
@@ -238,7 +238,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     scenarios: ["sloppy-quorum-is-not-strict"],
     invariants: ["strict-quorum", "read-your-writes"],
     limits:
-      "R + W > N is not strong consistency: stand-ins break the overlap, and concurrent writes become " +
+      "R + W > N is not strong consistency: fallbacks break the overlap, and concurrent writes become " +
       "siblings even with it.",
   },
   D21: {
@@ -252,7 +252,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D22: {
     from: "Dynamo 4.6",
     title:
-      "hinted handoff: a stand-in stores the replica with a hint for its owner, apart from its own data, " +
+      "hinted handoff: a fallback stores the replica with a hint for its owner, apart from its own data, " +
       "delivers it, then deletes it",
     source: ["src/core/handoff/hinted-handoff.ts", "src/core/handoff/hint-index.ts"],
     scenarios: ["hinted-handoff", "hint-of-a-stand-in", "hint-after-a-join", "full-hint-store", "hint-removal-failed"],
@@ -352,13 +352,13 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D31: {
     from: "Dynamo 4.8.1",
     title:
-      "gossip: each node reconciles its view with one random peer each second, so that news reaches all nodes " +
+      "gossip: each node reconciles its view with one random peer each second, so that an update reaches all nodes " +
       "after about log n rounds",
     source: ["src/core/membership/gossip.ts"],
     points: ["ring views differed"],
     invariants: ["convergence", "quiet"],
     limits:
-      "In addition to the round each second, a change is sent to three peers at once. The fan-out is a " +
+      "In addition to the round each second, a change is sent to three peers immediately. The fan-out is a " +
       "setting, by default 1.",
   },
   D32: {
@@ -381,14 +381,14 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D34: {
     from: "Dynamo 4.8.3",
     title:
-      "failure detection is local: each node judges its peers by their answers, and tries failed ones " +
-      "again from time to time",
+      "failure detection is local: each node assesses its peers by their replies, and retries failed " +
+      "peers periodically",
     source: ["src/core/membership/failure-detector.ts", "src/core/load/slow-peers.ts"],
     scenarios: ["two-members-without-the-seed", "frozen-tab"],
     points: ["peer suspected", "peer slow", "peer prompt again"],
     faults: ["partitions", "one-way-cuts", "mutes", "gray-nodes"],
     invariants: ["accusation"],
-    limits: "Without traffic, pings keep the judgement current.",
+    limits: "Without traffic, pings keep the assessment current.",
   },
   D35: {
     from: "Dynamo 4.8.2",
@@ -414,7 +414,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   },
   D37: {
     from: "Dynamo 5",
-    title: "the local storage engine is exchangeable: memory, IndexedDB, or a log file",
+    title: "the local storage engine is pluggable: memory, IndexedDB, or a log file",
     source: [
       "src/driver/ports.ts",
       "src/driver/testing/storage-contract.ts",
@@ -464,7 +464,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     commands: ["paper:latencies", "bench", "paper:coordination"],
     invariants: ["statistics"],
     limits:
-      "The paper's 300 ms and 200 ms belong to its machines and are no goal here. Figure 4 shows three compressed " +
+      "The paper's 300 ms and 200 ms belong to its machines and are not targets here. Figure 4 shows three compressed " +
       "days on simulated disks.",
   },
   D41: {
@@ -495,7 +495,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     ],
     invariants: ["statistics"],
     commands: ["paper:versions"],
-    limits: "The paper's shares add up to only 99.941%, so they show a trend and are no goal.",
+    limits: "The paper's shares add up to only 99.941%, so they show a trend and are not targets.",
   },
   D43: {
     from: "Dynamo 6.5",
@@ -520,8 +520,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "notes on Dynamo",
     title: "CAP, PACELC and BASE; relational stores, the GFS master and CRAQ as contrasts",
     lesson:
-      "When the network is cut, a store must choose. Dynamo accepts writes on both sides and shows two versions " +
-      "later; a store with one master refuses them on the smaller side. Even without a cut there is a trade-off: " +
+      "In a network partition, a store must choose. Dynamo accepts writes on both sides and shows two versions " +
+      "later; a store with one master refuses them on the smaller side. Even without one there is a trade-off: " +
       "waiting for fewer replies is faster but may miss writes.",
     source: ["docs/guarantees.md"],
     scenarios: ["cart-in-two-halves", "sloppy-quorum-is-not-strict", "quorum-lost-and-regained"],
@@ -602,7 +602,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["linearizable", "serializable"],
     commands: ["sim"],
     limits:
-      "There are no secondary indexes. All tables lie in one group, so a transaction is one entry of its log and " +
+      "There are no secondary indexes. All tables are in one group, so a transaction is one entry of its log and " +
       "needs no protocol between partitions.",
   },
   E2: {
@@ -610,13 +610,13 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     title:
       "a consensus group over three zones: a leader with a lease that the next one waits out, strong reads at the " +
       "leader and eventual ones at any replica",
-    source: ["src/core/tables/election.ts", "src/core/tables/leader.ts", "src/core/tables/seating.ts"],
+    source: ["src/core/tables/election.ts", "src/core/tables/leader.ts", "src/core/tables/voter-selection.ts"],
     invariants: ["one-leader", "committed-stays", "linearizable"],
     commands: ["sim", "sim:explore", "tables:bell"],
     limits:
       "Only for tables; buckets work without consensus. The log follows Raft, not Multi-Paxos. There is one group " +
       "for all tables, not one for each partition, and no replica keeps only the log. Zones are preferred when a " +
-      "seat is free, and a server has two votes beside three tabs.",
+      "voter is chosen, and a server has two votes beside three tabs.",
   },
   E3: {
     from: "DynamoDB 4",
@@ -647,7 +647,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: ["src/core/load/peer-limits.ts"],
     points: ["peer limited"],
     limits:
-      "There is no account over all nodes: each refills by its own clock, so a peer may use its full share at every " +
+      "There is no cluster-wide budget: each node refills by its own clock, so a peer may use its full share at every " +
       "node. The further limit is `requestsMax` of a node.",
   },
   E7: {
@@ -673,7 +673,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["catch-up"],
     limits:
       "The log of buckets has keys and digests without values, and exists only in memory: a restart begins a new " +
-      "one, and tells the peers. That of tables has whole items and is on the disk. There are no automatic " +
+      "one, and tells the peers. The log of tables has whole items and is on disk. There are no automatic " +
       "archives, only exports of buckets.",
   },
   E10: {
@@ -683,7 +683,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["caught up from the log", "log told what was missing", "log did not cover"],
     faults: ["closed-tabs", "long-absences"],
     invariants: ["catch-up"],
-    limits: "No replica keeps only a log. A new seat of the tables gets a whole copy, which is small.",
+    limits: "No replica keeps only a log. A new voter of the tables gets a full snapshot, which is small.",
   },
   E11: {
     from: "DynamoDB 5.2",
@@ -778,8 +778,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["protocol"],
     commands: ["sim"],
     limits:
-      "The recorded older build runs in the simulator and over links within one process. Two builds in real tabs are " +
-      "not tested together.",
+      "Recorded older builds run in the simulator and over links within one process, and one also runs in a real tab.",
   },
   E19: {
     from: "DynamoDB 6.5",

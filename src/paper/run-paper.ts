@@ -1,12 +1,12 @@
 /**
  * `npm run paper -- [D22 …] [--json] [--check [--tabs]]`
  *
- * Shows for every mechanism of the two papers whether it is built and which tests prove it; see `mechanisms.ts`. Rows
- * named on the command line are shown in full. `--json` prints one line with all rows as data.
+ * Shows, for every mechanism in the two papers, whether it is implemented and which tests prove it (`mechanisms.ts`).
+ * Rows named on the command line are shown in full. `--json` prints the rows as one line of JSON.
  *
- * `--check` compares all names with the source and runs the named tests; with `--tabs` also those that need a
- * browser. It fails if a test is missing, skipped or failing. Rows that are marked as missing are listed, but
- * do not count as failures.
+ * `--check` verifies that everything the rows refer to exists, and runs their tests. `--tabs` includes the tests that
+ * need a browser. The check fails if a test is missing, skipped or failing. Rows with the verdict "missing" are listed,
+ * but do not count as failures.
  */
 
 import { spawnSync } from "node:child_process";
@@ -45,12 +45,12 @@ function read(path: string): string | undefined {
 
 const all = rowsOf(mechanisms, testFilesIn(root), read);
 
-/** Runs a tool of node_modules and returns the report that it writes; undefined if it wrote none. */
+/** Runs a script from `node_modules` and returns its JSON report, or undefined if it wrote none. */
 function report(tool: string, args: readonly string[], file: string, timeout: number, env = {}): unknown {
   const { error } = spawnSync(process.execPath, [join(root, "node_modules", tool), ...args], {
     cwd: root,
     env: { ...process.env, ...env },
-    // The output of the tests goes to stderr, to keep stdout for the verdict.
+    // Send the tests' output to stderr, so that stdout has only the result.
     stdio: ["ignore", 2, 2],
     timeout,
   });
@@ -62,7 +62,7 @@ function fromRoot(path: string): string {
   return relative(root, path).split(sep).join("/");
 }
 
-/** A filter for these titles, without the separators, as both test runners expect it. */
+/** Builds a regular expression that selects these tests. Both runners match it against titles joined by spaces. */
 function grepOf(tests: readonly NamedTest[]): string {
   return tests.map(({ title }) => titlePattern(title).source.slice(1, -1).replaceAll(" > ", " ")).join("|");
 }
@@ -124,7 +124,7 @@ function runTabs(tests: readonly NamedTest[], folder: string): TestResult[] {
   return suites.flatMap((suite) => walk(suite, []));
 }
 
-/** Returns all problems, one line each, and reports through `say` what was run. */
+/** Returns one line per problem, and reports through `say` how many tests were run. */
 function check(rows: readonly Row[], tabs: boolean, say: (line: string) => void): string[] {
   const { scripts } = JSON.parse(read("package.json") ?? "{}") as { scripts: Readonly<Record<string, string>> };
   const faults = faultsOf(all, read, Object.keys(scripts));
@@ -150,8 +150,8 @@ const line = new CommandLine(USAGE, process.argv.slice(2), { flags: ["json", "ch
 const json = line.has("json");
 const tabs = line.has("tabs");
 const ids = line.words.map((word) => word.toUpperCase());
-const stranger = ids.find((id) => !ROW_IDS.includes(id));
-if (stranger !== undefined) line.fail(`there is no row ${stranger}: rows are D1 to D51 and E1 to E22`);
+const unknown = ids.find((id) => !ROW_IDS.includes(id));
+if (unknown !== undefined) line.fail(`there is no row ${unknown}: rows are D1 to D51 and E1 to E22`);
 if (tabs && !line.has("check")) line.fail("--tabs works only together with --check");
 
 const rows = ids.length === 0 ? all : all.filter(({ id }) => ids.includes(id));

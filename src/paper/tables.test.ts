@@ -1,4 +1,4 @@
-/** What the paper on DynamoDB says of tables and their replicas, on whole simulated nodes. */
+/** Tests the DynamoDB paper's claims about tables and their replicas on complete simulated nodes. */
 
 import { expect, test } from "vitest";
 import { defaultConfig } from "../core/protocol/config.ts";
@@ -6,7 +6,7 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Item, ItemWrite, TableAsk, TableResult } from "../core/tables/table-request.ts";
 import { RoomOfNodes } from "../sim/tables/bell-rooms.ts";
 
-/** Nodes in these zones, with a table of orders. The first node leads. */
+/** Starts one node per entry of `zones`, and creates a table of orders. The first node is the leader. */
 function shop(zones: readonly string[]) {
   const room = new RoomOfNodes(1);
   const simulator = room.time;
@@ -53,7 +53,7 @@ test("the items of a partition key come in the order of their sort keys; a trans
 });
 
 // Paper: E2.
-test("the three votes lie in three zones; strong reads go to the leader, eventual ones stay at a copy", () => {
+test("the three voters are in three zones; strong reads go to the leader, and eventual reads to a local replica", () => {
   const { simulator, nodes, write, orders } = shop(["a", "a", "a", "a", "b", "b", "b", "c"]);
   const [leader, other] = [nodes[0]!, nodes.at(-1)!];
   const seats = simulator.inspect(leader)!.tables!.reached;
@@ -64,12 +64,12 @@ test("the three votes lie in three zones; strong reads go to the leader, eventua
 });
 
 // Paper: E2.
-test("a leader that is cut off reads by its lease; the next one writes only when that is over", () => {
+test("a partitioned leader serves reads under its lease, and its successor writes only after the lease expires", () => {
   const { simulator, nodes, write, orders } = shop(["a", "b", "c"]);
   const [a, b, c] = nodes as [NodeId, NodeId, NodeId];
   write(a, order("ada", 1));
   const leasedAt = simulator.now;
-  // The others miss it at once, so that only the lease can make them wait.
+  // The other nodes notice the partition almost immediately, so that only the lease can make them wait.
   simulator.network.profile = { ...simulator.network.profile, noticeMs: { min: 50, max: 50 } };
   simulator.partition([[a], [b, c]]);
   expect(orders(a, "ada")).toMatchObject({ at: [1], by: a, proof: "lease" });

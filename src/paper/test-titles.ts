@@ -1,33 +1,35 @@
 /**
- * Reads the titles of a file's tests from its source, without running it: `describe > describe > title`, as a
- * test runner joins them. It understands `test`, `it`, `describe`, `test.describe`, their `.each`, local
- * functions that pass a title on to one of these, and suites that another file exports as functions. Parts of
- * a title that are known only at run time become HOLE; the placeholders of `.each` stay as they are.
+ * Extracts the titles of a file's tests, and the `// Paper:` comments above them, without running the file. The test
+ * runners can list titles too, but they must load every test file to do so, and they do not see comments.
  *
- * Limits: tests that are created in any other way are not found. Skipped tests are found like others.
+ * Titles are joined as `describe > describe > title`. The parser understands `test`, `it`, `describe`, `test.describe`,
+ * their `.each` forms, local functions that pass a title to one of these, and suites that another file exports as
+ * functions. A part of a title that is known only at run time becomes HOLE. The placeholders of `.each` are kept.
+ *
+ * Tests that are declared in any other way are not found. Skipped tests are found like any other.
  */
 
 import ts from "typescript";
 
 /**
- * A test and the rows of the papers that it proves. A comment such as `// Paper: D3, E9.` above it, or above
- * a block that contains it, names them.
+ * A test, and the rows of `mechanisms.ts` that it proves. The rows come from a comment such as `// Paper: D3, E9.`
+ * above the test or above an enclosing block.
  */
 export interface TaggedTest {
   readonly title: string;
   readonly rows: readonly string[];
 }
 
-/** The text of a file, by its path from the root of the repository; undefined if there is none. */
+/** Reads a file by its path from the repository root. Returns undefined if the file does not exist. */
 export type ReadText = (path: string) => string | undefined;
 
 export const HOLE = "*";
 const SEPARATOR = " > ";
-/** Stops suites that import each other. */
+/** Limits the recursion when suites import each other. */
 const DEPTH_MAX = 4;
 
 type Callable = ts.ArrowFunction | ts.FunctionExpression | ts.FunctionDeclaration;
-/** What is known at a point: the titles of the blocks around it, texts of parameters, functions that create tests. */
+/** What is known at a point in a file: enclosing titles, string parameters, and the functions that declare tests. */
 interface Scope {
   readonly path: string;
   readonly trail: readonly string[];
@@ -46,9 +48,7 @@ export function testsIn(path: string, read: ReadText): TaggedTest[] {
   return collect(file, scope, read);
 }
 
-/**
- * Turns a title from the source into a pattern for titles at run time. Placeholders and holes match anything.
- */
+/** Converts a title from the source to a pattern for run-time titles. Placeholders and holes match anything. */
 export function titlePattern(title: string): RegExp {
   const parts = title.split(/(%[a-z#$]|\$[a-zA-Z_][\w.]*|\*)/);
   return new RegExp(`^${parts.map((part, i) => (i % 2 === 0 ? escape(part) : ".*")).join("")}$`, "s");
@@ -89,14 +89,14 @@ function collect(node: ts.Node, outer: Scope, read: ReadText): TaggedTest[] {
       return collect(called.declaration.body!, inner, read);
     }
   }
-  // The body of such a function counts where it is called, not where it is defined.
+  // The tests in a helper function belong to the place where it is called, not to the place where it is defined.
   if (shorthandOf(node) !== undefined) return [];
   const tests: TaggedTest[] = [];
   ts.forEachChild(node, (child) => void tests.push(...collect(child, scope, read)));
   return tests;
 }
 
-/** The rows in the comment above the statement of this call. */
+/** Returns the row ids in the `// Paper:` comment above this call. */
 function rowsAbove(call: ts.CallExpression): readonly string[] {
   if (!ts.isExpressionStatement(call.parent)) return [];
   const { text } = call.getSourceFile();
@@ -107,7 +107,7 @@ function rowsAbove(call: ts.CallExpression): readonly string[] {
   });
 }
 
-/** The function that this node declares, if it creates tests. */
+/** Returns the function that this node declares, if that function declares tests. */
 function shorthandOf(node: ts.Node): { name: string; declaration: Callable } | undefined {
   if (!ts.isFunctionDeclaration(node) && !ts.isVariableDeclaration(node)) return undefined;
   const value = ts.isFunctionDeclaration(node) ? node : node.initializer;
@@ -120,7 +120,7 @@ function makesTests(node: ts.Node): boolean {
   return ts.forEachChild(node, makesTests) === true;
 }
 
-/** All functions that create tests, in this file and among its imports. */
+/** Finds all functions that declare tests, in this file and among its imports. */
 function functionsOf(file: ts.SourceFile, path: string, read: ReadText, depth = 0): Scope["functions"] {
   const functions = new Map<string, { declaration: Callable; path: string }>();
   const visit = (node: ts.Node): void => {

@@ -1,14 +1,14 @@
-/** Reads the options of a command. Wrong ones end the process with exit code 2 and a line that shows the usage. */
+/** Parses command-line options. An invalid option prints the usage and exits with code 2. */
 
 import { type ParseArgsConfig, parseArgs } from "node:util";
 
 export class CommandLine {
-  /** Everything that is no option. */
+  /** The positional arguments. */
   readonly words: readonly string[];
   readonly #usage: string;
   readonly #given: Readonly<Record<string, unknown>>;
 
-  /** `flags` stand alone, and a value follows each of `values`. `words`: other words are allowed. */
+  /** `flags` are boolean options, and `values` are options with a value. `words` allows positional arguments. */
   constructor(
     usage: string,
     args: readonly string[],

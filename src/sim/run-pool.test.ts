@@ -5,7 +5,7 @@ import { SEED_MS_MAX, type Unanswered, runInPool } from "./run-pool.ts";
 import type { SeedReport } from "./seed-order.ts";
 import { runSeed } from "./swarm.ts";
 
-/** Short seeds. */
+/** Seeds that finish quickly. */
 const SEEDS = [113, 117, 173];
 
 function outcomeOf(report: SeedReport | Unanswered): SeedReport["outcome"] {

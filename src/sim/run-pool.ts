@@ -1,17 +1,17 @@
 /**
- * Runs seeds in several processes (`run-pool-worker.ts`). Each process receives a `SeedOrder` and returns a
- * `SeedReport`. Seeds start in order. After a failure no further seed starts, but those in progress finish, so
- * the lowest failed seed is the one that a single process would have found.
+ * Runs seeds in several worker processes (`run-pool-worker.ts`). A worker receives a `SeedOrder` and returns a
+ * `SeedReport`. Seeds start in order. After a failure, no new seed starts but running seeds finish, so the lowest
+ * failed seed is the one that a single process would have found.
  *
- * A process may end before it answers: it crashed, ran out of memory, was killed, or took longer than
- * `seedMsMax`. Its seed is reported as unanswered, and a new process takes the next one.
+ * A worker may exit without a report because it crashed, ran out of memory, was killed, or exceeded `seedMsMax`. Its
+ * seed is then reported as `Unanswered`, and a new worker takes the next seed.
  */
 
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { SeedOrder, SeedReport } from "./seed-order.ts";
 
-/** A seed whose process ended before it answered. */
+/** A seed whose worker exited without a report. */
 export interface Unanswered {
   readonly seed: number;
   readonly why: string;
@@ -20,7 +20,7 @@ export interface Unanswered {
 /** Enough for the longest seeds on a busy computer. */
 export const SEED_MS_MAX = 900_000;
 const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-/** From the project's root, because a mutant's copy of the source lacks it. */
+/** Relative to the repository root, because a mutant's copy of the source does not contain this file. */
 const BROWSER_WORKER = "e2e/support/seed-worker.ts";
 
 interface Pool {
@@ -30,8 +30,8 @@ interface Pool {
 }
 
 /**
- * Calls `report` for each seed as it ends, in any order; `report` returns whether to continue. Resolves when no
- * seed is in progress. A process that takes longer than `seedMsMax` for one seed is killed.
+ * Calls `report` for each seed as it finishes, in any order. `report` returns whether to continue. Resolves when no
+ * seed is running. A worker that spends more than `seedMsMax` on one seed is killed.
  */
 export async function runInPool(
   orders: Iterable<SeedOrder>,
@@ -40,15 +40,15 @@ export async function runInPool(
 ): Promise<void> {
   const worker = inBrowser ? BROWSER_WORKER : beside("run-pool-worker.ts");
   const queue = orders[Symbol.iterator]();
-  let goesOn = true;
+  let shouldContinue = true;
   const work = async (): Promise<void> => {
     let child: ChildProcess | undefined;
     try {
-      for (let next = queue.next(); goesOn && next.done !== true; next = queue.next()) {
+      for (let next = queue.next(); shouldContinue && next.done !== true; next = queue.next()) {
         child ??= fork(worker, [beside("seed-order.ts")], { execArgv: ["--import", "tsx"], serialization: "advanced" });
-        const answer = await askOf(child, next.value, seedMsMax);
+        const answer = await runInWorker(child, next.value, seedMsMax);
         if ("why" in answer) child = undefined;
-        goesOn = report(answer) && goesOn;
+        shouldContinue = report(answer) && shouldContinue;
       }
     } finally {
       child?.kill();
@@ -57,7 +57,7 @@ export async function runInPool(
   await Promise.all(Array.from({ length: processes }, work));
 }
 
-function askOf(child: ChildProcess, order: SeedOrder, seedMsMax: number): Promise<SeedReport | Unanswered> {
+function runInWorker(child: ChildProcess, order: SeedOrder, seedMsMax: number): Promise<SeedReport | Unanswered> {
   const { seed } = order;
   return new Promise((resolve) => {
     let isOverdue = false;

@@ -3,17 +3,16 @@
  * `[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small]`
  * `[--browser] [--tables] [--fast-clocks]`
  *
- * Runs seeds, `jobs` at a time, and stops at the first failure. It then prints what the failure needs, what led
- * to it and how to replay it; the exit code is 1. One seed in a hundred runs twice and must write the same
- * transcript.
- * - `--all` continues after failures. Seeds without a verdict, whose process or checker broke, never stop a
- *   run.
- * - `--shrink` turns the failure into a scenario file; `--mutant` runs with a deliberate bug (`mutants.ts`).
+ * Runs seeds, `jobs` at a time, and stops at the first failure. It then prints the faults that the failure needs, the
+ * events that led to it and a command to replay it, and exits with code 1. Every hundredth seed runs twice and must
+ * produce the same transcript.
+ * - `--all` continues after failures. A seed whose process or checker crashed has no verdict, and never stops a run.
+ * - `--shrink` saves the failure as a scenario file. `--mutant` runs with a deliberate bug (`mutants.ts`).
  * - `--hashes` adds the hash of each transcript, which must not change when code is only moved or renamed.
  * - `--small` skips large clusters, which are a quarter of the seeds and take most of the time.
  * - `--browser` runs the seeds in Chromium, which is faster than Node 20.
- * - `--tables` adds callers, faults and judges of tables (`table-run.ts`). With `--fast-clocks`, the clocks around a
- *   leader that is cut off run at twice the speed that its lease tolerates, so some seeds must fail with a stale read.
+ * - `--tables` adds clients, faults and checkers for tables (`table-run.ts`). With `--fast-clocks`, the clocks around a
+ *   partitioned leader run at twice the speed that its lease tolerates, so some seeds must fail with a stale read.
  */
 
 import { execFileSync } from "node:child_process";
@@ -41,7 +40,7 @@ const USAGE =
   "[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small] " +
   "[--browser] [--tables] [--fast-clocks]";
 
-/** The current commit, and whether there are uncommitted changes. */
+/** Returns the current commit, with a note if there are uncommitted changes. */
 function commit(): string {
   const git = (...args: string[]): string =>
     execFileSync("git", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim();
@@ -52,7 +51,7 @@ function commit(): string {
   }
 }
 
-/** The same options as words of a command line. */
+/** Formats the options as command-line flags. */
 function asFlags(options: SeedOptions): string {
   return describeOptions(options)
     .split(" ")
@@ -69,7 +68,8 @@ function replayOf(seed: number, options: SeedOptions, ...flags: readonly string[
     .join(" ");
 }
 
-function tell(seed: number, options: SeedOptions, write: (text: string) => void): SeedOptions {
+/** Shrinks a failing seed and prints what remains. Returns the options of the shrunken run. */
+function explainFailure(seed: number, options: SeedOptions, write: (text: string) => void): SeedOptions {
   const until = performance.now() + SHRINK_SECONDS * 1_000;
   const shrunk = shrink(seed, options, () => performance.now() < until);
   const replay = runSeed(seed, { ...shrunk.options, trace: true });
@@ -86,7 +86,7 @@ function tell(seed: number, options: SeedOptions, write: (text: string) => void)
   write(`failed: ${failure?.message ?? OTHER_TRANSCRIPT}\n`);
   write(`replay: ${replayOf(seed, shrunk.options, "--trace")}\n`);
   const { without = [], dropActions = [], callersMax } = shrunk.options;
-  // The lab runs seeds without mutants and without tables, so this one would behave differently there.
+  // The lab supports neither mutants nor tables, so a link would replay a different run.
   if ((process.env["TABRING_MUTANT"] ?? "") === "" && options.tables === undefined)
     write(
       `in the lab: ${linkOfSeed({ seed, variant: { without, dropActions, callersMax }, at: replay.simulatedMs })}\n`,
@@ -108,7 +108,7 @@ const line = new CommandLine(USAGE, given, {
   values: ["seeds", "first", "seed", "jobs", "minutes", "without", "drop", "callers"],
 });
 const onlySeed = line.number("seed");
-const words = {
+const settings = {
   first: onlySeed ?? line.number("first") ?? 1,
   seeds: onlySeed === undefined ? (line.number("seeds") ?? 200) : 1,
   jobs: Math.max(1, line.number("jobs") ?? availableParallelism()),
@@ -127,7 +127,7 @@ const out = (text: string): boolean => process.stdout.write(text);
 const err = (text: string): boolean => process.stderr.write(text);
 const totals = { seeds: 0, failed: 0, acknowledged: 0, lost: 0, simulatedMs: 0, events: 0, large: 0, asBytes: 0 };
 const sometimes: Record<string, number> = {};
-/** The seed that took longest to come to rest after its last fault. */
+/** The seed that took longest to settle after its last fault. */
 let slowest = { seed: 0, ms: 0 };
 let tablesServedMsMax = 0;
 const startedAt = performance.now();
@@ -167,20 +167,20 @@ function onReport(report: SeedReport | Unanswered): boolean {
   return onFailure(seed, failure?.message ?? OTHER_TRANSCRIPT, `  [${shape}]`, !hasVerdict);
 }
 
-/** `isListed`: list the failure and continue, even without `--all`. */
+/** Returns whether to continue. With `isListed`, the failure is printed and the run continues even without `--all`. */
 function onFailure(seed: number, message: string, shape: string, isListed: boolean): boolean {
   totals.failed++;
-  const replay = replayOf(seed, words.options);
+  const replay = replayOf(seed, settings.options);
   failures.push({ seed, message, replay });
-  if (words.all || isListed) err(`seed ${seed}: ${message}${shape}\n  replay: ${replay}\n`);
-  return words.all || isListed;
+  if (settings.all || isListed) err(`seed ${seed}: ${message}${shape}\n  replay: ${replay}\n`);
+  return settings.all || isListed;
 }
 
-const orders = Array.from({ length: words.seeds }, (_, i) => words.first + i)
-  .filter((seed) => !words.small || !clusterOfSeed(seed).large)
+const orders = Array.from({ length: settings.seeds }, (_, i) => settings.first + i)
+  .filter((seed) => !settings.small || !clusterOfSeed(seed).large)
   .map((seed) => ({
     seed,
-    options: words.hashes ? { ...words.options, trace: true } : words.options,
+    options: settings.hashes ? { ...settings.options, trace: true } : settings.options,
     twice: seed % 100 === 0,
   }));
 if (line.has("trace"))
@@ -189,16 +189,16 @@ if (line.has("trace"))
     return onReport({ outcome: runSeed(seed, { ...options, trace: true, onLine }), same: true });
   });
 else {
-  const processes = Math.min(words.jobs, words.seeds);
+  const processes = Math.min(settings.jobs, settings.seeds);
   const minutes = line.number("minutes");
   const seedMsMax = minutes === undefined ? SEED_MS_MAX : Math.min(MINUTES_MAX, minutes) * 60_000;
   await runInPool(orders, { processes, seedMsMax, inBrowser: line.has("browser") }, onReport);
 }
 
-const failed = words.all ? undefined : verdicts.get(Math.min(...verdicts.keys()));
+const failed = settings.all ? undefined : verdicts.get(Math.min(...verdicts.keys()));
 if (failed !== undefined) {
   const { seed } = failed;
-  const needed = tell(seed, words.options, err);
+  const needed = explainFailure(seed, settings.options, err);
   if (line.has("shrink")) {
     const path = `src/sim/scenarios/seed-${seed}.txt`;
     writeFileSync(path, `# Seed ${seed}: ${failed.failure?.message ?? ""}\nseed ${seed} ${describeOptions(needed)}\n`);
@@ -208,10 +208,10 @@ if (failed !== undefined) {
 
 const seconds = (performance.now() - startedAt) / 1_000;
 const countOf = (what: string): number => sometimes[what] ?? 0;
-const points = words.options.tables === undefined ? sometimesPoints : tablePoints;
+const points = settings.options.tables === undefined ? sometimesPoints : tablePoints;
 const neverReached =
-  totals.seeds >= STANDARD_SEEDS && !words.small ? points.filter((point) => countOf(point) === 0) : [];
-const tables = words.options.tables && {
+  totals.seeds >= STANDARD_SEEDS && !settings.small ? points.filter((point) => countOf(point) === 0) : [];
+const tables = settings.options.tables && {
   written: countOf("table answer written"),
   conditionsFailed: countOf("table answer refused"),
   transactions: countOf("table transaction"),
@@ -242,16 +242,16 @@ const summary = {
   seedsAsBytes: totals.asBytes,
   settledMsMax: slowest.ms,
   settledMsMaxSeed: slowest.seed,
-  processes: Math.min(words.jobs, words.seeds),
+  processes: Math.min(settings.jobs, settings.seeds),
   events: totals.events,
   eventsPerSecond: Math.round(totals.events / seconds),
   neverReached,
   /** The shares of gets that returned 0, 1, 2, 3, and 4 or more versions. */
   divergence: versionsRead.map((count) => Number((count / reads).toFixed(6))),
   sometimes: Object.fromEntries(Object.entries(sometimes).sort(([a], [b]) => (a < b ? -1 : 1))),
-  ...(words.hashes ? { hashes } : {}),
+  ...(settings.hashes ? { hashes } : {}),
 };
-if (words.json) out(`${JSON.stringify(summary)}\n`);
+if (settings.json) out(`${JSON.stringify(summary)}\n`);
 else {
   out(
     `${summary.seeds} seeds, ${summary.failed} failed; ${summary.acknowledged} puts acknowledged, ` +

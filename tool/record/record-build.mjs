@@ -1,10 +1,11 @@
 /**
- * `node tool/record/record-build.mjs COMMIT FILE`: writes the node as of a commit, its core and its codec, to one minified
- * file. Tests let it join a ring of current nodes (`src/sim/older-builds`). The commit is checked out in a temporary
+ * `node tool/record/record-build.mjs COMMIT FILE`: bundles the core and the codec of COMMIT into one minified file.
+ * Tests run that build in a ring of current nodes (`src/sim/older-builds`). The commit is checked out in a temporary
  * folder.
  *
- * From protocol version 3 on, the file also has the whole store with its tables and `openStore`, so that it runs in
- * clusters of stores and in real tabs. It imports the package's dependencies instead of containing copies of them.
+ * From protocol version 3 on, the bundle also contains the whole store, including tables and `openStore`, so that it
+ * can run in clusters of stores and in real tabs. Such a bundle imports the package's dependencies instead of including
+ * them.
  */
 
 import { execFileSync } from "node:child_process";
@@ -30,7 +31,7 @@ export { decodeMessage, encodeMessage } from "./src/wire/codec.ts";
 export { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./src/wire/record.ts";
 export { Handshake } from "./src/wire/handshake.ts";
 `;
-/** Up to 9f91115, the core was one folder. */
+/** Up to commit 9f91115, the core had no subfolders. */
 const ONE_FOLDER = `
 export { DynamoNode } from "./src/core/node.ts";
 export { defaultConfig } from "./src/core/config.ts";

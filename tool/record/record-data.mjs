@@ -1,7 +1,8 @@
 /**
- * `node --import tsx tool/record/record-data.mjs TREE FILE`: lets the build in the folder TREE, a checkout with its packages,
- * write siblings, a tombstone and hints in a cluster of four. FILE gets the bytes of the disks, and an archive if that
- * build can export. A build with tables also fills some. `src/store/recorded-data.test.ts` opens them.
+ * `node --import tsx tool/record/record-data.mjs TREE FILE`: records the data of an older build. TREE is a checkout of
+ * that build with its packages installed. The build writes siblings, a tombstone and hints in a cluster of four nodes,
+ * and table items if it has tables. FILE receives the contents of the disks, and an archive if the build can export
+ * one. `src/store/recorded-data.test.ts` opens the result.
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,7 +1,8 @@
 /**
- * `node --import tsx tool/record/record-database.mjs TREE FILE`: lets the checkout TREE write a tab's database, on an
- * IndexedDB in memory. Its journal has folded rows, rows that still wait, and a row with a body. FILE gets the entries
- * of all object stores but `identity`, whose key cannot be exported. `src/store/recorded-database.test.ts` opens them.
+ * `node --import tsx tool/record/record-database.mjs TREE FILE`: records a tab's database as the checkout TREE writes
+ * it, using an in-memory IndexedDB. The database has checkpointed data, pending journal entries, and a journal entry
+ * with a separate payload. FILE receives every object store except `identity`, whose key cannot be exported.
+ * `src/store/recorded-database.test.ts` opens the result.
  */
 
 import "fake-indexeddb/auto";
@@ -43,7 +44,7 @@ await folding.bucket("folded").put("kept", "from a fold");
 await folding.bucket("folded").put("replaced", "from a fold");
 await folding.bucket("folded").put("deleted", "from a fold");
 const database = await openDB(databaseName);
-// The sentinel stays.
+// Wait for the checkpoint, which removes every journal entry except the sentinel.
 while ((await database.count("journal")) > 1) await pause(100);
 await folding.close();
 

@@ -1,7 +1,7 @@
 /**
- * `node --import tsx tool/record/record-server.mjs TREE FOLDER`: lets the server of the checkout TREE write the new data
- * folder FOLDER, with the capacity that `--keep` sets. Its log has a compacted part and later entries, with buckets
- * and tables. FOLDER.json gets the server's node id and invite. `e2e/node/recorded-folder.test.ts` opens the folder.
+ * `node --import tsx tool/record/record-server.mjs TREE FOLDER`: records a data folder as the server in the checkout
+ * TREE writes it with `--keep`. The log has a compacted part and later entries, for both buckets and tables.
+ * FOLDER.json receives the server's node id and invite. `e2e/node/recorded-folder.test.ts` opens the result.
  */
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
@@ -32,5 +32,5 @@ writeFileSync(
   `${JSON.stringify({ node: store.status.node, cluster, secret, cursor }, null, 2)}\n`,
 );
 await server.close();
-// The server hides its folder from git, but this folder is to be committed.
+// The server hides its data folder from git, but this folder will be committed.
 rmSync(join(dataFolder, ".gitignore"));

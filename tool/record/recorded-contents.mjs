@@ -1,6 +1,9 @@
-/** What the recording tools write through the public API of an older build. `src/testing/recorded-contents.ts` checks it. */
+/**
+ * The data that the recording tools write through an older build's public API. `src/testing/recorded-contents.ts`
+ * verifies it.
+ */
 
-/** Siblings, a tombstone, a key that is not normalized, and a bucket with settings. */
+/** Writes siblings, a tombstone, a key that is not Unicode-normalized, and a bucket with settings. */
 export async function writeBuckets(store) {
   const notes = store.bucket("notes");
   const put = (key, text) => store.put(`notes/${key}`, new TextEncoder().encode(JSON.stringify(text)));
@@ -13,8 +16,8 @@ export async function writeBuckets(store) {
 }
 
 /**
- * Ordinary items, and some that a later build may refuse to write but must still read. Returns a cursor from before
- * the last transaction.
+ * Writes ordinary items, and items that a later build may refuse to write but must still read. Returns a cursor from
+ * before the last transaction.
  */
 export async function writeTables(store) {
   await store.setTable("stock", { partition: "isbn" });
