@@ -80,7 +80,7 @@ export function chartOf(all: readonly Measurement[]): string {
   const [width, height] = [2 * PANEL.width, 2 * PANEL.height];
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">`,
-    "<title>Tabring beside the floor and other libraries, driven from three tabs</title>",
+    "<title>Tabring beside the baseline and other libraries, driven from three tabs</title>",
     `<style>${STYLE}</style>`,
     `<rect class="page" width="${width}" height="${height}" rx="6"/>`,
     ...panelsOf(all).flatMap(drawn),

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { encodeMessage } from "../src/wire/codec.ts";
 import { controlFrame, FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../src/wire/frame.ts";
 import { type Figures, figuresOf, groupingOf, median, percentile, ratios, rounded, spreadOf } from "./figures.ts";
-import { FRAME_BYTES, type FloorMessage, FrameWriter, readFrame } from "./floor.ts";
+import { FRAME_BYTES, type FloorMessage, FrameWriter, readFrame } from "./baseline.ts";
 import { messagesIn } from "./traffic.ts";
 
 describe("figures", () => {

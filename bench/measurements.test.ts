@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { chartOf } from "./chart.ts";
-import { docsFile, filled } from "./docs-page.ts";
+import { FILES, filled, resultsPage } from "./docs-page.ts";
 import { stolenShare } from "./host.ts";
 import { type Measurement, type Row, fromFile, merged, toFile } from "./measurements.ts";
 import { besideClosed } from "./parts/crowds.ts";
@@ -79,12 +79,13 @@ test("a measurement is named if the host has taken the processor from it", () =>
   ]);
 });
 
-test("the page and its chart show the saved figures", () => {
-  const all = fromFile(readFileSync(docsFile("json"), "utf8"));
-  const page = readFileSync(docsFile("md"), "utf8");
+test("the published pages and the chart show the saved results", () => {
+  const all = fromFile(readFileSync(FILES.data, "utf8"));
+  const page = readFileSync(FILES.manual, "utf8");
   expect(page).toBe(filled(page, all));
-  expect(readFileSync(docsFile("svg"), "utf8")).toBe(chartOf(all));
-  expect(() => filled(page.replace("<!-- end -->", ""), all)).toThrow(/lacks <!-- Summary/);
+  expect(readFileSync(FILES.chart, "utf8")).toBe(chartOf(all));
+  expect(readFileSync(FILES.results, "utf8")).toBe(resultsPage(all));
+  expect(() => filled(page.replace("<!-- end -->", ""), all)).toThrow(/lacks <!-- Libraries/);
 });
 
 test("four tabs beside 70 closed members reach each other, and send less than twice as much as alone", async () => {

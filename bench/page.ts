@@ -7,7 +7,7 @@ import { openStore, type OpenStoreOptions, type Store } from "../src/index.ts";
 import { closedLoop, forEach, load, type Round, type Sample } from "./closed-loop.ts";
 import { finishDeferredWork, journalRow } from "./deferred-work.ts";
 import { sum } from "./figures.ts";
-import { Floor, type Shard } from "./floor.ts";
+import { Floor, type Shard } from "./baseline.ts";
 import { Items, keyIn, keyOf, range, versionIn } from "./items.ts";
 import { type OpenRound, type OpenSample, openLoop } from "./open-loop.ts";
 import { Receipts } from "./receipts.ts";

@@ -24,7 +24,7 @@ export const PARTS = [
 ] as const;
 export type PartName = (typeof PARTS)[number];
 
-export const HELP = `npm run bench -- [flags]; lists have commas. docs/performance.md explains the method.
+export const HELP = `npm run bench -- [flags]; lists have commas. bench/README.md explains the method.
 
   --parts LIST      ${PARTS.join(",")}
                     All by default; only closed with --quick, --workload, --in-flight or --profile
@@ -47,7 +47,7 @@ export const HELP = `npm run bench -- [flags]; lists have commas. docs/performan
                     keys: the browser process
   --sqlite          has Chromium keep IndexedDB in SQLite, not in LevelDB
   --json            one object as the last line, in place of the tables
-  --write           also updates docs/performance.md, its chart and its figures
+  --write           also updates bench/results.*, docs/performance.md and its chart
   --from FILE       measures nothing, and takes saved figures`;
 
 export class UsageError extends Error {}

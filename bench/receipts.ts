@@ -3,7 +3,7 @@
  * channel of the benchmark, in one message a turn. A version also stands for all earlier ones of its key.
  */
 
-import { gathered } from "./floor.ts";
+import { gathered } from "./baseline.ts";
 import { keyIn, versionIn } from "./items.ts";
 
 export class Receipts {

@@ -3,7 +3,7 @@
 import type { Peer, PeerModule } from "./compare/peers.ts";
 import type { Store } from "../src/index.ts";
 import type { System } from "./closed-loop.ts";
-import type { Floor } from "./floor.ts";
+import type { Floor } from "./baseline.ts";
 import type { Receipts } from "./receipts.ts";
 
 export type Entries = readonly (readonly [key: string, value: Uint8Array])[];

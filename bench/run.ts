@@ -1,5 +1,5 @@
 /**
- * `npm run bench`: measures Tabring beside a floor written by hand (floor.ts) and beside other libraries (compare/).
+ * `npm run bench`: measures Tabring beside a floor written by hand (baseline.ts) and beside other libraries (compare/).
  * plan.ts has the flags, parts/ the measurements, and docs/performance.md the method.
  *
  * Each measurement has its own browser, so one that fails takes no other with it; the exit code is then 1. A missed
@@ -214,7 +214,7 @@ async function main(plan: Plan): Promise<void> {
   if (plan.help) return console.log(HELP);
   const all = plan.from === undefined ? await measure(plan) : saved(plan.from);
   if (plan.json) console.log(jsonOf(all));
-  else for (const [title, text] of sectionsOf(all)) if (text !== "") console.log(`\n${title}\n\n${text}`);
+  else for (const [title, text] of sectionsOf(all)) console.log(`\n${title}\n\n${text}`);
   if (plan.write) writeDocs(all);
 }
 

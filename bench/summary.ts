@@ -1,4 +1,4 @@
-/** The headline figures beside their targets, and where they were measured. */
+/** The headline ratios of a run, and the conditions under which it was measured. */
 
 import { sum } from "./figures.ts";
 import { STOLEN_MAX } from "./host.ts";
@@ -9,7 +9,7 @@ import { BOUND_MS, holds } from "./parts/open.ts";
 import { type Setting, isPeer } from "./rounds.ts";
 import { NONE, nameOf, several, shown, table } from "./tables.ts";
 
-type Line = readonly [figure: string, target: string, measured: string];
+type Line = readonly [figure: string, measured: string];
 
 const over = (a = Number.NaN, b = Number.NaN): number => a / b;
 
@@ -49,31 +49,25 @@ function linesOf(all: readonly Measurement[], drivers: number): Line[] {
   const reopened = rowsOf(all, "reopen");
 
   return [
-    ["throughput × floor, 128 in flight, A / B", "≥ 2 / 3", ofBoth(closed(128), (row) => row.ratio.throughput)],
-    ["throughput × floor, 32 in flight, A / B", "≥ 1.6 / 2.2", ofBoth(closed(32), (row) => row.ratio.throughput)],
+    ["throughput × baseline, 128 in flight, A / B", ofBoth(closed(128), (row) => row.ratio.throughput)],
+    ["throughput × baseline, 32 in flight, A / B", ofBoth(closed(32), (row) => row.ratio.throughput)],
     [
-      "CPU × floor with deferred work, 128 in flight, A / B",
-      "",
+      "CPU × baseline with deferred work, 128 in flight, A / B",
       ofBoth(closed(128), (row) => row.ratio.cpuMicrosPerRequest),
     ],
-    ["one in flight, p50 × floor, get / put", "≤ 0.8 / 1.1", several(single?.getP50Ms, single?.putP50Ms)],
-    [`highest rate with p99.9 under ${BOUND_MS} ms, A`, "≥ 4,000", shown(highest("tabring"))],
-    ["the same for the floor", "", shown(highest("floor"))],
-    ["put to visible elsewhere × floor", "≤ 2", shown(over(liveOf("tabring"), liveOf("floor")))],
-    [
-      "put to visible elsewhere × best other library",
-      "< 1",
-      beside(over(liveOf("tabring"), quickest?.p50Ms), quickest),
-    ],
-    ["converged writes × best other library", "≥ 4", converged(1, "perSecond")],
-    ["the same until it has stored them too", "", converged(1, "storedPerSecond")],
-    [`the same if it gets ${BATCH} writes a call, stored or not`, "", converged(BATCH, "perSecond")],
-    [`CPU a request, ${shown(many)} keys × ${shown(few)}, A / B`, "≤ 1.5 / 1.3", growth("tabring")],
-    ["the same for the floor", "", growth("floor")],
-    [`throughput × floor, ${shown(many)} keys, A / B`, "≥ 2 / 3", ofBoth(large, (row) => row.ratio.throughput)],
+    ["one in flight, p50 × baseline, get / put", several(single?.getP50Ms, single?.putP50Ms)],
+    [`highest rate with p99.9 under ${BOUND_MS} ms, A`, shown(highest("tabring"))],
+    ["the same for the baseline", shown(highest("floor"))],
+    ["put to visible elsewhere × baseline", shown(over(liveOf("tabring"), liveOf("floor")))],
+    ["put to visible elsewhere × best other library", beside(over(liveOf("tabring"), quickest?.p50Ms), quickest)],
+    ["converged writes × best other library", converged(1, "perSecond")],
+    ["the same until it has stored them too", converged(1, "storedPerSecond")],
+    [`the same if it gets ${BATCH} writes a call, stored or not`, converged(BATCH, "perSecond")],
+    [`CPU a request, ${shown(many)} keys × ${shown(few)}, A / B`, growth("tabring")],
+    ["the same for the baseline", growth("floor")],
+    [`throughput × baseline, ${shown(many)} keys, A / B`, ofBoth(large, (row) => row.ratio.throughput)],
     [
       `reopening ${several(...reopened.map((row) => row.records))} records, s`,
-      "≤ 0.4",
       drivers === 1 ? several(...reopened.map((row) => row.onlineMs / 1_000)) : NONE,
     ],
   ];
@@ -83,11 +77,10 @@ function linesOf(all: readonly Measurement[], drivers: number): Line[] {
 export function summaryOf(all: readonly Measurement[]): string {
   const fromOne = linesOf(all, 1);
   const cell = (text: string): string => (/\d/.test(text) ? text : "");
-  const lines = linesOf(all, 3).map(([figure, target, three], i) => ({
+  const lines = linesOf(all, 3).map(([figure, three], i) => ({
     figure,
-    target,
     three: cell(three),
-    one: cell(fromOne[i]![2]),
+    one: cell(fromOne[i]![1]),
   }));
   return table(
     lines.filter(({ three, one }) => three + one !== ""),
@@ -95,7 +88,6 @@ export function summaryOf(all: readonly Measurement[]): string {
       figure: (line) => line.figure,
       "from three tabs": (line) => line.three,
       "from one tab": (line) => line.one,
-      target: (line) => line.target,
     },
   );
 }

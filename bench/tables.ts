@@ -1,4 +1,4 @@
-/** The tables of the benchmark. They are Markdown with even columns, for the terminal and docs/performance.md alike. */
+/** The tables of the benchmark. They are Markdown with even columns, for the terminal and results.md alike. */
 
 import { PEERS } from "./compare/peers.ts";
 import { rounded } from "./figures.ts";
@@ -23,7 +23,7 @@ export function shown(cell: Cell): string {
 export const several = (...cells: readonly Cell[]): string => cells.map(shown).join(" / ");
 
 export function nameOf(system: SystemName): string {
-  return system === "tabring" ? "Tabring" : system === "floor" ? system : PEERS[system].title;
+  return system === "tabring" ? "Tabring" : system === "floor" ? "baseline" : PEERS[system].title;
 }
 
 /** Empty if there are no rows. */
@@ -64,7 +64,7 @@ const speedsOf = (what: string, ...names: RequestName[]): Columns<TablesRow> => 
 const costOf = ({ messages, bytes, micros }: SimulatedRow["idle"]): string => several(messages, bytes, micros);
 const perThousand = (bytes: number, keys: number): string => several(bytes / 1e6, bytes / keys);
 
-/** By their titles, which are also their marks in the page. */
+/** All tables, by title. */
 export function tablesOf(all: readonly Measurement[]): Record<string, string> {
   const [closed, peers, reopened, rings] = [
     rowsOf(all, "closed"),
@@ -79,7 +79,7 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
     ...reopened.map((row) => ({ ...row, tabs: 1, keys: row.records })),
   ];
   return {
-    "Closed loop, Tabring / floor": table<Compared>(closed, {
+    "Closed loop, Tabring / baseline": table<Compared>(closed, {
       ...LOAD,
       ...SPEED,
       "get p50 ms": both("getP50Ms"),
@@ -87,14 +87,14 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       "put p50": both("putP50Ms"),
       "put p99": both("putP99Ms"),
     }),
-    "CPU a request, Tabring / floor": table<Compared>(closed, {
+    "CPU a request, Tabring / baseline": table<Compared>(closed, {
       ...LOAD,
       ...CPU,
       renderers: both("renderersMicros"),
       "browser process": both("browserMicros"),
       "network service": both("networkMicros"),
     }),
-    "Disk and wire a request, Tabring / floor": table<Compared>(closed, {
+    "Disk and wire a request, Tabring / baseline": table<Compared>(closed, {
       ...LOAD,
       transactions: both("transactionsPerRequest"),
       "rows a write": both("recordsPerTransaction"),
@@ -153,7 +153,7 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
         "CPU µs a write": (row) => row.cpuMicros,
       },
     ),
-    "More keys, Tabring / floor": table(rowsOf(all, "keys"), {
+    "More keys, Tabring / baseline": table(rowsOf(all, "keys"), {
       keys: (row) => row.keys,
       ...LOAD,
       ...SPEED,
@@ -196,7 +196,7 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
         keys: (row) => row[0],
         "bytes a value": (row) => row[1],
         "right after writing": (row) => row[2],
-        "journal folded": (row) => row[3],
+        "after a checkpoint": (row) => row[3],
         reopened: (row) => row[4],
       },
     ),

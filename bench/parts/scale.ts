@@ -53,6 +53,11 @@ export async function* scale(job: Job): AsyncGenerator<RatioRow> {
   yield row(`messages to form a ring of ${size} tabs`, await form(job, size), `${TABS} tabs`, few);
   await tabs.rest();
   yield row(`idle CPU ms, a tab and second, ${size} tabs`, await idleCpuMs(job), "bare data channels", floor.idle);
-  yield row(`CPU µs a request, ${titleOf(setting)} tabs`, await cpuMicros("tabring"), "sharded floor", floor.request);
+  yield row(
+    `CPU µs a request, ${titleOf(setting)} tabs`,
+    await cpuMicros("tabring"),
+    "sharded baseline",
+    floor.request,
+  );
   if (plan.profile) await printProfile(job, titleOf(setting), () => play(job, "tabring", setting, 2, 2 * plan.roundMs));
 }
