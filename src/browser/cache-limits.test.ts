@@ -7,6 +7,6 @@ test("the cache takes a 64th of the device's memory, from 16 to 256 MiB", () => 
   expect(mebibytes).toEqual([16, 32, 128, 256]);
 });
 
-test("a browser that does not tell its memory gets the defaults", () => {
+test("a browser that does not report its memory gets the defaults", () => {
   expect(defaultConfig).toMatchObject(cacheLimits({}));
 });

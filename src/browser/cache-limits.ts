@@ -1,17 +1,18 @@
 /**
- * Sizes a node's cache by the memory of its device. A record that is not in the cache costs a read of IndexedDB, which
- * is as much as the rest of a request. But a phone ends a tab that takes what a laptop can spare.
+ * Sizes a node's cache from the device's memory. A cache miss costs an IndexedDB read, which takes as long as the rest
+ * of the request, so a large cache pays off. However, a phone kills a tab that uses as much memory as a laptop can
+ * spare.
  */
 
 import type { Config } from "../core/protocol/config.ts";
 
-/** A 64th of the memory. */
+/** The cache gets 1/64 of the device's memory. */
 const BYTES_PER_GIB = 16 * 1_048_576;
 const GIB_MIN = 1;
 const GIB_MAX = 16;
-/** Only Chromium tells the memory. */
+/** Only Chromium reports the device's memory. */
 const GIB_ASSUMED = 4;
-/** A small record takes about this much with all that belongs to it. */
+/** Approximate memory use of a small record, including its overhead. */
 const RECORD_BYTES = 1_024;
 
 export function cacheLimits(

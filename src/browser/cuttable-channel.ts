@@ -1,7 +1,7 @@
 /**
- * Wraps the channels of links, so that peers can be cut off, for demonstrations and tests. While a peer is cut off,
- * its channels silently lose all frames in both directions and hide that they were closed, as in a dead network. A
- * channel that has lost something ends with the cut at the latest.
+ * Wraps link channels to simulate network partitions ("cuts") in demos and tests. While a peer is cut off, its channels
+ * silently drop all frames in both directions and do not report being closed, as on a dead network. A channel that
+ * dropped anything is ended no later than when the partition heals.
  */
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -11,10 +11,8 @@ export type Cut = "none" | "all" | readonly NodeId[];
 
 export class Cuts {
   current: Cut = "none";
-  /**
-   * Channels that have lost something to the present cut. There are at most as many as there were links when it began.
-   */
-  readonly #damaged = new Set<CuttableChannel>();
+  /** Channels that dropped data during the current partition. Bounded by the number of links when it began. */
+  readonly #lossy = new Set<CuttableChannel>();
 
   includes(peer: NodeId): boolean {
     return this.current === "all" || (this.current !== "none" && this.current.includes(peer));
@@ -22,21 +20,21 @@ export class Cuts {
 
   set(cut: Cut): void {
     this.current = cut;
-    for (const channel of [...this.#damaged]) {
+    for (const channel of [...this.#lossy]) {
       if (this.includes(channel.peer)) continue;
-      this.#damaged.delete(channel);
+      this.#lossy.delete(channel);
       channel.end();
     }
   }
 
-  /** Remembers a channel until the cut to its peer ends. */
-  damaged(channel: CuttableChannel): void {
-    this.#damaged.add(channel);
+  /** Tracks a channel that dropped data until its peer is reachable again. */
+  markLossy(channel: CuttableChannel): void {
+    this.#lossy.add(channel);
   }
 }
 
 interface WrappedChannel extends FrameChannel {
-  /** Whether `close` only sends a message, which a cut loses. Otherwise `close` waits for the end of the cut. */
+  /** True if `close` only sends a message, which a partition drops. Otherwise `close` is deferred until it heals. */
   readonly closesByMessage: boolean;
 }
 
@@ -81,15 +79,15 @@ export class CuttableChannel implements FrameChannel {
     if (this.#passes()) this.#handlers.lost(reason);
   }
 
-  /** The cut is over. */
+  /** Called when the partition heals. */
   end(): void {
     if (this.#closeIsDue) this.#channel.close();
-    else this.#handlers.lost("frames were lost in a cut");
+    else this.#handlers.lost("frames were lost in a network partition");
   }
 
   #passes(): boolean {
     if (!this.#cuts.includes(this.peer)) return true;
-    this.#cuts.damaged(this);
+    this.#cuts.markLossy(this);
     return false;
   }
 }

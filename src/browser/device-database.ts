@@ -1,6 +1,6 @@
 /**
- * The cache and the outbox of a cluster in IndexedDB: the database `tabring/<cluster>/device`, which all tabs of the
- * browser use at once. It needs no Web Lock, so it also works on a page that came by plain http.
+ * Stores a cluster's offline cache and outbox in the IndexedDB database `tabring/<cluster>/device`, which all tabs of
+ * the browser share. It needs no Web Lock, so it also works on pages served over plain HTTP.
  */
 
 import { type IDBPDatabase, deleteDB, openDB } from "idb";
@@ -44,7 +44,8 @@ export class DeviceDatabase implements DeviceDisk {
       const requests = entries.map(([name, value]) =>
         value === undefined ? store.delete(name) : store.put(value, name),
       );
-      // Without this the browser waits for the page to see each result, and a page that is closing never does.
+      // Without an explicit commit, the browser waits for the page to handle each result, which a closing page never
+      // does.
       transaction.commit();
       await Promise.all([transaction.done, ...requests]);
     });
@@ -61,7 +62,7 @@ export class DeviceDatabase implements DeviceDisk {
     this.#disconnect();
   }
 
-  /** Starts the work in the same task if the database is open, which a page that is being left depends on. */
+  /** If the database is open, starts `work` in the same task. A page that is unloading depends on this. */
   async #use<Result>(work: (database: IDBPDatabase) => Promise<Result>): Promise<Result> {
     try {
       return await work(this.#database ?? (await this.#connect()));
@@ -94,7 +95,7 @@ export class DeviceDatabase implements DeviceDisk {
   }
 }
 
-/** Deletes the cache and the outbox. Open tabs give the database up; a frozen tab only delays the deletion. */
+/** Deletes the cache and the outbox. Open tabs close their connections; a frozen tab only delays the deletion. */
 export function forgetDevice(cluster: string): Promise<void> {
   return new Promise((resolve, reject) => {
     deleteDB(nameOf(cluster), { blocked: () => resolve() }).then(resolve, reject);

@@ -29,7 +29,7 @@ test.each([[one], [[]]])("the page's list %j wins over the server's", (own) => {
   expect(story).toEqual([own]);
 });
 
-test("a connection waits for the list of a server that it meets, and then gets the signals that came early", () => {
+test("a connection waits for the server's list, then receives the signals that arrived early", () => {
   const { story, ice, connect, clock } = world(undefined);
   connect(false);
   connect().signal(offer);
@@ -41,7 +41,7 @@ test("a connection waits for the list of a server that it meets, and then gets t
   expect(clock.pending).toBe(0);
 });
 
-test("a function is asked each time; if it fails, returns rubbish or hangs, the last list serves", async () => {
+test("a function is called per connection; if it fails, hangs or returns bad data, the last list is used", async () => {
   const ask = vi.fn<() => Promise<unknown>>(() => new Promise(() => {}));
   ask.mockResolvedValueOnce(one).mockResolvedValueOnce(two).mockRejectedValueOnce(new Error("offline"));
   ask.mockResolvedValueOnce([{ urls: "turn:no-password.test" }]);

@@ -1,7 +1,7 @@
 /**
- * Gives each new WebRTC connection its STUN and TURN servers: those of the page, or otherwise those that a server has
- * handed out. A connection waits up to WAIT_MS for a list that is on its way, and then takes the last one.
- * An address that the browser refuses is reported once, and left out until the addresses of the list change.
+ * Supplies STUN and TURN servers to each new WebRTC connection: the page's own list if it has one, otherwise the list
+ * from a server. A connection waits up to WAIT_MS for a pending list, then falls back to the previous one. An address
+ * that the browser rejects is reported once and skipped until the list's addresses change.
  */
 
 import { RtcRefusedError } from "../base/errors.ts";
@@ -12,7 +12,7 @@ import type { IceServer } from "../wire/signaling-news.ts";
 import type { RtcConnection, RtcHandlers } from "./rtc-connection.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 
-/** Shorter than a peer waits for the answer to its offer. */
+/** Must be shorter than the time a peer waits for an answer to its offer. */
 const WAIT_MS = 2_000;
 const EARLY_SIGNALS_MAX = 64;
 
@@ -22,17 +22,17 @@ export interface IceOptions {
   readonly own: readonly IceServer[] | (() => unknown) | undefined;
   readonly clock: Clock;
   readonly make: IceFactory;
-  /** The page's function has failed, or the browser has refused something. */
+  /** Called when the page's `iceServers` function fails, or the browser rejects an address or WebRTC as a whole. */
   readonly failed: (error: Error) => void;
 }
 
 export class IceConnections {
   readonly #options: IceOptions;
   #list: readonly IceServer[];
-  #isTold = false;
-  /** The messages, by address of the present list. The key undefined stands for WebRTC as a whole. */
+  #hasServerList = false;
+  /** Error messages by rejected address in the current list. The key `undefined` means WebRTC as a whole. */
   readonly #refused = new Map<string | undefined, string>();
-  /** Starts each connection that waits for its list. */
+  /** Callbacks that start the connections waiting for a list. */
   readonly #waiting = new Set<() => void>();
 
   constructor(options: IceOptions) {
@@ -44,18 +44,20 @@ export class IceConnections {
     return [...this.#refused.values()][0];
   }
 
-  /** A server has handed out its list. An empty one does not replace that of another server. */
+  /** Called when a server sends its list. An empty list does not replace another server's list. */
   handedOut(list: readonly IceServer[]): void {
     if (this.#options.own !== undefined) return;
-    this.#isTold = true;
+    this.#hasServerList = true;
     if (list.length > 0) this.#use(list);
     for (const start of this.#waiting) start();
   }
 
-  /** `meetsServer`: there is a link to a server's node, or one is being made. Throws what `make` throws at once. */
+  /**
+   * `meetsServer` is true if a link to a server's node is up or being set up. Rethrows synchronous errors of `make`.
+   */
   connect(initiator: boolean, handlers: RtcHandlers, meetsServer: boolean): RtcConnection {
     const { own, clock } = this.#options;
-    const waits = own === undefined ? meetsServer && !this.#isTold : typeof own === "function";
+    const waits = own === undefined ? meetsServer && !this.#hasServerList : typeof own === "function";
     if (!waits) return this.#make(initiator, handlers);
     let made: RtcConnection | undefined;
     const early: RtcSignal[] = [];
@@ -68,13 +70,13 @@ export class IceConnections {
       try {
         made = this.#make(initiator, handlers);
       } catch {
-        return handlers.closed("the browser allows no further connection");
+        return handlers.closed("the browser allows no more connections");
       }
       for (const signal of early.splice(0)) made.signal(signal);
     };
     const stopTimer = clock.after(WAIT_MS, start);
     this.#waiting.add(start);
-    if (typeof own === "function") void this.#ask(own).then(start);
+    if (typeof own === "function") void this.#fetchOwnList(own).then(start);
     return {
       signal: (data) => {
         if (made !== undefined) made.signal(data);
@@ -90,7 +92,7 @@ export class IceConnections {
   }
 
   #use(list: readonly IceServer[]): void {
-    // Passwords change often, and must not repeat the report of an address that is still there.
+    // Compare only the URLs. Passwords rotate often, and that must not cause an address to be reported again.
     const urls = (servers: readonly IceServer[]): string => servers.flatMap((server) => server.urls).join();
     if (urls(list) !== urls(this.#list)) this.#refused.clear();
     this.#list = list;
@@ -107,7 +109,8 @@ export class IceConnections {
       this.#refused.delete(undefined);
       handlers.open(binding);
     };
-    // Finding a refused address takes several connections, of which a page may create only some hundreds.
+    // Skip addresses known to be rejected. Identifying one takes several probe connections, and a page may create only
+    // a few hundred.
     const usable = this.#list.flatMap((server) => {
       const all = [server.urls].flat();
       const urls = all.filter((url) => !this.#refused.has(url));
@@ -116,17 +119,17 @@ export class IceConnections {
     return this.#options.make(initiator, { ...handlers, open, refused }, usable);
   }
 
-  async #ask(own: () => unknown): Promise<void> {
+  async #fetchOwnList(own: () => unknown): Promise<void> {
     const fail = (what: string): void =>
       this.#options.failed(
         new InvalidArgumentError(
-          `The function \`iceServers\` ${what}. The link uses the last list. It must return ${ICE_SERVERS_WANTED}.`,
+          `The \`iceServers\` function ${what}. The previous list is used. Expected ${ICE_SERVERS_WANTED}.`,
         ),
       );
     try {
       // The page's code must not run in the middle of a node's step.
       const list = checkIceServers(await Promise.resolve().then(own));
-      if (typeof list === "string") fail(`returned no valid list: ${list}`);
+      if (typeof list === "string") fail(`returned an invalid list: ${list}`);
       else this.#use(list);
     } catch (error) {
       fail(`failed (${String(error)})`);

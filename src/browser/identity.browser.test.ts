@@ -22,7 +22,7 @@ import {
 } from "./identity.ts";
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
 
-/** The sessionStorage of one tab, apart from the tab that runs the tests. */
+/** A fake sessionStorage for one tab, independent of the tab that runs the tests. */
 function tabMemory(copyOf: Record<string, string> = {}) {
   const items = new Map(Object.entries(copyOf));
   return {
@@ -120,7 +120,7 @@ describe("claimIdentity", () => {
     await reopened.close();
   });
 
-  test("a second release leaves a later claim of the slot alone", async () => {
+  test("releasing twice does not affect a later claim of the slot", async () => {
     const [cluster, tab] = [freshCluster(), tabMemory()];
     const first = await claim(cluster, tab);
     await first.release();
@@ -128,7 +128,7 @@ describe("claimIdentity", () => {
     await first.release();
     const requests = vi.spyOn(navigator.locks, "request");
     await claim(cluster, tab, true);
-    // A request for that lock would wait for this page itself.
+    // Requesting that lock would make this page wait for itself.
     expect(requests.mock.calls.map(([name]) => name)).not.toContain(first.databaseName);
     requests.mockRestore();
   });
@@ -142,7 +142,7 @@ describe("claimIdentity", () => {
     expect(copy.node).not.toBe(original.node);
   });
 
-  test("a new tab takes up the lowest slot whose tab is gone", async () => {
+  test("a new tab takes over the lowest slot whose tab is gone", async () => {
     const cluster = freshCluster();
     const all = [await claim(cluster), await claim(cluster), await claim(cluster)];
     await all[2]!.release();
@@ -152,7 +152,7 @@ describe("claimIdentity", () => {
     expect(await claim(cluster)).toMatchObject({ origin: "new", slot: 3 });
   });
 
-  test("a tab whose node has left takes up a free node with data before it makes a new one", async () => {
+  test("a tab whose node has left takes over a free node with data rather than creating a new one", async () => {
     const cluster = freshCluster();
     const tab = tabMemory();
     const [left, member] = [await claim(cluster, tab), await claim(cluster)];
@@ -242,7 +242,7 @@ describe("claimIdentity", () => {
     expect(wiped).toBe(1);
   });
 
-  test("one damaged database does not keep a tab out", async () => {
+  test("one corrupt database does not prevent a tab from starting", async () => {
     const cluster = freshCluster();
     (await openDB(slotDatabaseName(cluster, 0), 1)).close();
     expect(await claim(cluster)).toMatchObject({ origin: "new", slot: 1 });
@@ -260,7 +260,7 @@ describe("claimIdentity", () => {
 });
 
 describe("claimFounding", () => {
-  test("one of several tabs gets the claim, and the next one when it is released", async () => {
+  test("only one of several tabs gets the claim, and another can get it after its release", async () => {
     const cluster = freshCluster();
     const tabs = [await claim(cluster), await claim(cluster), await claim(cluster)];
     const foundings = await Promise.all(tabs.map((tab) => claimFounding(cluster, tab)));
@@ -273,7 +273,7 @@ describe("claimFounding", () => {
     await next!();
   });
 
-  test("no node may found once another node of this browser has met the cluster", async () => {
+  test("no node may bootstrap once another node of this browser has met the cluster", async () => {
     const cluster = freshCluster();
     const [member, other] = [await claim(cluster), await claim(cluster)];
     await remember(member, encodeMeta({ incarnation: 1, view: undefined, unopened: [] }));
@@ -282,7 +282,7 @@ describe("claimFounding", () => {
     await release!();
     await remember(member, encodeMeta({ incarnation: 1, view, unopened: [] }));
     expect(await claimFounding(cluster, other)).toBeUndefined();
-    // Its own membership does not prevent the claim. Founding again has no effect then.
+    // A node's own membership does not block its claim. Bootstrapping again then has no effect.
     await (await claimFounding(cluster, member))!();
     await remember(member, Uint8Array.of(1, 2, 3));
     expect(await claimFounding(cluster, other)).toBeUndefined();

@@ -1,4 +1,4 @@
-/** Refusals with a named error, in Node. That locks keep tabs apart is tested in a real browser. */
+/** Error cases, tested in Node. Mutual exclusion between tabs is tested in a real browser. */
 
 import { afterEach, describe, expect, test, vi } from "vitest";
 import "fake-indexeddb/auto";
@@ -8,7 +8,7 @@ const locks = { request: () => Promise.reject(new Error("not asked")) } as unkno
 
 afterEach(() => vi.unstubAllGlobals());
 
-describe("a page that cannot run a node is told why and what to do:", () => {
+describe("the error gives the cause and the remedy when a page cannot run a node:", () => {
   test("no Web Locks", async () => {
     await expect(claimIdentity({ cluster: "shop", locks: undefined })).rejects.toThrow(/no Web Locks.*up-to-date/s);
   });
@@ -16,7 +16,7 @@ describe("a page that cannot run a node is told why and what to do:", () => {
     vi.stubGlobal("isSecureContext", false);
     vi.stubGlobal("location", new URL("http://192.0.2.1:8787/"));
     await expect(claimIdentity({ cluster: "shop", locks: undefined })).rejects.toThrow(
-      /it came from http:\/\/192.0.2.1:8787, and browsers give Web Locks to secure pages only\. .* Open it over https:/,
+      /Web Locks requires a secure context, and http:\/\/192.0.2.1:8787 is not secure\. .* Open it over https:/,
     );
   });
   test("the browser does not let the site store data", async () => {

@@ -1,11 +1,12 @@
 /**
- * Which node this tab is. Each cluster has up to 256 numbered slots on an origin, each with a database
- * `tabring/<cluster>/<slot>`. A tab is the node of a slot while it holds the exclusive Web Lock of that name, so
+ * Determines which node this tab is. Each cluster has up to 256 numbered slots per origin, each with a database
+ * `tabring/<cluster>/<slot>`. A tab acts as a slot's node while it holds the exclusive Web Lock of the same name, so
  * two tabs are never the same node.
  *
- * The node id is the hash of a random key, which lies in the database beside the data. If the browser evicts the data,
- * the identity goes too. A node with its old id but without its memory would reuse dots, and others would take its new
- * writes for old ones (riak_kv issue 679). For the same reason localStorage is not used: it outlives the database.
+ * The node id is the hash of a random key that is stored in the same database as the data. If the browser evicts the
+ * data, the identity is lost with it. This is deliberate: a node that kept its id but lost its data would reuse dots,
+ * and other nodes would mistake its new writes for old ones (riak_kv issue 679). For the same reason the id is not kept
+ * in localStorage, which can outlive the database.
  */
 
 import { deleteDB, openDB, type DBSchema, type IDBPDatabase } from "idb";
@@ -34,8 +35,8 @@ const PREFIX = "tabring/";
 const PROFILE_DATABASE = "tabring/profile";
 
 /**
- * This page cannot run a node: it is not a page, or it may not use WebCrypto, Web Locks or IndexedDB. Nothing was
- * stored.
+ * A node cannot run here: the code is not running in a browser page, or WebCrypto, Web Locks or IndexedDB is
+ * unavailable. Nothing was stored.
  */
 export class InsecureContextError extends TabringError {
   constructor(why: string, whatToDo = "Open the page over https:// in an up-to-date browser") {
@@ -43,12 +44,12 @@ export class InsecureContextError extends TabringError {
   }
 }
 
-/** The cluster's id does not consist of 1 to 64 characters of a-z, A-Z, 0-9, `-` and `_`. Nothing was stored. */
+/** The cluster id is not 1 to 64 characters from a-z, A-Z, 0-9, `-` and `_`. Nothing was stored. */
 export class InvalidClusterError extends TabringError {
   constructor(cluster: string) {
     super(
       "invalid-cluster",
-      `${JSON.stringify(cluster.slice(0, 80))} cannot be a cluster's id: it must be 1 to 64 characters of a-z, ` +
+      `${JSON.stringify(cluster.slice(0, 80))} is not a valid cluster id: it must be 1 to 64 characters from a-z, ` +
         "A-Z, 0-9, - and _. Nothing was stored. Check the invite link.",
     );
   }
@@ -60,21 +61,18 @@ export interface Identity {
   readonly keys: StoredIdentity;
   readonly slot: number;
   readonly databaseName: string;
-  /** Identifies the database that this identity was read from. The storage refuses any other. */
+  /** Identifies the database that this identity was read from. The storage refuses to open any other. */
   readonly storeId: string;
   readonly origin: "resumed" | "taken-up" | "new";
-  /**
-   * Frees the slot for the next tab, and resolves when the lock is free. Close the storage first. A second call
-   * does nothing.
-   */
+  /** Frees the slot for the next tab, and resolves once the lock is released. Close the storage first. Idempotent. */
   release(): Promise<void>;
 }
 
-/** The parts of the page that a claim uses. Each is the browser's own by default. */
+/** The browser APIs used to claim an identity. Each defaults to the browser's own. */
 export interface IdentityHost {
   readonly locks?: LockManager | undefined;
   readonly subtle?: SubtleCrypto | undefined;
-  /** The storage of this tab, which remembers the slot over a reload. */
+  /** Per-tab storage, which remembers the slot across reloads. */
   readonly session?: Pick<Storage, "getItem" | "setItem"> | undefined;
   readonly reloaded?: boolean;
 }
@@ -83,7 +81,7 @@ const HOST_OPTIONS = { locks: ANY, subtle: ANY, session: ANY, reloaded: ANY };
 
 type Host = { readonly locks: LockManager; readonly subtle: SubtleCrypto } & IdentityHost;
 
-/** Slots that this page holds itself. A second claim after a reload must not wait for the first. */
+/** Locks held by this page. After a reload, a second claim must not wait for a lock that the first claim holds. */
 const heldHere = new Set<string>();
 
 export function slotDatabaseName(cluster: string, slot: number): string {
@@ -100,11 +98,11 @@ export function assertPage(): void {
   if (here.window !== undefined && here.document !== undefined) return;
   if (here.WorkerGlobalScope !== undefined)
     throw new InsecureContextError(
-      "A worker cannot be a node: browsers give it no WebRTC, which links the nodes",
-      "Open the store in the page, and let the worker ask the page by messages",
+      "A worker cannot be a node: nodes connect over WebRTC, which workers do not have",
+      "Open the store in the page, and have the worker call it through postMessage",
     );
   throw new InsecureContextError(
-    "A store opens only in a browser page, and this code does not run in one; perhaps a server renders the page",
+    "A store opens only in a browser page, but this code is running elsewhere, perhaps in server-side rendering",
     "Open the store in code that runs only in the browser, such as an effect, or use `tabring/server`",
   );
 }
@@ -112,28 +110,28 @@ export function assertPage(): void {
 export function missingHere(what: string): InsecureContextError {
   return globalThis.isSecureContext === false
     ? new InsecureContextError(
-        `This page cannot be a node: it came from ${location.origin}, and browsers give ${what} to secure pages only`,
+        `This page cannot be a node: ${what} requires a secure context, and ${location.origin} is not secure`,
         "Open it over https:// or from http://localhost",
       )
     : new InsecureContextError(
-        `This page cannot be a node: its browser has no ${what}`,
+        `This page cannot be a node: this browser has no ${what}`,
         "Open it in an up-to-date browser",
       );
 }
 
-/** Why the browser refused a lock that nobody else holds. */
+/** Converts the browser's refusal of an uncontended lock into a Tabring error. */
 function refusedLock(error: unknown): TabringError {
   if (error instanceof DOMException && error.name === "SecurityError")
     return new InsecureContextError(
       "This page cannot be a node: the browser does not let this site store data",
-      "Allow cookies and site data for it in the browser's settings; if this is a frame, also for the site around it",
+      "Allow cookies and site data in the browser's settings for this site and, in an iframe, for the embedding site",
     );
   return new StorageError(
     `The browser refused a lock for this node (${String(error)}). Nothing was stored or sent. Reload the page.`,
   );
 }
 
-/** Rejects if this page has no Web Locks, or the browser refuses them. */
+/** Rejects if Web Locks are unavailable or the browser denies access to them. */
 export async function assertLocks(options: IdentityHost = {}): Promise<void> {
   try {
     await usable(options).locks.query();
@@ -143,15 +141,15 @@ export async function assertLocks(options: IdentityHost = {}): Promise<void> {
 }
 
 /**
- * Claims a slot of `cluster` for this tab. It takes the first free slot whose node has met its cluster, in this order:
- *  1. resumed: the slot that this tab had before, as sessionStorage says. After a reload the old page may still hold
- *     the lock, so the claim waits for it up to a second. A duplicated tab has a copy of the sessionStorage; it finds
- *     the lock held and goes on.
- *  2. taken-up: the lowest slot that has a database and no tab.
+ * Claims a slot of `cluster` for this tab. Prefers a free slot whose node has already met its cluster, in this order:
+ *  1. resumed: the slot that this tab used before, according to sessionStorage. After a reload the old page may still
+ *     hold the lock, so the claim waits up to a second. A duplicated tab inherits a copy of sessionStorage; it finds
+ *     the lock held and moves on to the next slot.
+ *  2. taken-up: the lowest slot that has a database and is not used by a tab.
  *
- * If there is none, it takes the first free slot whose node has not met its cluster, and otherwise makes a new one.
- * Nodes with data come first: if all tabs were closed, a node without data would wait for them forever.
- * A database is upgraded to the schema `version` only here, under its lock.
+ * Failing that, it takes the first free slot whose node has not met its cluster, or else creates a new slot. Nodes with
+ * data come first because, after all tabs were closed, a node without data would wait for them forever. This is the
+ * only place where a database is upgraded to the schema `version`, and it happens under the slot's lock.
  *
  * Rejects with an {@link InsecureContextError}, an {@link InvalidClusterError} or a `StorageError`.
  */
@@ -168,7 +166,7 @@ export async function claimIdentity(
   const absent = Array.from({ length: SLOTS_MAX }, (_, slot) => slot).filter((slot) => !existing.includes(slot));
   const candidates = [...existing.filter(isRemembered), ...existing.filter((slot) => !isRemembered(slot)), ...absent];
 
-  /** A free slot whose node has no data of its cluster. */
+  /** The first free slot whose node has no cluster data. Used if no slot with data is free. */
   let empty: Identity | undefined;
   let unreadable: StorageError | undefined;
   try {
@@ -192,8 +190,8 @@ export async function claimIdentity(
         else await release();
       } catch (error) {
         await release();
-        // One damaged database must not keep the tab out. But if a new one cannot be made either, the disk is
-        // the problem.
+        // One corrupt database must not stop the tab from starting. If a new database cannot be created either, the
+        // disk itself is at fault.
         if (unreadable !== undefined && isNew) throw unreadable;
         if (!(error instanceof StorageError)) throw error;
         unreadable = error;
@@ -210,16 +208,16 @@ export async function claimIdentity(
   throw (
     unreadable ??
     new StorageError(
-      `All ${SLOTS_MAX} slots of the cluster ${cluster} on this site are held by other tabs. Nothing was stored. ` +
-        "Close some of them.",
+      `All ${SLOTS_MAX} node slots for cluster ${cluster} are in use by other tabs. Nothing was stored. ` +
+        "Close some of those tabs.",
     )
   );
 }
 
 /**
- * Claims the right to found the cluster. Resolves with a function that ends the claim. Resolves with undefined if
- * another tab of this browser holds the claim, or if another node of this browser is a member of the cluster
- * already or cannot be read.
+ * Claims the right to bootstrap (found) the cluster, and resolves with a function that releases the claim. Resolves
+ * with undefined if another tab of this browser holds the claim, or if another node of this browser is already a member
+ * or has an unreadable database.
  */
 export async function claimFounding(
   cluster: string,
@@ -239,7 +237,7 @@ export async function claimFounding(
 
 async function isMember(databaseName: string): Promise<boolean> {
   try {
-    // An upgrade would close the older tab that may be running on this database.
+    // Do not upgrade the schema: that would close an older tab that may be using this database.
     const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
     try {
       return (await metaOf(database))?.view !== undefined;
@@ -258,8 +256,8 @@ async function metaOf(database: NodeDatabase): Promise<NodeMeta | undefined> {
 }
 
 /**
- * Whether this node may have data of its cluster: it has met the cluster and has not left it. True if its database
- * cannot be read.
+ * Whether this node may hold cluster data, that is, it has met the cluster and has not left. Also true if its database
+ * is unreadable.
  */
 async function hasDataOf(database: NodeDatabase, node: NodeId): Promise<boolean> {
   try {
@@ -272,16 +270,16 @@ async function hasDataOf(database: NodeDatabase, node: NodeId): Promise<boolean>
 }
 
 /**
- * Deletes the database of a node that has departed, and its identity with it. Close the storage first, and keep
- * the slot until then. Rejects with a `StorageError`.
+ * Deletes a departed node's database, including its identity. Close the storage first, and hold the slot until the
+ * deletion is complete. Rejects with a `StorageError`.
  */
 export async function discardIdentity({ databaseName }: Pick<Identity, "databaseName">): Promise<void> {
   try {
     await deleteDB(databaseName);
   } catch (error) {
     throw new StorageError(
-      `The database ${databaseName} of a node that has departed could not be deleted ` +
-        `(${asError(error).message}). No data is lost: other nodes hold all of it. ` +
+      `Could not delete the database ${databaseName} of a departed node ` +
+        `(${asError(error).message}). No data was lost: other nodes have all of it. ` +
         "Delete the database in the browser's settings.",
     );
   }
@@ -291,7 +289,7 @@ interface ProfileSchema extends DBSchema {
   profile: { key: string; value: string };
 }
 
-/** Opens what this browser remembers for all its tabs at this origin. */
+/** Runs `use` on the profile database, which all tabs of this browser and origin share. */
 async function withProfile<Result>(use: (database: IDBPDatabase<ProfileSchema>) => Promise<Result>): Promise<Result> {
   const database = await openDB<ProfileSchema>(PROFILE_DATABASE, 1, {
     upgrade(upgraded) {
@@ -305,13 +303,13 @@ async function withProfile<Result>(use: (database: IDBPDatabase<ProfileSchema>) 
   }
 }
 
-/** The text that this browser remembers under a name, drawn at the first use. Tabs that start together agree. */
-async function profileText(name: string, draw: () => string): Promise<string> {
+/** Returns the profile's string called `name`, generating it on first use. Concurrent tabs get the same value. */
+async function profileString(name: string, generate: () => string): Promise<string> {
   return withProfile(async (database) => {
     const transaction = database.transaction("profile", "readwrite", { durability: "strict" });
     let text = await transaction.store.get(name);
     if (text === undefined) {
-      text = draw();
+      text = generate();
       await transaction.store.put(text, name);
     }
     await transaction.done;
@@ -323,11 +321,11 @@ async function profileText(name: string, draw: () => string): Promise<string> {
 export async function profileZone(options: IdentityHost = {}): Promise<string> {
   usable(options);
   try {
-    return await profileText("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
+    return await profileString("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
   } catch (error) {
     throw new StorageError(
-      `The browser's database failed while reading this profile's id (${String(error)}). Nothing was lost. ` +
-        "Allow this site to store data, or name a zone.",
+      `Could not read this browser profile's id from IndexedDB (${String(error)}). Nothing was lost. ` +
+        "Allow this site to store data, or pass the `zone` option.",
     );
   }
 }
@@ -335,17 +333,21 @@ export async function profileZone(options: IdentityHost = {}): Promise<string> {
 const secretName = (cluster: string): string => `secret/${cluster}`;
 
 /**
- * The secret of a cluster that was opened without one. It lies beside the data, because whatever runs at this origin
- * can read both.
+ * Returns the secret of a cluster that was opened without one. It is stored next to the data, because any code running
+ * at this origin can read both anyway.
  */
-export async function localSecret(cluster: string, draw: () => string, options: IdentityHost = {}): Promise<string> {
+export async function localSecret(
+  cluster: string,
+  generate: () => string,
+  options: IdentityHost = {},
+): Promise<string> {
   await assertLocks(options);
   try {
-    return await profileText(secretName(cluster), draw);
+    return await profileString(secretName(cluster), generate);
   } catch (error) {
     throw new StorageError(
-      `The browser's database failed while reading the cluster's secret (${String(error)}). Nothing was lost. ` +
-        "Allow this site to store data, or pass a secret.",
+      `Could not read the cluster's secret from IndexedDB (${String(error)}). Nothing was lost. ` +
+        "Allow this site to store data, or pass the `secret` option.",
     );
   }
 }
@@ -364,10 +366,10 @@ export async function knownClusters(options: IdentityHost = {}): Promise<string[
   return [...(await clusterSlots()).keys()].sort();
 }
 
-/** Throws if `forgetCluster` cannot be called with these arguments. */
+/** Validates the arguments of `forgetCluster`, and throws if they are invalid. */
 export function checkForgetting(cluster: string, options: IdentityHost): void {
   parseArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
-  // Deleting cannot be undone, so an option such as `dryRun` must not be ignored.
+  // Deletion is irreversible, so an unknown option such as `dryRun` must not be silently ignored.
   parseOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
 }
 
@@ -377,7 +379,7 @@ export async function forgetCluster(
   options: IdentityHost = {},
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
   checkForgetting(cluster, options);
-  // A page that came by plain http has no slots, but a light client may have left its cache there.
+  // A page served over plain HTTP has no slots, but a light client may have left its cache there.
   if (globalThis.isSecureContext === false) return forgetDevice(cluster).then(() => ({ deleted: [], held: [] }));
   const host = usable(options);
   const deleted: number[] = [];
@@ -390,8 +392,8 @@ export async function forgetCluster(
       continue;
     }
     try {
-      // A page that has it open without the lock is about to close. Otherwise the deletion waits for it, and
-      // this call does not.
+      // A page that has the database open without holding the lock is about to close it. If it does not, the deletion
+      // stays pending, and this call does not wait for it.
       await new Promise<void>((resolve, reject) => {
         deleteDB(name, { blocked: () => reject(new Error("blocked")) }).then(resolve, reject);
       });
@@ -408,9 +410,9 @@ export async function forgetCluster(
   return { deleted, held };
 }
 
-/** The given parts, or the browser's own. Throws an {@link InsecureContextError} if one is missing. */
+/** Fills in the browser's own APIs as defaults. Throws an {@link InsecureContextError} if one is missing. */
 export function usable(options: IdentityHost): Host {
-  // TypeScript's types promise features that an insecure origin does not have.
+  // The DOM types declare these APIs as always present, but insecure origins lack them.
   const page = globalThis as { crypto?: Crypto; navigator?: { locks?: LockManager }; indexedDB?: IDBFactory };
   const subtle = "subtle" in options ? options.subtle : page.crypto?.subtle;
   const locks = "locks" in options ? options.locks : page.navigator?.locks;
@@ -429,7 +431,7 @@ function pageSession(): IdentityHost["session"] {
   try {
     return globalThis.sessionStorage;
   } catch {
-    // A browser setting forbids it. A reload then takes a free slot, which is usually the same one.
+    // A browser setting blocks sessionStorage. After a reload the tab then takes any free slot, usually the same one.
     return undefined;
   }
 }
@@ -449,11 +451,11 @@ function rememberSlot(host: Host, cluster: string, slot: number): void {
   try {
     host.session?.setItem(`${PREFIX}${cluster}/slot`, String(slot));
   } catch {
-    // It is full or forbidden; see `pageSession`.
+    // sessionStorage is full or blocked; see `pageSession`.
   }
 }
 
-/** The slots that have a database, by cluster, in order. */
+/** Lists the slots that have a database, grouped by cluster, in ascending order. */
 export async function clusterSlots(): Promise<Map<string, number[]>> {
   const slots = new Map<string, number[]>();
   const factory = indexedDB as Partial<IDBFactory>;
@@ -469,8 +471,8 @@ export async function clusterSlots(): Promise<Map<string, number[]>> {
 }
 
 /**
- * Takes the exclusive lock `name`, and waits for it up to `waitMs`. Resolves with the function that frees it, or
- * with undefined if another page holds it.
+ * Acquires the exclusive lock `name`, waiting up to `waitMs`. Resolves with a function that releases the lock, or with
+ * undefined if the lock is held elsewhere.
  */
 export async function takeLock(host: Host, name: string, waitMs: number): Promise<(() => Promise<void>) | undefined> {
   if (heldHere.has(name)) return undefined;
@@ -484,12 +486,12 @@ export async function takeLock(host: Host, name: string, waitMs: number): Promis
       settle(lock !== null);
       if (lock === null) return undefined;
       heldHere.add(name);
-      // The browser holds the lock while this promise is pending: until the release, or until the page ends.
+      // The browser holds the lock while this promise is pending, that is, until release or until the page closes.
       return new Promise<void>((resolve) => {
         free = resolve;
       });
     });
-    // If the wait has not timed out, the browser itself refuses the lock.
+    // A rejection that is not caused by our timeout means that the browser refused the lock.
     request.catch((error: unknown) => (waiting.signal.aborted ? settle(false) : refuse(refusedLock(error))));
   }).finally(stopTimer);
   if (!taken) return undefined;
@@ -499,7 +501,7 @@ export async function takeLock(host: Host, name: string, waitMs: number): Promis
     heldHere.delete(name);
     await request.catch(() => {});
   };
-  // Only the first call counts: this page may have taken the lock again since.
+  // Only the first call has an effect, because this page may have reacquired the lock since.
   return () => (freed ??= release());
 }
 
@@ -515,14 +517,14 @@ export async function readIdentity(
     const fresh = stored === undefined;
     const keys = fresh ? await makeKeys(host, database) : stored;
     if (typeof keys === "string")
-      throw new StorageError(`The database ${databaseName} was not made by this application. It was left as it is.`);
+      throw new StorageError(`The database ${databaseName} was not created by Tabring. It was left unchanged.`);
     const hash = await host.subtle.digest("SHA-256", await host.subtle.exportKey("raw", keys.publicKey));
     const node = toHex(new Uint8Array(hash, 0, 16)) as NodeId;
     return { identity: { node, keys, storeId }, fresh, hasData: await hasDataOf(database, node) };
   } catch (error) {
     if (error instanceof TabringError) throw error;
     throw new StorageError(
-      `The identity in the database ${databaseName} could not be read or stored (${String(error)}). ` +
+      `Could not read or store the node's identity in the database ${databaseName} (${String(error)}). ` +
         "Nothing was lost. Free disk space or reload the page.",
     );
   } finally {
@@ -531,8 +533,9 @@ export async function readIdentity(
 }
 
 /**
- * Nothing is ever signed, so the id needs only random bytes. They are stored as a key that can be exported raw, because
- * tabs of older builds derive the id from `publicKey` in that way. Every WebCrypto has HMAC, unlike Ed25519.
+ * Nothing is ever signed, so the id needs only random bytes. They are stored as a key that is exportable in raw format,
+ * because older builds derive the id by exporting `publicKey`. HMAC is used because, unlike Ed25519, every WebCrypto
+ * implementation supports it.
  */
 async function makeKeys(host: Host, database: NodeDatabase): Promise<Identity["keys"]> {
   const keys = { publicKey: await host.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, true, ["verify"]) };

@@ -1,8 +1,9 @@
 /**
- * Remembers records that the database is known to have. Their entries in the index by key exist, or its build will make
- * them, so a write that replaces such a record needs no entry. Without this, each fold would make twice as many puts.
+ * Tracks records that are known to exist in the database. Their entries in the key index either exist or will be
+ * created by the index build, so overwriting such a record needs no index write. Without this, each checkpoint would
+ * issue twice as many puts.
  *
- * Limits: ADDRESSES_MAX addresses. Forgetting one only costs a needless put.
+ * Limits: ADDRESSES_MAX addresses. Forgetting an address only costs a redundant put.
  */
 
 import type { StorageRead, StorageWrite } from "../driver/ports.ts";
@@ -13,7 +14,7 @@ export class IndexedRecords {
   readonly #addresses = new Set<string>();
   #removals = 0;
 
-  /** Must be called when the writes begin. Returns those whose entry has to be written or removed. */
+  /** Call when the writes begin. Returns the writes whose index entry must be added or removed. */
   changedBy(writes: readonly StorageWrite[]): StorageWrite[] {
     return writes.filter(({ store, key, value }) => {
       if (store !== "records") return false;
@@ -24,18 +25,18 @@ export class IndexedRecords {
     });
   }
 
-  /** Must be called when a transaction begins. The returned function takes the records that it has read or stored. */
+  /** Call when a transaction begins, then pass the records that it read or stored to the returned function. */
   learner(): (present: readonly StorageRead[]) => void {
     const removals = this.#removals;
     return (present) => {
-      // A removal that has begun meanwhile may concern one of them.
+      // A removal that started in the meantime may affect one of these records.
       if (removals !== this.#removals) return;
       if (this.#addresses.size + present.length > ADDRESSES_MAX) this.#addresses.clear();
       for (const { store, key } of present) if (store === "records") this.#addresses.add(key);
     };
   }
 
-  /** A database whose connection was cut may have lost its latest transactions. */
+  /** Call when the connection is lost, because the database may have lost its latest transactions. */
   forget(): void {
     this.#removals++;
     this.#addresses.clear();

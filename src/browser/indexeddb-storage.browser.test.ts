@@ -1,4 +1,4 @@
-/** The storage contract on the browser's real IndexedDB, alone and as a node uses it, and a full disk. */
+/** The storage contract on a real IndexedDB, both directly and as a node wraps it, plus quota and deletion cases. */
 
 import { deleteDB } from "idb";
 import { describe, expect, test } from "vitest";
@@ -60,9 +60,9 @@ describe("in a real browser", () => {
     expect(await indexedDB.databases()).toEqual([]);
   });
 
-  test("a full quota refuses a write by name; acknowledged data stays, and small writes still work", async () => {
+  test("a write over the quota fails with a quota error; acknowledged data stays, and small writes work", async () => {
     const databaseName = freshName();
-    // The browser remembers for a while how much space there was, and forgets it with the data.
+    // The browser caches the available space for a while. Clearing the site's data resets that cache.
     await clearSiteData();
     await session().send("Storage.overrideQuotaForOrigin", { origin: location.origin, quotaSize: 3 * 1_048_576 });
     const storage = new Journal(new IndexedDbStorage({ databaseName }), pageClock);
@@ -85,7 +85,7 @@ describe("in a real browser", () => {
     }
   });
 
-  test("a span of a body is read across its pieces, and lost bytes are zeros", async () => {
+  test("a payload span is read across pieces, and missing bytes read as zeros", async () => {
     const databaseName = freshName();
     const storage = new IndexedDbStorage({ databaseName });
     await storage.open();
@@ -105,7 +105,7 @@ describe("in a real browser", () => {
     await deleteDB(databaseName);
   });
 
-  test("an abandoned storage ends its reads and begins nothing; the next one finds its last write", async () => {
+  test("an abandoned storage aborts its reads and rejects new calls; its last write is preserved", async () => {
     const databaseName = freshName();
     const [left, next] = [new IndexedDbStorage({ databaseName }), new IndexedDbStorage({ databaseName })];
     await left.open();

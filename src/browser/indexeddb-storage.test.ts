@@ -1,6 +1,6 @@
 /**
- * The storage contract in Node, on an IndexedDB in memory, and connections that die. The same contract also runs
- * in a real browser.
+ * The storage contract on an in-memory IndexedDB in Node, plus connection failures. The same contract also runs in a
+ * real browser.
  */
 
 import "fake-indexeddb/auto";
@@ -30,7 +30,7 @@ const EAGER = { ...JOURNAL_LIMITS, foldAboveBytes: 10_000, bytesMax: 30_000, fol
 for (const [name, wrap] of [
   ["IndexedDB in memory", (storage: IndexedDbStorage) => storage],
   ["a journal over it", (storage: IndexedDbStorage) => new Journal(storage, pageClock)],
-  ["a journal that folds all the time", (storage: IndexedDbStorage) => new Journal(storage, pageClock, EAGER)],
+  ["a journal that checkpoints constantly", (storage: IndexedDbStorage) => new Journal(storage, pageClock, EAGER)],
 ] as const)
   describeStorageContract(name, {
     persistent: true,
@@ -46,7 +46,7 @@ for (const [name, wrap] of [
 const put = (key: string, byte: number): StorageWrite[] => [{ store: "records", key, value: Uint8Array.of(byte) }];
 const get = (key: string) => [{ store: "records", key }] as const;
 
-/** Runs `body` and returns every connection that it opened, so that a test can cut them as a browser would. */
+/** Runs `body` and returns every connection that it opened, so that a test can drop them as a browser would. */
 async function connectionsOf(body: () => Promise<unknown>): Promise<IDBDatabase[]> {
   const opened: IDBDatabase[] = [];
   const open = indexedDB.open.bind(indexedDB);
@@ -64,7 +64,7 @@ async function connectionsOf(body: () => Promise<unknown>): Promise<IDBDatabase[
 }
 
 describe("IndexedDbStorage, when its connection dies", () => {
-  test("continues all waiting calls in order if the same data is still there", async () => {
+  test("resumes all waiting calls in order if the database is unchanged", async () => {
     const databaseName = freshName();
     const storage = new IndexedDbStorage({ databaseName });
     const [connection] = await connectionsOf(() => storage.open());
@@ -126,7 +126,7 @@ describe("IndexedDbStorage, when its connection dies", () => {
     await whole(indexedDB.deleteDatabase(databaseName));
   });
 
-  test("refuses waiting calls if it cannot open again, and tries again with the next call", async () => {
+  test("rejects waiting calls if reopening fails, and retries on the next call", async () => {
     const databaseName = freshName();
     const storage = new IndexedDbStorage({ databaseName });
     const [connection] = await connectionsOf(() => storage.open());
@@ -177,15 +177,15 @@ describe("IndexedDbStorage, a transaction that never ends", () => {
     };
   }
 
-  test("fails as soon as the browser cuts the connection, and the next call uses a new one", async () => {
+  test("fails as soon as the browser drops the connection, and the next call uses a new one", async () => {
     const databaseName = freshName();
     const storage = new IndexedDbStorage({ databaseName });
     const [connection] = await connectionsOf(() => storage.open());
     const free = await stall(databaseName);
     const hanging = storage.commit(put("a", 1), "relaxed");
     const refused = expect(hanging).rejects.toThrow(/not known/);
-    // Imitates the browser's event. The forced close of the IndexedDB in memory would wait for transactions to
-    // end.
+    // Simulate the browser's event directly, because the in-memory IndexedDB's forced close would wait for transactions
+    // to end.
     const phases = { CAPTURING_PHASE: 1, AT_TARGET: 2, BUBBLING_PHASE: 3 };
     connection!.dispatchEvent({ type: "close", initialized: true, eventPath: [], ...phases } as unknown as Event);
     await refused;
@@ -210,14 +210,14 @@ test("a commit that completed while the page was busy does not fail", async () =
   const storage = new IndexedDbStorage({ databaseName: freshName(), transactionTimeoutMs: 20 });
   await storage.open();
   const commit = storage.commit(put("a", 1), "relaxed");
-  // The page stands still, and its timers are due before it reads the browser's answer.
+  // Block the page, so that its timers are due before it handles the browser's result.
   for (const until = performance.now() + 20 + 2 * LATE_AFTER_MS; performance.now() < until;);
   await commit;
   await storage.close();
 });
 
 describe("IndexedDbStorage, with other tabs", () => {
-  test("closes when another tab upgrades the database, says so, and refuses further calls", async () => {
+  test("closes when another tab upgrades the database, reports it, and rejects further calls", async () => {
     const databaseName = freshName();
     const reasons: ClosedReason[] = [];
     const old = new IndexedDbStorage({ databaseName, onClosed: (reason) => reasons.push(reason) });
@@ -235,7 +235,7 @@ describe("IndexedDbStorage, with other tabs", () => {
     await expect(late.open()).rejects.toThrow(/newer version of this page/);
   });
 
-  test("closes when another tab deletes the database, and says so", async () => {
+  test("closes when another tab deletes the database, and reports it", async () => {
     const databaseName = freshName();
     const reasons: ClosedReason[] = [];
     const storage = new IndexedDbStorage({ databaseName, onClosed: (reason) => reasons.push(reason) });
@@ -260,11 +260,11 @@ describe("IndexedDbStorage, with other tabs", () => {
     const storage = new IndexedDbStorage({ databaseName, version: 6 });
     await expect(storage.open()).rejects.toThrow(/Close or reload the other tabs/);
     stubborn.close();
-    // The refused open succeeded later and closed its connection, so it blocks nothing.
+    // The rejected open request succeeded later and closed its connection, so it blocks nothing.
     await whole(indexedDB.deleteDatabase(databaseName));
   });
 
-  test("reports an open behind a blocked deletion after its time limit", async () => {
+  test("times out an open that is queued behind a blocked deletion", async () => {
     const databaseName = freshName();
     const stubborn = await whole(indexedDB.open(databaseName));
     const deleted = whole(indexedDB.deleteDatabase(databaseName));
@@ -277,12 +277,12 @@ describe("IndexedDbStorage, with other tabs", () => {
   test("does not touch a database of another application", async () => {
     const databaseName = freshName();
     (await whole(indexedDB.open(databaseName, 1))).close();
-    await expect(new IndexedDbStorage({ databaseName }).open()).rejects.toThrow(/not made by this application/);
+    await expect(new IndexedDbStorage({ databaseName }).open()).rejects.toThrow(/not created by Tabring/);
     await whole(indexedDB.deleteDatabase(databaseName));
   });
 });
 
-test("a failed write fails its whole commit by name, and later commits still work", async () => {
+test("a failed write rejects its whole commit with the cause, and later commits still work", async () => {
   const databaseName = freshName();
   const storage = new IndexedDbStorage({ databaseName });
   await storage.open();
@@ -325,7 +325,7 @@ describe("the sentinels", () => {
     return storage;
   }
 
-  test("stand first in every store after a fold, outlast all rows, and are no data", async () => {
+  test("sort first in every store after a checkpoint, survive journal removal, and are hidden from reads", async () => {
     const databaseName = freshName();
     const storage = await folded(databaseName);
     const puts = vi.spyOn(IDBObjectStore.prototype, "put");
@@ -333,7 +333,7 @@ describe("the sentinels", () => {
     expect(puts).not.toHaveBeenCalled();
     puts.mockRestore();
     const { database } = await openNodeDatabase(databaseName);
-    // The record has an entry in the index by key, and the index has its marker.
+    // The record has an entry in the key index, and the index has its marker.
     const others: Record<string, unknown[]> = { records: ["a"], meta: [[""]], journal: [65_536] };
     for (const store of [...STORE_NAMES, "journal", "bodies"] as const)
       expect(await database.getAllKeys(store), store).toEqual([-1, ...(others[store] ?? [])]);
@@ -343,7 +343,7 @@ describe("the sentinels", () => {
     await storage.close();
   });
 
-  test("may find no room: the rows are removed all the same", async () => {
+  test("may fail on a full disk without preventing the removal of journal entries", async () => {
     const { put: original } = Object.getOwnPropertyDescriptors(IDBObjectStore.prototype);
     const puts = vi.spyOn(IDBObjectStore.prototype, "put").mockImplementation(function (this: unknown, value, key) {
       if (key === -1) throw new DOMException("No room.", "QuotaExceededError");
@@ -372,7 +372,7 @@ test.each(["close", "abandon"] as const)("%s flushes relaxed writes, and only th
   expect(flushes).toEqual([[], ["strict"], [], ["strict"]]);
 });
 
-test("a record and its leaf are one put into one store, and a flush without writes changes a row", async () => {
+test("a record and its leaf sum take one put in one store, and an empty flush writes a dummy value", async () => {
   const storage = new GroupCommit(new Journal(new IndexedDbStorage({ databaseName: freshName() }), pageClock));
   await storage.open();
   const transactions = vi.spyOn(IDBDatabase.prototype, "transaction");

@@ -1,12 +1,12 @@
 /**
- * A node's disk in the browser: one IndexedDB database for each identity, which holds identity, records, hints and
- * membership together, so that they are lost together. Use it through a `Journal`, which knows the latest writes.
+ * A node's disk in the browser. Each identity has one IndexedDB database that holds the identity, records, hints and
+ * membership, so that they can only be lost together. Access it through a `Journal`, which knows the latest writes.
  *
- * States: new, open, and then one final state: closed; displaced (another tab upgrades or deletes the database);
- * wiped (the browser has deleted the data). If the browser cuts the connection, calls wait in order while the
- * database is opened again. Closing flushes.
+ * States: new, open, then one of three final states: closed; displaced (another tab is upgrading or deleting the
+ * database); wiped (the browser deleted the data). If the browser drops the connection, calls queue in order while the
+ * database is reopened. Closing flushes.
  *
- * Limits: 1,024 calls at a time. Opening fails after 10 s, a transaction after 30 s.
+ * Limits: 1,024 concurrent calls. Opening times out after 10 s, a transaction after 30 s.
  */
 
 import { openDB, unwrap, type DBSchema, type IDBPDatabase } from "idb";
@@ -34,19 +34,22 @@ import { type IndexedDatabase, KeyIndex, isMarker, writeEntry } from "./key-inde
 import { deadline, pageClock } from "./page-clock.ts";
 
 const SCHEMA_VERSION = 5;
-/** The schema without a journal. Builds of protocol version 2 refuse any later one, so they cannot miss its rows. */
+/**
+ * The last schema without a journal. Builds of protocol version 2 refuse any later schema, so they cannot overlook
+ * journal entries.
+ */
 export const SCHEMA_BEFORE = 3;
 /**
- * Rows are stored in pieces, under `number * PIECES_MAX + piece`. Chromium puts a value of 64 KiB into a file of its
- * own, which is slow and can be lost separately.
+ * Journal entries (rows) are split into pieces, stored under `number * PIECES_MAX + piece`. Chromium moves a value of
+ * 64 KiB or more into its own file, which is slow and can be lost independently of the database.
  */
 const PIECE_BYTES = 64_000;
 const PIECES_MAX = 65_536;
-/** The heads and the bodies of rows. */
+/** The object stores for the headers and the payloads (bodies) of journal entries. */
 const ROW_STORES = ["journal", "bodies"] as const;
 /**
- * The key of an empty entry that stays first in each store. In Chromium's LevelDB, a removal or a scan reads on to the
- * first entry of the next store. Without a sentinel there, it steps over every entry that was removed lately.
+ * The key of an empty entry that always sorts first in each store. In Chromium's LevelDB, a delete or scan reads on
+ * until the first entry of the next store. Without a sentinel there, it has to skip every recently deleted entry.
  */
 const SENTINEL = -1;
 const OPEN_TIMEOUT_MS = 10_000;
@@ -56,17 +59,17 @@ const CALLS_MAX = 1_024;
 const SCAN_PAGE_FIRST = 8;
 const SCAN_PAGE_MAX = 256;
 
-/** What the `identity` store has under `node`. */
+/** The value of the key `node` in the `identity` store. */
 export interface StoredIdentity {
   /** The source of the node id: an HMAC key, or the public half of an Ed25519 pair if an older build made it. */
   readonly publicKey: CryptoKey;
 }
 
-/** The object stores of a node's database. Those of the `Storage` port have bytes under out-of-line keys. */
+/** The object stores of a node's database. The stores of the `Storage` port hold bytes under out-of-line keys. */
 interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: Uint8Array }> {
   /**
-   * Not reachable through the `Storage` port. `storeId` is a random id from the creation of the database, `node`
-   * the source of the node id, `flush` what a flush writes if it has nothing else to write.
+   * Not accessible through the `Storage` port. `storeId` is a random id assigned when the database is created, `node`
+   * is the source of the node id, and `flush` is a dummy value for flushes that have nothing else to write.
    */
   identity: { key: "storeId" | "node" | "flush"; value: string | StoredIdentity };
   journal: { key: number; value: Uint8Array };
@@ -76,14 +79,14 @@ export type NodeDatabase = IDBPDatabase<NodeSchema>;
 
 interface OpenNodeDatabaseOptions {
   /**
-   * Another connection wants to upgrade or delete the database (`deleted`). This one was closed at once, so that
-   * it does not block the other tab.
+   * Called when another connection wants to upgrade or delete (`deleted`) the database. This connection has already
+   * been closed, so that it does not block the other tab.
    */
   readonly onVersionChange?: (deleted: boolean) => void;
   readonly onTerminated?: () => void;
-  /** Refuses to create a missing database, and rejects with a {@link MissingDatabaseError}. */
+  /** If the database is missing, rejects with a {@link MissingDatabaseError} instead of creating it. */
   readonly mustExist?: boolean;
-  /** The schema to upgrade to. With `SCHEMA_BEFORE`, a database that has a journal already opens too. */
+  /** The schema version to upgrade to. With `SCHEMA_BEFORE`, a database that already has a journal also opens. */
   readonly version?: number | undefined;
   readonly timeoutMs?: number | undefined;
 }
@@ -93,15 +96,15 @@ export class MissingDatabaseError extends StorageError {
   constructor(databaseName: string) {
     super(
       `The browser's database ${databaseName} no longer exists. ` +
-        "The data and the identity of this node are gone; other nodes keep their copies. " +
+        "This node's data and identity are lost; copies on other nodes are not affected. " +
         "Reload the page to start as a new node.",
     );
   }
 }
 
 /**
- * Opens a node's database, and creates its stores if it is new. Rejects with a `StorageError`. Never waits for
- * another tab without limit.
+ * Opens a node's database, creating its stores if it is new. Rejects with a `StorageError`. Never waits indefinitely
+ * for another tab.
  */
 export async function openNodeDatabase(
   databaseName: string,
@@ -131,7 +134,7 @@ export async function openNodeDatabase(
         blocked() {
           reject(
             new StorageError(
-              `Another tab holds an older version of the database ${databaseName} open. Nothing was changed. ` +
+              `Another tab has an older version of the database ${databaseName} open. Nothing was changed. ` +
                 "Close or reload the other tabs of this site, then reload this one.",
             ),
           );
@@ -145,11 +148,11 @@ export async function openNodeDatabase(
         },
       });
       opening.then(resolve, reject);
-      // An open request behind a blocked deletion gets no `blocked` event, so a time limit has to end it.
+      // An open request queued behind a blocked deletion gets no `blocked` event, so it needs a timeout.
       stopTimer = deadline(pageClock, options.timeoutMs ?? OPEN_TIMEOUT_MS, () => {
         reject(
           new StorageError(
-            `The database ${databaseName} could not be opened in time: another tab is deleting it or holds it. ` +
+            `The database ${databaseName} could not be opened in time: another tab is deleting or blocking it. ` +
               "Nothing was changed. Close the other tabs of this site, then reload this one.",
           ),
         );
@@ -158,7 +161,7 @@ export async function openNodeDatabase(
     const storeId = database.objectStoreNames.contains("identity") && (await database.get("identity", "storeId"));
     if (typeof storeId !== "string")
       throw new StorageError(
-        `The database ${databaseName} was not made by this application. It was left as it is. ` +
+        `The database ${databaseName} was not created by Tabring. It was left unchanged. ` +
           "Clear this site's data, or choose another cluster id.",
       );
     return { database, storeId };
@@ -183,13 +186,13 @@ function storageErrorOf(error: unknown, what: string): StorageError {
   const { name, message } = asError(error);
   if (name === "QuotaExceededError")
     return new DiskFullError(
-      `The browser's quota for this site is used up (${what}). ` +
-        "It is not known whether this was stored; earlier acknowledged writes are safe, and reading still works. " +
-        "Free disk space, clear other data of this site, or allow it persistent storage.",
+      `This site's storage quota was exceeded while ${what}. ` +
+        "It is not known whether the write was stored; earlier acknowledged writes are safe, and reads still work. " +
+        "Free disk space, clear this site's other data, or grant it persistent storage.",
     );
   if (name === "VersionError")
     return new StorageError(
-      `The database was made by a newer version of this page (${what}). It was left as it is. ` +
+      `The database was created by a newer version of this page (${what}). It was left unchanged. ` +
         "Reload the page to get that version.",
     );
   return new StorageError(
@@ -200,8 +203,8 @@ function storageErrorOf(error: unknown, what: string): StorageError {
 }
 
 /**
- * Resolves at the transaction's `complete`, or at the success of its `last` request if it only reads: requests succeed
- * in their order. Rejects with the reason of its abort.
+ * Resolves when the transaction completes. A read-only transaction may pass its `last` request to resolve when that
+ * request succeeds, since requests succeed in order. Rejects with the reason if the transaction aborts.
  */
 function completed(transaction: IDBTransaction, last?: IDBRequest): Promise<unknown> {
   return new Promise((resolve, reject) => {
@@ -237,7 +240,7 @@ export function rowsOf(keys: readonly number[], pieces: readonly Uint8Array[]): 
   return rows.filter(([number, head]) => number !== STORAGE_ROW || !isMarker(head));
 }
 
-/** The pieces that a span touches, and where each begins, counted from the start of the span. */
+/** The pieces that a span overlaps, with each piece's offset relative to the start of the span. */
 function piecesOf({ number, at, length }: BodySpan): { key: number; from: number }[] {
   const pieces = [];
   for (let piece = Math.floor(at / PIECE_BYTES); piece * PIECE_BYTES < at + length; piece++)
@@ -261,26 +264,26 @@ function isConnectionTrouble(error: unknown): boolean {
   return error instanceof DOMException && ["AbortError", "InvalidStateError", "UnknownError"].includes(error.name);
 }
 
-/** Gives `value` a buffer of its own, because IndexedDB stores the whole buffer behind a view. */
-function alone(value: Uint8Array): Uint8Array {
+/** Copies `value` if it is a view of a larger buffer, because IndexedDB stores the whole underlying buffer. */
+function withOwnBuffer(value: Uint8Array): Uint8Array {
   return value.buffer instanceof ArrayBuffer && value.buffer.byteLength === value.byteLength
     ? value
     : new Uint8Array(value);
 }
 
-/** Another tab upgrades or deletes the database, so this storage closed. */
+/** Why the storage closed: another tab is upgrading or deleting the database. */
 export type ClosedReason = "upgraded" | "deleted";
 
 export interface IndexedDbStorageOptions {
   readonly databaseName: string;
   /**
-   * The store id that `claimIdentity` read. The storage refuses any other. By default it accepts what the first
-   * open finds.
+   * The store id that `claimIdentity` read. The storage refuses a database with any other id. Defaults to the id found
+   * on first open.
    */
   readonly storeId?: string;
-  /** Another tab took the database. All further calls are refused. */
+  /** Called when another tab upgrades or deletes the database. All further calls are rejected. */
   readonly onClosed?: (reason: ClosedReason) => void;
-  /** The browser deleted the data, and with it this identity. All further calls are refused. */
+  /** Called when the browser has deleted the data, including this identity. All further calls are rejected. */
   readonly onWiped?: () => void;
   readonly openTimeoutMs?: number;
   readonly transactionTimeoutMs?: number;
@@ -293,10 +296,10 @@ interface Scope {
   readonly mode: "readonly" | "readwrite";
   readonly durability?: Durability;
 }
-/** Uses plain requests: idb would add a proxy and a promise to each. */
+/** The work of one transaction. It uses raw IndexedDB requests, because idb adds a proxy and a promise to each. */
 type Body<Result> = (transaction: IDBTransaction) => Promise<Result>;
 
-/** How often, and at which interval, a database is opened again without a call that needs it. */
+/** The number of background attempts to reopen the database when no call is waiting, and their interval. */
 const REOPEN_TRIES_MAX = 20;
 const REOPEN_AGAIN_MS = 250;
 
@@ -305,7 +308,7 @@ export class IndexedDbStorage implements RowStorage {
   readonly #options: IndexedDbStorageOptions;
   #storeId: string | undefined;
   #state: "new" | "open" | "refusing" | "closed" = "new";
-  /** Why calls are refused in the states refusing and closed. */
+  /** The error that calls are rejected with while the storage is not open. */
   #refusal: StorageError = new StorageError("The storage is not open yet. Nothing was written. Wait for open().");
   #database: NodeDatabase | undefined;
   #reopening = false;
@@ -315,17 +318,17 @@ export class IndexedDbStorage implements RowStorage {
   /** Calls that wait until the database is open again, in order. */
   readonly #waiting: { readonly go: (database: NodeDatabase) => void; readonly refuse: (error: unknown) => void }[] =
     [];
-  /** Calls with a running transaction, and its connection. */
+  /** Running transactions, each with its connection and the function that rejects its call. */
   readonly #started = new Map<IDBTransaction, [NodeDatabase, reject: (error: unknown) => void]>();
-  readonly #underWay = new Set<Promise<unknown>>();
-  /** No other tab writes records here, because this one holds the lock of the database. */
+  readonly #inFlight = new Set<Promise<unknown>>();
+  /** The filter stays accurate because this tab holds the database's lock, so no other tab writes records. */
   readonly #records = new KeyFilter((after, count) =>
     this.#perform("reading", { stores: ["records"], mode: "readonly" }, async (transaction) => {
       const request = transaction.objectStore("records").getAllKeys(IDBKeyRange.lowerBound(after, true), count);
       return (await resultsOf<[string[]]>(transaction, [request]))[0];
     }),
   );
-  /** Undefined in a database without a journal, which has no place for the index's marker. */
+  /** Undefined if the database has no journal, because the index's marker is stored there. */
   #index: KeyIndex | undefined;
   readonly #indexed = new IndexedRecords();
 
@@ -389,19 +392,19 @@ export class IndexedDbStorage implements RowStorage {
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
     if (this.#state !== "open") throw this.#refusal;
-    const asked = reads.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
-    if (asked.length === 0) return reads.map(() => undefined);
+    const needed = reads.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
+    if (needed.length === 0) return reads.map(() => undefined);
     const learn = this.#indexed.learner();
-    const values = await this.#perform("reading", { stores: storesOf(asked), mode: "readonly" }, (transaction) =>
+    const values = await this.#perform("reading", { stores: storesOf(needed), mode: "readonly" }, (transaction) =>
       resultsOf<(Uint8Array | undefined)[]>(
         transaction,
-        asked.map(({ store, key }) => transaction.objectStore(store).get(key)),
+        needed.map(({ store, key }) => transaction.objectStore(store).get(key)),
       ),
     );
     for (const value of values) if (value === undefined) this.#records.onMiss();
-    learn(asked.filter((_, i) => values[i] !== undefined));
+    learn(needed.filter((_, i) => values[i] !== undefined));
     let next = 0;
-    return reads.map((read) => (read === asked[next] ? values[next++] : undefined));
+    return reads.map((read) => (read === needed[next] ? values[next++] : undefined));
   }
 
   /** Every commit spans all stores of the port, so that the browser runs commits in the order of the calls. */
@@ -409,7 +412,7 @@ export class IndexedDbStorage implements RowStorage {
     return this.#write(STORE_NAMES, writes, durability);
   }
 
-  /** Spans only the stores that it writes, so that it neither waits for reads and folds nor holds them up. */
+  /** Spans only the stores that it writes, so that it neither waits for nor blocks reads and checkpoints. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void> {
     const rowStores = row?.[2] === undefined ? (["journal"] as const) : ROW_STORES;
     const stores = storesOf(writes);
@@ -452,7 +455,7 @@ export class IndexedDbStorage implements RowStorage {
     const scope: Scope = { stores: ROW_STORES, mode: "readwrite", durability: "relaxed" };
     const hasStorageRow = first <= STORAGE_ROW && STORAGE_ROW <= last;
     const freesRow = hasStorageRow && this.#index?.isRowTaken === true;
-    // The marker of the index stays.
+    // Keep the key index's marker.
     const spans =
       hasStorageRow && !freesRow
         ? [
@@ -469,7 +472,8 @@ export class IndexedDbStorage implements RowStorage {
     if (freesRow) this.#index?.onRowFreed();
     if (this.#hasSentinels) return;
     this.#hasSentinels = true;
-    // Sentinels only save time, so a full disk may refuse them. In the upgrade, that would keep the data from opening.
+    // Sentinels are only an optimization, so a failure on a full disk is ignored. They are not written during the
+    // schema upgrade, where such a failure would keep the database from opening.
     const stores = [...STORE_NAMES, ...ROW_STORES];
     await this.#perform("writing", { stores, mode: "readwrite" }, (transaction) => {
       for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), SENTINEL);
@@ -496,13 +500,13 @@ export class IndexedDbStorage implements RowStorage {
         if (isBareFlush) transaction.objectStore("identity").put(crypto.randomUUID(), "flush");
         for (const { store, key, value } of writes) {
           if (value === null) transaction.objectStore(store).delete(key);
-          else transaction.objectStore(store).put(alone(value), key);
+          else transaction.objectStore(store).put(withOwnBuffer(value), key);
         }
         for (const { key, value } of entries) writeEntry(transaction.objectStore("meta"), key, value !== null);
         const [number = 0, ...parts] = row ?? [];
         for (const [i, bytes] of parts.entries())
           for (let at = 0, key = number * PIECES_MAX; at < (bytes?.length ?? 0); at += PIECE_BYTES)
-            transaction.objectStore(ROW_STORES[i]!).put(alone(bytes!.subarray(at, at + PIECE_BYTES)), key++);
+            transaction.objectStore(ROW_STORES[i]!).put(withOwnBuffer(bytes!.subarray(at, at + PIECE_BYTES)), key++);
         // Commits without waiting for the last request's event.
         transaction.commit();
       } catch (error) {
@@ -525,7 +529,7 @@ export class IndexedDbStorage implements RowStorage {
       let page = Math.min(SCAN_PAGE_FIRST, countMax);
       for (;;) {
         const keyRange = IDBKeyRange.bound(after, range.before, true, true);
-        // One more key than values shows whether anything is left, without reading the value.
+        // Fetch one extra key to learn whether more entries follow, without reading its value.
         const [keys, values] = await resultsOf<[string[], Uint8Array[]]>(transaction, [
           source.getAllKeys(keyRange, page + 1),
           source.getAll(keyRange, page),
@@ -538,7 +542,7 @@ export class IndexedDbStorage implements RowStorage {
         if (keys.length === values.length) return { entries, done: true };
         if (entries.length >= countMax || bytes >= range.bytesMax) return { entries, done: false };
         after = keys[values.length - 1]!;
-        // The next page fills the rest of the limit, if values keep their present size.
+        // Size the next page to fill the remaining byte limit, assuming that the average value size stays the same.
         const fitting = Math.ceil((range.bytesMax - bytes) / Math.max(1, bytes / entries.length));
         page = Math.min(fitting, SCAN_PAGE_MAX, countMax - entries.length);
       }
@@ -546,37 +550,38 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   /**
-   * Closes for a page that the browser is about to freeze. Writes are committed as they begin, and end without
-   * the page. A read would hold up the next tab's writes, and the browser would drop this page for it.
+   * Closes the storage when the browser is about to freeze the page. Writes are committed as soon as they start, so
+   * they finish without the page. Reads are aborted: a pending read would block the next tab's writes, and the browser
+   * would then discard this page.
    */
   abandon(): void {
     for (const [transaction] of this.#started)
       try {
         transaction.abort();
       } catch {
-        // It is committed, or has ended.
+        // The transaction has already committed or ended.
       }
     void this.close();
   }
 
   async close(): Promise<void> {
-    // The node may owe a flush, and its timer has stopped.
+    // The node may have a flush pending, and the timer that would trigger it has stopped.
     if (!this.#isFlushed) this.commit([], "strict").catch(() => undefined);
     this.#refuseFromNow("closed", closedError());
-    await Promise.allSettled(this.#underWay);
+    await Promise.allSettled(this.#inFlight);
   }
 
   /**
-   * Runs one call in one transaction, and turns errors into a `StorageError`. A read is tried once more on a new
-   * connection. A write is not: a later one may have been applied already. Nor is a read of bodies, which a later call
-   * may have removed.
+   * Runs one call in one transaction and converts errors to `StorageError`. After a connection failure, a read is
+   * retried once on a new connection. Writes are not retried, because a later write may already have been applied. Nor
+   * are reads of journal payloads, which a later call may have removed.
    */
   #perform<Result>(what: string, scope: Scope, body: Body<Result>): Promise<Result> {
     if (this.#state !== "open") return Promise.reject(this.#refusal);
-    if (this.#underWay.size >= CALLS_MAX)
+    if (this.#inFlight.size >= CALLS_MAX)
       return Promise.reject(
         new StorageError(
-          `${CALLS_MAX} calls are running already. This one changed nothing. Wait until some of them have finished.`,
+          `${CALLS_MAX} storage calls are already in flight. This call changed nothing. Retry when some have finished.`,
         ),
       );
     const outcome = this.#attempt(scope, body)
@@ -586,8 +591,9 @@ export class IndexedDbStorage implements RowStorage {
         return this.#attempt(scope, body);
       })
       .catch((error: unknown) => {
-        // Chromium may count the refused bytes, and refuse small writes too, until a transaction commits. A removal
-        // always may, and no row has this key. Nothing waits for it, so that results keep their order.
+        // Chromium may count the rejected bytes against the quota, and reject even small writes, until some transaction
+        // commits. A delete can always commit, so delete a key that does not exist. It is not awaited, so that results
+        // keep their order.
         if (asError(error).name === "QuotaExceededError")
           this.#attempt({ stores: ["meta"], mode: "readwrite" }, (transaction) => {
             transaction.objectStore("meta").delete("no row");
@@ -595,15 +601,15 @@ export class IndexedDbStorage implements RowStorage {
           }).catch(() => undefined);
         throw storageErrorOf(error, what);
       });
-    this.#underWay.add(outcome);
-    const settled = (): void => void this.#underWay.delete(outcome);
+    this.#inFlight.add(outcome);
+    const settled = (): void => void this.#inFlight.delete(outcome);
     outcome.then(settled, settled);
     return outcome;
   }
 
   /**
-   * Starts the transaction at once, or queues the call if the connection is cut. Creating the transaction shows
-   * synchronously whether it is cut. So calls keep their order, and a queued write has not been applied.
+   * Starts the transaction immediately, or queues the call if the connection is down. Creating a transaction on a dead
+   * connection throws synchronously, so calls keep their order and a queued write is known not to have been applied.
    */
   #attempt<Result>({ stores, mode, durability }: Scope, body: Body<Result>): Promise<Result> {
     const start = (database: NodeDatabase): Promise<Result> => {
@@ -611,7 +617,7 @@ export class IndexedDbStorage implements RowStorage {
       return new Promise<Result>((resolve, reject) => {
         this.#started.set(transaction, [database, reject]);
         const withinMs = this.#options.transactionTimeoutMs ?? TRANSACTION_TIMEOUT_MS;
-        const stopTimer = deadline(pageClock, withinMs, () => this.#cut(database));
+        const stopTimer = deadline(pageClock, withinMs, () => this.#onConnectionLost(database));
         const settled = (): void => {
           stopTimer();
           this.#started.delete(transaction);
@@ -652,13 +658,13 @@ export class IndexedDbStorage implements RowStorage {
       const { database, storeId } = await openNodeDatabase(databaseName, {
         mustExist: this.#storeId !== undefined,
         onVersionChange: (deleted) => this.#displaced(deleted),
-        onTerminated: () => this.#cut(mine),
+        onTerminated: () => this.#onConnectionLost(mine),
         timeoutMs: openTimeoutMs,
         version,
       });
       mine = database;
-      // Another store id means that this node's memory is gone. Under its old id it would reuse dots, and others would
-      // take its new writes for old ones (riak_kv issue 679). So the host has to start as a new node.
+      // A different store id means that this node's data is gone. Under its old id the node would reuse dots, and
+      // others would mistake its new writes for old ones (riak_kv issue 679). The host must start as a new node.
       const foreign = this.#storeId !== undefined && this.#storeId !== storeId;
       if (foreign || this.#ended) database.close();
       if (foreign) throw new MissingDatabaseError(databaseName);
@@ -675,17 +681,17 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   /**
-   * Opens the database again for all waiting calls. If that fails they are refused, and the next call tries again.
+   * Reopens the database for all waiting calls. If that fails, they are rejected and the next call tries again.
    *
-   * A few more attempts follow without a call: the first may have failed because a deletion was running, and a
-   * wiped database must be noticed even if nobody calls.
+   * A few more attempts follow in the background: the first may have failed because a deletion was in progress, and a
+   * wiped database must be detected even when there are no calls.
    */
   async #reopen(): Promise<void> {
     if (this.#reopening || this.#state !== "open" || this.#database !== undefined) return;
     this.#reopening = true;
     try {
       await this.#connect();
-      // All at once, so that no later call comes first.
+      // Start all waiting calls synchronously, so that no later call overtakes them.
       const database = this.#database;
       this.#reopenTries = 0;
       if (database !== undefined) for (const { go } of this.#waiting.splice(0)) go(database);
@@ -698,19 +704,19 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   /**
-   * Handles a dead connection. Chromium can leave a transaction that was just starting without any end when it
-   * cuts the connection. So every running call fails here, and it is unknown whether its writes were applied.
+   * Handles a dead connection. When Chromium drops a connection, a transaction that was just starting may never
+   * complete or abort. Every running call is therefore rejected here; whether its writes were applied is unknown.
    */
-  #cut(database: NodeDatabase | undefined): void {
+  #onConnectionLost(database: NodeDatabase | undefined): void {
     this.#dropConnection(database);
     for (const [transaction, [connection, reject]] of this.#started) {
       if (connection !== database) continue;
       this.#started.delete(transaction);
-      reject(new DOMException("The connection to the database was cut.", "AbortError"));
+      reject(new DOMException("The connection to the database was lost.", "AbortError"));
     }
   }
 
-  /** Closes a connection that is dead or suspect, and checks at once whether the data is still there. */
+  /** Closes a dead or suspect connection, and reopens immediately to check that the data still exists. */
   #dropConnection(database: NodeDatabase | undefined): void {
     if (database === undefined || this.#database !== database) return;
     database.close();
@@ -731,7 +737,7 @@ export class IndexedDbStorage implements RowStorage {
         deleted
           ? "Another tab is deleting this node's database, so it was closed. The copies on other nodes are safe. " +
               "Reload the page to start as a new node."
-          : "Another tab runs a newer version of this page and upgrades the database, so it was closed. " +
+          : "Another tab with a newer version of this page is upgrading the database, so it was closed. " +
               "Acknowledged writes are safe. Reload this page.",
       ),
     );

@@ -5,7 +5,7 @@ import { KeyFilter, MISSES_PER_PAGE, PAGE_KEYS } from "./key-filter.ts";
 
 const keysOf = (count: number, end = "") => Array.from({ length: count }, (_, i) => `${i}${end}`).sort();
 
-test.each([0, 5, PAGE_KEYS, 2 * PAGE_KEYS + 1])("none of %i stored keys is ever taken for missing", async (count) => {
+test.each([0, 5, PAGE_KEYS, 2 * PAGE_KEYS + 1])("none of %i stored keys is ever reported as missing", async (count) => {
   const stored = keysOf(count);
   let calls = 0;
   const filter = new KeyFilter((after, most) =>
@@ -22,7 +22,7 @@ test.each([0, 5, PAGE_KEYS, 2 * PAGE_KEYS + 1])("none of %i stored keys is ever 
   expect(keysOf(1_000, " new").filter((key) => !filter.lacks(key))).toEqual([]);
 });
 
-test("after some reads in vain, IndexedDB is asked only for records that it has, old or new", async () => {
+test("after enough misses, IndexedDB is read only for records that exist, old or new", async () => {
   const value = Uint8Array.of(1);
   const records = (...keys: string[]) => keys.map((key) => ({ store: "records", key, value }) as const);
   const hint = { store: "hints", key: "hint", value } as const;

@@ -1,11 +1,11 @@
 /**
- * Knows most keys that a store does not have (a Bloom filter). Each replica reads a key before it writes it, and for a
- * new key that read would cost more than the write.
+ * A Bloom filter that identifies most keys that are absent from a store. Each replica reads a key before writing it,
+ * and for a new key that read would cost more than the write.
  *
- * It learns each key before it is written, and those of earlier starts by listing them in order. It lists a page only
- * after reads that found nothing have cost about as much, so a store that gets no new keys lists none.
+ * Keys are added before they are written. Keys from earlier runs are added by listing the store in order. The next page
+ * is listed only after read misses have cost about as much as a page, so a store that gets no new keys is never listed.
  *
- * Limits: BITS of memory. With a million keys, one new key in twenty is read all the same.
+ * Limits: BITS bits of memory. With a million keys, the false-positive rate is one in twenty.
  */
 
 import { hash52 } from "../base/hash52.ts";
@@ -14,13 +14,13 @@ const BITS = 2 ** 23;
 export const PAGE_KEYS = 1_024;
 export const MISSES_PER_PAGE = 32;
 
-/** Resolves with the first `count` keys after this one, with those of all writes that began before. */
+/** Resolves with the first `count` keys after `after`, including the keys of all writes that started earlier. */
 type List = (after: string, count: number) => Promise<readonly string[]>;
 
 export class KeyFilter {
   readonly #list: List;
   readonly #bits = new Uint8Array(BITS / 8);
-  /** It knows all keys up to this one; undefined if it knows all. */
+  /** The filter covers all keys up to this one. Undefined once it covers the whole store. */
   #listedTo: string | undefined = "";
   #misses = 0;
 
@@ -37,7 +37,7 @@ export class KeyFilter {
     return key <= (this.#listedTo ?? key) && bitsOf(key).some((bit) => !(this.#bits[bit >> 3]! & (1 << (bit & 7))));
   }
 
-  /** A read has found nothing. */
+  /** Called when a read finds nothing. */
   onMiss(): void {
     if (this.#listedTo === undefined || ++this.#misses !== MISSES_PER_PAGE) return;
     this.#list(this.#listedTo, PAGE_KEYS).then(

@@ -1,4 +1,4 @@
-/** How a database without the index by key gains it, on an IndexedDB in memory. */
+/** Building the key index for a database that lacks it, on an in-memory IndexedDB. */
 
 import "fake-indexeddb/auto";
 import { deleteDB, openDB } from "idb";
@@ -15,13 +15,13 @@ const ALL = { from: "", before: "~", reverse: false, countMax: 10_000 };
 const VALUE = Uint8Array.of(1);
 const MARKER_KEY = rowRange(STORAGE_ROW, STORAGE_ROW).lower as number;
 const PATIENT = { timeout: 30_000 };
-/** Addresses are in another order than their keys. */
+/** Addresses sort in a different order from their keys. */
 const addressOf = (key: string) => [...key.padStart(8, "0")].reverse().join("") + key;
 const keysUpTo = (count: number) => Array.from({ length: count }, (_, i) => String(1_000 + i));
 
 let databases = 0;
 
-/** Changes the database as a build without the index does. */
+/** Modifies the database the way a build without the index would. */
 async function asOlderBuild(name: string, change: (database: NodeDatabase) => Promise<unknown>): Promise<void> {
   const { database } = await openNodeDatabase(name);
   await change(database).finally(() => database.close());
@@ -38,7 +38,7 @@ async function olderDatabase(keys: readonly string[]): Promise<string> {
   return name;
 }
 
-/** With `slicesPerSecond` near 0, a start indexes one page and no more. */
+/** With `slicesPerSecond` near 0, each open indexes exactly one page. */
 async function open(databaseName: string, slicesPerSecond = Infinity) {
   const database = new IndexedDbStorage({ databaseName });
   await database.open(() => slicesPerSecond);
@@ -55,14 +55,14 @@ async function journalKeys(name: string): Promise<unknown[]> {
   return database.getAllKeys("journal", IDBKeyRange.lowerBound(0)).finally(() => database.close());
 }
 
-test("each start continues an interrupted build, and lists are whole meanwhile", async () => {
+test("each open resumes an interrupted index build, and lists stay complete meanwhile", async () => {
   const keys = new Set(keysUpTo(2.5 * BUILD_PAGE_KEYS));
   const name = await olderDatabase([...keys]);
   const isIndexed: boolean[] = [];
   for (let start = 0; start < 3; start++) {
     const { storage, listed, write } = await open(name, 0.001);
     isIndexed.push((await storage.listKeys(ALL)) !== undefined);
-    // One address lies before what the build has passed, and one behind it.
+    // One address sorts before the build's current position, and one after it.
     for (const key of [`new${start}0`, `new${start}9`]) await write(key, VALUE).then(() => keys.add(key));
     await write(`100${start}`, null).then(() => keys.delete(`100${start}`));
     await expect.poll(() => journalKeys(name), PATIENT).toEqual([MARKER_KEY]);
@@ -73,7 +73,7 @@ test("each start continues an interrupted build, and lists are whole meanwhile",
 });
 
 test.for([1, BUILD_PAGE_KEYS + 1, BUILD_PAGE_KEYS + 2, BUILD_PAGE_KEYS + 5])(
-  "a build whose disk is full from write %i on leaves no gap in the index",
+  "an index build whose disk fills up at write %i leaves no gap in the index",
   async (failing) => {
     const keys = keysUpTo(BUILD_PAGE_KEYS + 3);
     const name = await olderDatabase(keys);
@@ -94,14 +94,14 @@ test.for([1, BUILD_PAGE_KEYS + 1, BUILD_PAGE_KEYS + 2, BUILD_PAGE_KEYS + 5])(
   },
 );
 
-test("the index is built again after an older build has folded, and is then trusted at the next start", async () => {
+test("the index is rebuilt after an older build has checkpointed, and is trusted on the next open", async () => {
   const name = await olderDatabase(["kept", "removed"]);
   const first = await open(name);
   expect(await first.storage.listKeys(ALL)).toEqual(["kept", "removed"]);
   await first.storage.close();
 
   await asOlderBuild(name, async (database) => {
-    // It finds nothing to fold in the marker, and numbers its rows from 1 again once the journal is empty.
+    // The older build sees the marker as an empty journal entry, and restarts numbering at 1 once the journal is empty.
     expect(decodeRow(STORAGE_ROW, (await database.get("journal", MARKER_KEY))!).entries).toEqual([]);
     await database.put("records", VALUE, addressOf("folded"));
     await database.delete("records", addressOf("removed"));
@@ -127,7 +127,7 @@ test("the index is built again after an older build has folded, and is then trus
   await third.storage.close();
 });
 
-test("a record that is replaced needs no second entry, unless it was removed in between", async () => {
+test("overwriting a record writes no new index entry, unless the record was removed in between", async () => {
   const storage = new IndexedDbStorage({ databaseName: await olderDatabase(["read"]) });
   await storage.open();
   await storage.listKeys(ALL);
@@ -138,7 +138,7 @@ test("a record that is replaced needs no second entry, unless it was removed in 
   for (const key of ["written", "written", "read"]) await write(key, VALUE);
   expect(puts.mock.calls.map(([, key]) => key).filter(Array.isArray)).toEqual([["written"]]);
   puts.mockRestore();
-  // The first write ends after the removal has begun.
+  // The first write completes after the removal has started.
   await Promise.all([write("again", VALUE), write("again", null), write("read", null)]);
   for (const key of ["again", "read"]) await write(key, VALUE);
   expect(await storage.listKeys(ALL)).toEqual(["again", "read", "written"]);

@@ -1,16 +1,16 @@
 /**
- * The index of a database's records by key: one empty entry for each record, written in the record's transaction.
- * Behind a journal that is the transaction of a fold, so no request waits for it.
+ * An index of a database's records by key. Each record has one empty entry, written in the same transaction as the
+ * record. With a journal, that is the checkpoint transaction, so no request waits for the index.
  *
- * The index needs no new schema, and older builds can still open the database. Its entries are in `meta` under array
- * keys, which sort after all strings, where those builds never look.
+ * The index needs no schema change, so older builds can still open the database. Its entries are stored in `meta` under
+ * array keys, which sort after all strings, where older builds never look.
  *
- * An older build writes records without entries, though. So the index is trusted only while its **marker** exists. The
- * marker is stored as row 1 of the journal. An older build takes it for an unreadable row and removes it with its first
- * fold, and it stores no record outside the journal before that fold.
+ * However, older builds write records without index entries, so the index is trusted only while its **marker** exists.
+ * The marker is stored as journal entry 1. An older build treats it as an unreadable entry and removes it at its first
+ * checkpoint, and writes no record outside the journal before then.
  *
- * Without a marker the index is built in the background, a page at a time. The marker records the progress, so the
- * next start continues an interrupted build.
+ * If the marker is missing, the index is built in the background, one page at a time. The marker records the progress,
+ * so an interrupted build resumes at the next start.
  */
 
 import { utf8Encode } from "../base/bytes.ts";
@@ -20,9 +20,9 @@ import { pageClock } from "./page-clock.ts";
 
 export const BUILD_PAGE_KEYS = 256;
 const BUILD_PAUSE_MS = 20;
-/** After a failure, such as a full disk. */
+/** Retry delay after a failure, such as a full disk. */
 const BUILD_AGAIN_MS = 30_000;
-/** The marker is this text, followed by the last address that is indexed, or by BUILT. */
+/** The marker is this prefix followed by the last indexed address, or by BUILT. */
 const MARKER = "tabring key index 1:";
 const BUILT = "built";
 
@@ -45,7 +45,7 @@ export function isMarker(row: Uint8Array): boolean {
 }
 
 export class KeyIndex {
-  /** Row 1 is a real row of an older build. The marker can be stored only after that row has been folded. */
+  /** True if journal entry 1 is a real entry from an older build. The marker must wait until it is checkpointed. */
   isRowTaken = false;
   readonly #database: IndexedDatabase;
   readonly #markerKey: number;
@@ -71,7 +71,7 @@ export class KeyIndex {
     this.#cancelTimer?.();
   }
 
-  /** Undefined while the index is being built. */
+  /** Resolves with undefined while the index is being built. */
   async list({ from, before, reverse, countMax }: KeyRange): Promise<string[] | undefined> {
     // One page is enough for a new or small database.
     await this.#firstPage;
@@ -86,7 +86,7 @@ export class KeyIndex {
 
   onRowFreed(): void {
     this.isRowTaken = false;
-    // Without the marker, the next start only builds the index again.
+    // A failure is harmless: without the marker, the next start rebuilds the index.
     this.#mark().catch(() => undefined);
   }
 
@@ -96,7 +96,7 @@ export class KeyIndex {
       await this.#indexPage();
       pauseMs = BUILD_PAUSE_MS + 1_000 / slicesPerSecond();
     } catch {
-      // Lists do not depend on the index meanwhile (`key-listing.ts`).
+      // Retry later. Until then, lists work without the index (`key-listing.ts`).
     }
     if (this.#progress !== BUILT && !this.#isClosed)
       this.#cancelTimer = pageClock.after(pauseMs, () => void this.#build(slicesPerSecond));

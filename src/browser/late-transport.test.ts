@@ -8,7 +8,7 @@ import * as linkCode from "./webrtc-transport.ts";
 const [ada, bob] = ["a", "b"].map((digit) => digit.repeat(32)) as [NodeId, NodeId];
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
-/** Ada's code comes from `code`, and she asks for a link to Bob. */
+/** Opens Ada's transport, whose lazy chunk is loaded by `code`, and requests a link to Bob. */
 async function opened(code: () => Promise<typeof linkCode>) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
@@ -36,7 +36,7 @@ async function opened(code: () => Promise<typeof linkCode>) {
   return { transport, story };
 }
 
-test("while its code cannot be loaded it opens and says so once; later it makes the links asked for", async () => {
+test("if the chunk fails to load, the transport opens, reports it once, and links after a retry", async () => {
   const code = vi.fn<() => Promise<typeof linkCode>>().mockRejectedValue(new Error("down"));
   const { transport, story } = await opened(code);
   expect([...story, transport.seedState]).toEqual(["down", "open", "connecting"]);
@@ -52,7 +52,7 @@ test.each<[string, (transport: LateTransport) => unknown]>([
   ["disconnect", (transport) => transport.disconnect(bob)],
   ["setCut", (transport) => transport.setCut([bob])],
   ["setServerCut", (transport) => transport.setServerCut(true)],
-])("slow code does not keep it from opening, and %s meanwhile holds", async (_, call) => {
+])("a slow chunk does not block opening, and a call to %s during the load takes effect", async (_, call) => {
   const { transport, story } = await opened(() => new Promise((resolve) => setTimeout(resolve, 25_000, linkCode)));
   expect(story).toEqual(["open"]);
   await call(transport);

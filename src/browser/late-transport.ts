@@ -1,10 +1,10 @@
 /**
- * The transport of a page. It loads the code for links and servers when that is needed: with a server at once, without
- * one when another tab is there. A tab that stays alone loads it after 5 s, because the network or the file may be gone
- * by its first link.
+ * A page's transport, which loads the code for links and servers lazily: immediately if a server is configured,
+ * otherwise when another tab appears. A tab that stays alone loads the code after 5 s anyway, because the network or
+ * the chunk may be unavailable by the time of its first link.
  *
- * States, in order: waiting, loading (again every 5 s after a failure), loaded, closed. Until the code is there, the
- * node works without links.
+ * States, in order: waiting, loading (retried every 5 s after a failure), loaded, closed. Until the code has loaded,
+ * the node runs without links.
  */
 
 import type { Lane } from "../core/protocol/effect.ts";
@@ -39,7 +39,7 @@ export class LateTransport implements Transport {
     this.#options = options;
     this.#code = code;
     if (options.seeds.includes(SAME_BROWSER)) this.#room = new SameBrowserRoom(options);
-    // It loads while the disk opens. `open` reports a failure.
+    // Start loading while the disk opens. `open` reports any failure.
     else if (options.seeds.length > 0) code().catch(() => {});
   }
 
@@ -51,7 +51,8 @@ export class LateTransport implements Transport {
       this.#loadLater();
       return this.#room.enterEarly(() => void this.#load());
     }
-    // A founder gives its server a few seconds to answer. Loading must not use them up.
+    // A node that may bootstrap the cluster gives its server only a few seconds to answer. Wait here, so that loading
+    // does not use up that time.
     let cancel = (): void => {};
     await Promise.race([this.#load(), new Promise<void>((resolve) => (cancel = clock.after(LOAD_MS, resolve)))]);
     cancel();

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type NodeId, isNodeId } from "../core/protocol/identifiers.ts";
 import { lightId, worthGreeting } from "./light-ids.ts";
 
-test("a newcomer greets the member among light clients, and only a member greets those", () => {
+test("a new node greets the member among light clients, and only members greet light clients", () => {
   const [teacher, tab] = ["a".repeat(32) as NodeId, "b".repeat(32) as NodeId];
   const [phone, other] = [lightId("c".repeat(32)), lightId("d".repeat(32))];
   expect(isNodeId(phone)).toBe(true);

@@ -1,11 +1,12 @@
 /**
- * One attempt to link a peer. The node with the lower id always dials, so that they never make two connections at once.
+ * One attempt to establish a link to a peer. The node with the lower id always dials, so that the two nodes never open
+ * two connections at the same time.
  *
- * States of the dialer: dialing (makes a WebRTC connection, and a second one if the first fails), relaying (links
- * through the room). States of the other node: asking (sends a `want` every 2 s), answering.
+ * Dialer states: dialing (opens a WebRTC connection, and a second if the first fails), relaying (links through the
+ * room). States of the other node: asking (sends a `want` every 2 s), answering.
  *
- * An attempt ends when a link is up, when the peer refuses, or after 12 s. This time starts again with the first
- * offer made and each offer received: in a hidden tab a browser can take seconds to make one.
+ * An attempt ends when a link is up, when the peer refuses, or after 12 s. The timeout restarts when the first offer is
+ * created and whenever an offer is received, because a hidden tab can take seconds to create an offer.
  */
 
 import type { TabringError } from "../base/errors.ts";
@@ -17,27 +18,28 @@ import type { PeerLink } from "./peer-link.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 
 export const ATTEMPT_MS_MAX = 12_000;
-const ASK_AGAIN_MS = 2_000;
+const WANT_RETRY_MS = 2_000;
 const TRY_MS = 3_500;
 const RTC_MS_MAX = 7_000;
 const RTC_TRIES_MAX = 2;
 /**
- * A `want` may have crossed this node's offer. Only after this time does it mean that the peer did not get the offer.
+ * A `want` may have crossed this node's offer in flight. Only a `want` that arrives later than this after the offer
+ * shows that the offer was lost.
  */
-const OFFER_HEARD_MS = 1_000;
+const OFFER_DELIVERY_MS = 1_000;
 const EARLY_CANDIDATES_MAX = 32;
 
 /**
- * How signals reach the peer: through the server, or through members. `via` is the neighbour that brought its last
- * signal.
+ * How signals reach the peer: through the server or through members. `via` is the neighbour that delivered the peer's
+ * last signal.
  */
 export type SignalPath = { readonly kind: "server" } | { readonly kind: "members"; readonly via: NodeId | undefined };
 
 export interface AttemptHost {
   readonly clock: Clock;
-  /** The session number of a new try, larger than all before. Signals of other sessions are stale. */
+  /** Returns a session number for a new try, greater than all earlier ones. Signals of other sessions are stale. */
   nextSession(): Session;
-  /** True if the server is connected and says that the peer is there. */
+  /** True if the server is connected and lists the peer as present. */
   serverKnows(peer: NodeId): boolean;
   signal(peer: NodeId, session: Session, signal: RtcSignal | { readonly type: "want" }, path: SignalPath): void;
   /** Undefined if no WebRTC connection can be made. */
@@ -63,15 +65,15 @@ export class LinkAttempt {
   #stopTimer: () => void = () => {};
   #state: State = "idle";
   #path: SignalPath = ANY_MEMBER;
-  /** The link that is being made. */
+  /** The link that is being established. */
   link: PeerLink | undefined;
   #session: Session = 0;
   #tries = 0;
   #firstOfferAtMs: number | undefined;
-  /** When the browser made the offer of the present connection; undefined before that. */
+  /** When the browser created the offer for the current connection. Undefined until then. */
   #offeredAtMs: number | undefined;
   /** The peer has answered in this session. */
-  #heard = false;
+  #hasAnswered = false;
   #early: { session: Session; candidates: RtcSignal[] } = { session: 0, candidates: [] };
 
   constructor(host: AttemptHost, peer: NodeId, dials: boolean, isSeed: boolean) {
@@ -82,10 +84,10 @@ export class LinkAttempt {
     this.#beginTime();
   }
 
-  /** Takes the first step towards a peer in the room. Without it, the attempt only answers the peer. */
+  /** Starts connecting to a peer in the room. Unless this is called, the attempt only responds to the peer. */
   start(): void {
     if (this.#isSeed) this.#relay();
-    else if (!this.#dials) this.#ask();
+    else if (!this.#dials) this.#sendWant();
     else this.#dial(SERVER);
   }
 
@@ -93,17 +95,17 @@ export class LinkAttempt {
   onWant(path: SignalPath): void {
     if (!this.#dials || this.#isSeed) return;
     if (this.#state === "idle") return this.#dial(path);
-    if (this.#state !== "dialing" || this.#heard || this.#offeredAtMs === undefined) return;
-    if (this.#host.clock.now() - this.#offeredAtMs < OFFER_HEARD_MS) return;
+    if (this.#state !== "dialing" || this.#hasAnswered || this.#offeredAtMs === undefined) return;
+    if (this.#host.clock.now() - this.#offeredAtMs < OFFER_DELIVERY_MS) return;
     this.#tries--;
     this.#dial(path);
   }
 
-  /** The peer asks whether this node is there. */
+  /** The peer is checking whether this node is online. */
   onKnock(path: SignalPath): void {
     if (this.#dials || this.#state === "answering") return;
     this.#path = path;
-    this.#ask();
+    this.#sendWant();
   }
 
   onRtcSignal(session: Session, signal: RtcSignal, path: SignalPath): void {
@@ -114,7 +116,7 @@ export class LinkAttempt {
     }
     if (signal.type === "candidate" && !this.#dials && session > this.#session) return this.#keepEarly(session, signal);
     if (session !== this.#session || ((signal.type === "answer") !== this.#dials && signal.type === "answer")) return;
-    this.#heard = true;
+    this.#hasAnswered = true;
     this.#path = path;
     this.link?.signal(signal);
   }
@@ -123,12 +125,12 @@ export class LinkAttempt {
     if (this.#state === "dialing" && session === this.#session) this.#dialAgain();
   }
 
-  /** There may be a new way to the peer. */
+  /** Called when a new signaling path to the peer may exist. */
   onNewWay(): void {
-    if (this.#state === "asking") this.#ask();
+    if (this.#state === "asking") this.#sendWant();
   }
 
-  /** The peer dials, and opens a link through the server. */
+  /** Called when the peer, as the dialer, opens a relayed link through the server. */
   onRelayOpened(session: Session, frame: Uint8Array): void {
     if (this.#dials || session <= this.#session || this.#state === "ended") return;
     this.#dropLink();
@@ -139,9 +141,9 @@ export class LinkAttempt {
     this.link.receive(frame);
   }
 
-  /** Whether the attempt is pointless once the peer has left the room. */
+  /** True if the attempt cannot succeed once the peer has left the room. */
   get needsRoom(): boolean {
-    if (this.#state === "dialing") return this.#path.kind === "server" && !this.#heard;
+    if (this.#state === "dialing") return this.#path.kind === "server" && !this.#hasAnswered;
     return this.#state === "relaying" || this.#state === "asking";
   }
 
@@ -152,11 +154,11 @@ export class LinkAttempt {
     if (this.#state === "answering") {
       this.#host.decline(this.peer, this.#session);
       this.#state = "asking";
-      this.#arm(ASK_AGAIN_MS, () => this.#ask());
+      this.#arm(WANT_RETRY_MS, () => this.#sendWant());
     } else if (this.#state === "dialing") this.#dialAgain();
   }
 
-  /** Ends the attempt from outside: a link is up, and is left alone, or no link is wanted. */
+  /** Stops the attempt without closing its link. Called when the link is up or is no longer wanted. */
   stop(): void {
     this.#state = "ended";
     this.link = undefined;
@@ -169,7 +171,7 @@ export class LinkAttempt {
     this.#state = "dialing";
     this.#path = path;
     this.#session = this.#host.nextSession();
-    this.#heard = false;
+    this.#hasAnswered = false;
     this.#offeredAtMs = undefined;
     this.#tries++;
     this.#allow(RTC_MS_MAX, () => this.#relay());
@@ -177,7 +179,7 @@ export class LinkAttempt {
     if (this.link === undefined) this.#relay();
   }
 
-  /** The peer's time starts with the offer. */
+  /** Starts the peer's timeouts, which run from the moment the offer is created. */
   #onOffered(): void {
     const now = this.#host.clock.now();
     this.#offeredAtMs = now;
@@ -185,7 +187,7 @@ export class LinkAttempt {
     const relayAtMs = (this.#firstOfferAtMs ??= now) + RTC_MS_MAX;
     this.#allow(TRY_MS, () => {
       // If the peer has answered, this connection gets the rest of the time.
-      if (!this.#heard) this.#dialAgain();
+      if (!this.#hasAnswered) this.#dialAgain();
       else this.#allow(relayAtMs - this.#host.clock.now(), () => this.#relay());
     });
   }
@@ -204,14 +206,14 @@ export class LinkAttempt {
     this.link = this.#host.overRelay(this.peer, this.#session, true);
   }
 
-  #ask(): void {
+  #sendWant(): void {
     this.#state = "asking";
     const byNeighbour = this.#path.kind === "members" && this.#path.via !== undefined;
     const path = byNeighbour ? this.#path : this.#host.serverKnows(this.peer) ? SERVER : ANY_MEMBER;
     this.#host.signal(this.peer, 0, { type: "want" }, path);
-    // If this neighbour does not help, the next signal tries others.
+    // If this neighbour cannot deliver the signal, the next one goes through other members.
     this.#path = ANY_MEMBER;
-    this.#arm(ASK_AGAIN_MS, () => this.#ask());
+    this.#arm(WANT_RETRY_MS, () => this.#sendWant());
   }
 
   #answer(session: Session, offer: RtcSignal, path: SignalPath): void {
@@ -255,13 +257,13 @@ export class LinkAttempt {
     this.#host.attemptEnded(this);
   }
 
-  /** Starts the time limit of the attempt again. */
+  /** Restarts the attempt's overall timeout. */
   #beginTime(): void {
     this.#stopDeadline();
     this.#stopDeadline = deadline(this.#host.clock, ATTEMPT_MS_MAX, () => this.#end());
   }
 
-  /** Gives the peer so much time for its next step. */
+  /** Gives the peer `withinMs` for its next step. */
   #allow(withinMs: number, expired: () => void): void {
     this.#stopTimer();
     this.#stopTimer = deadline(this.#host.clock, Math.max(0, withinMs), expired);

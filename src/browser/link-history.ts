@@ -1,6 +1,6 @@
 /**
- * Remembers how the last links to each peer ended, so that the same failure is not repeated for ever. It counts only
- * links that lasted less than 15 s and ended alike, one after another. Limit: 1,024 peers.
+ * Records how recent links to each peer ended, so that the same failure is not repeated forever. Only consecutive links
+ * that lasted less than 15 s and ended for the same reason are counted. Limit: 1,024 peers.
  */
 
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
@@ -29,12 +29,18 @@ export class LinkHistory {
     this.#peers.set(peer, { reason, count, link: kind, atMs: nowMs });
   }
 
-  /** Its data channels open and then fall silent: some networks pass only the first packets, or only small ones. */
+  /**
+   * True if data channels to the peer keep opening and then going silent. Some networks pass only the first packets, or
+   * only small ones.
+   */
   stalls(peer: NodeId): boolean {
     return this.#repeated(peer, "silent")?.link === "webrtc";
   }
 
-  /** A tab that has enough light clients ends each further link. A lecture hall must not keep dialling it. */
+  /**
+   * True if the peer keeps dropping new links, as a tab does once it has enough light clients. Backing off keeps a
+   * large audience from redialling it constantly.
+   */
   turnsAway(peer: NodeId, nowMs: number): boolean {
     return nowMs < (this.#repeated(peer, "goodbye: disconnected")?.atMs ?? -Infinity) + STAY_AWAY_MS;
   }

@@ -36,7 +36,7 @@ const route = (more: Partial<Route> = {}): Route => ({
   ...more,
 });
 
-test("a signal goes through the neighbour that brought the peer's, otherwise through up to 16", () => {
+test("a signal goes through the neighbour that delivered the peer's signal, or else through up to 16", () => {
   const few = member([node(2), node(3)]);
   few.signaling.send(node(9), 7, 1, "signal", node(3));
   expect(few.sent).toEqual([{ to: node(3), route: route({ from: self }) }]);
@@ -53,7 +53,7 @@ test("a signal for this node is delivered once, however many copies arrive", () 
   expect(arrived).toEqual([{ route: route({ to: self }), via: node(2) }]);
   signaling.receive(route({ to: self, sequence: 2 }), node(3));
   expect(arrived).toHaveLength(2);
-  // A signal of its own that comes back is ignored.
+  // The node ignores its own signal when it loops back.
   signaling.receive(route({ to: self, from: self, sequence: 3 }), node(3));
   expect(arrived).toHaveLength(2);
   expect(sent).toEqual([]);
@@ -67,10 +67,10 @@ test("a signal for a neighbour is forwarded only to it, with one hop less", () =
   expect(sent).toHaveLength(1);
 });
 
-test("a signal for an unknown node is forwarded once more, never back, and not without hops", () => {
+test("a signal for an unknown node is forwarded one more hop, never backwards, and only if hops remain", () => {
   const { signaling, sent } = member([node(2), node(3), node(4), node(5)]);
   signaling.receive(route(), node(2));
-  // Neither to the neighbour that brought it nor to its sender.
+  // It goes neither to the neighbour that delivered it nor to its original sender.
   expect(sent.map(({ to }) => to)).toEqual([node(3), node(4)]);
   signaling.receive(route({ sequence: 2, hops: 1 }), node(2));
   expect(sent).toHaveLength(2);

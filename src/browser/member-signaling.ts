@@ -1,10 +1,10 @@
 /**
- * Signaling through members, for when the server is down or does not know the peer. It sends this node's signals,
- * receives those for this node, and forwards others: to the target if that is a neighbour, otherwise to other
- * neighbours once more.
+ * Signaling through other members, used when the server is down or does not know the peer. Sends this node's signals,
+ * receives signals addressed to it, and forwards the rest: directly if the target is a neighbour, otherwise for one
+ * more hop through other neighbours.
  *
- * Limits: two members between sender and target, and 16 neighbours for each step. Each neighbour can have 50
- * signals a second forwarded, after a burst of 200. The last 4,096 signals are remembered, to drop copies.
+ * Limits: two intermediate members, and 16 neighbours per hop. For each neighbour, 50 signals per second are forwarded,
+ * after a burst of 200. The last 4,096 signals are remembered in order to drop duplicates.
  */
 
 import { TokenBucket } from "../base/token-bucket.ts";
@@ -37,7 +37,7 @@ export class MemberSignaling {
     this.#options = options;
   }
 
-  /** Sends only through `via` if that is still a neighbour, otherwise through several. False if nothing was sent. */
+  /** Sends through `via` if it is still a neighbour, otherwise through several. Returns false if nothing was sent. */
   send(
     to: NodeId,
     session: Session,
@@ -69,7 +69,7 @@ export class MemberSignaling {
     this.#buckets.delete(neighbour);
   }
 
-  /** Picks some at random, so that another try reaches others. */
+  /** Picks a random subset, so that a retry reaches different neighbours. */
   #some(neighbours: readonly NodeId[]): NodeId[] {
     const rest = [...neighbours];
     const chosen: NodeId[] = [];

@@ -12,7 +12,7 @@ test("a deadline expires in time, and a late timer extends it once", async () =>
   for (const answers of [true, false]) {
     expired = 0;
     const answered = deadline(clock, 1_000, () => expired++);
-    // The page stands still, and runs the timer first when it continues.
+    // The page is paused, and runs the timer first when it resumes.
     clock.time += 60_000;
     await clock.pass(0);
     expect(expired).toBe(0);

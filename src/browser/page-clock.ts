@@ -25,9 +25,9 @@ export const pageClock: Clock = {
 };
 
 /**
- * Calls `expired` when a peer, a server or a disk has not answered within `withinMs`, unless the returned function
- * is called first. A late timer shows that this page was busy, frozen or hidden. The answer may then be queued
- * behind the timer, so the deadline is extended once.
+ * Calls `expired` after `withinMs` unless the returned cancel function is called first. Used to time out a peer, server
+ * or disk. If the timer fires late, the page was busy, frozen or hidden, and the reply may be queued behind the timer,
+ * so the deadline is extended once.
  */
 export function deadline(clock: Pick<Clock, "now" | "after">, withinMs: Millis, expired: () => void): () => void {
   const dueAt = clock.now() + withinMs;

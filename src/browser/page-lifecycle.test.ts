@@ -35,7 +35,7 @@ test("a page that is hidden and shown again reports each change once", () => {
   expect(told).toEqual(["hidden", "visible"]);
 });
 
-test("a page that opens in the background reports it at once", () => {
+test("a page that opens in the background is reported as hidden immediately", () => {
   expect(watched("hidden").told).toEqual(["hidden"]);
 });
 
@@ -55,7 +55,7 @@ test("a visible page that is frozen counts as hidden until it resumes", () => {
   expect(told).toEqual(["hidden", "unfrozen", "visible"]);
 });
 
-test("leaving and returning from the back-forward cache are reported; the first showing is neither", () => {
+test("entering and leaving the back-forward cache are reported, but the initial pageshow is not", () => {
   const { window, told, pageshow } = watched();
   pageshow(false);
   window.dispatchEvent(new Event("pagehide"));

@@ -1,12 +1,12 @@
 /**
- * What the browser does to the page, as far as a node has to know. Browsers guarantee none of these events, so no
- * safety may depend on them.
+ * The page lifecycle events that matter to a node. Browsers guarantee none of them, so no safety property may depend on
+ * them.
  *
- * - hidden: timers run once a second or less, and the node says so in its gossip. A frozen page is hidden too.
- * - leaving (`pagehide`): the page is about to go, perhaps into the back-forward cache. Say goodbye, close the
- *   links and free the lock synchronously, because nothing may run later.
- * - resumed: the page is back. "restored" from that cache, it has lost its links, its locks and perhaps its
- *   database, and must start again. "unfrozen", it stood still for a while, and messages may be old.
+ * - hidden: timers fire at most once a second, which the node announces in its gossip. A frozen page counts as hidden.
+ * - leaving (`pagehide`): the page is unloading, possibly into the back-forward cache. The node must say goodbye, close
+ *   its links and release its lock synchronously, because no code may get to run later.
+ * - resumed: the page is running again. If "restored" from the back-forward cache, it has lost its links, its locks and
+ *   possibly its database, and must restart. If "unfrozen", it was paused, and incoming messages may be stale.
  */
 
 export interface PageWatcher {
@@ -29,23 +29,23 @@ export function watchPage(
     target.addEventListener(type, listener, { signal: stop.signal });
 
   let hidden = false;
-  const tellHidden = (now: boolean): void => {
+  const reportHidden = (now: boolean): void => {
     if (now === hidden) return;
     hidden = now;
     watcher.onHidden(now);
   };
   const isHidden = (): boolean => page.document.visibilityState === "hidden";
 
-  on(page.document, "visibilitychange", () => tellHidden(isHidden()));
-  on(page.document, "freeze", () => tellHidden(true));
+  on(page.document, "visibilitychange", () => reportHidden(isHidden()));
+  on(page.document, "freeze", () => reportHidden(true));
   on(page.document, "resume", () => {
     watcher.onResumed("unfrozen");
-    tellHidden(isHidden());
+    reportHidden(isHidden());
   });
   on(page.window, "pagehide", () => watcher.onLeaving());
   on(page.window, "pageshow", (event) => {
     if ((event as PageTransitionEvent).persisted) watcher.onResumed("restored");
   });
-  tellHidden(isHidden());
+  reportHidden(isHidden());
   return () => stop.abort();
 }

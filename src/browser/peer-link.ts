@@ -1,8 +1,8 @@
 /**
- * One link to a peer, from the first try to its end: a {@link LinkRunner} on a data channel or on relay envelopes.
+ * The whole life of one link to a peer: a {@link LinkRunner} on top of a data channel or relay envelopes.
  *
- * States: opening (the channel is being made), greeting (the handshake), up, ended. The owner gets `up` and
- * `ended` at most once each, and nothing after it has ended the link itself.
+ * States: opening (the channel is being set up), greeting (handshake), up, ended. The owner receives `up` and `ended`
+ * at most once each, and no callbacks after it has ended the link itself.
  */
 
 import type { Lane } from "../core/protocol/effect.ts";
@@ -59,7 +59,7 @@ export class PeerLink {
     this.#environment = environment;
   }
 
-  /** Throws what the factory throws. `signal` passes the browser's signals to the peer. */
+  /** Creates a link over a data channel. `signal` sends the browser's signals to the peer. Rethrows factory errors. */
   static overRtc(
     options: Omit<PeerLinkOptions, "kind">,
     environment: LinkEnvironment,
@@ -86,7 +86,7 @@ export class PeerLink {
     return link;
   }
 
-  /** `relay` puts a payload into an envelope to the peer. */
+  /** Creates a relayed link. `relay` sends a payload to the peer in a relay envelope. */
   static overRelay(
     options: PeerLinkOptions,
     environment: LinkEnvironment,
@@ -110,7 +110,7 @@ export class PeerLink {
     return link;
   }
 
-  /** Takes a signal of the peer; for a data channel only. */
+  /** Handles a signal from the peer. Applies only to data channels. */
   signal(data: RtcSignal): void {
     if (!this.#ended) this.#connection?.signal(data);
   }
@@ -132,7 +132,7 @@ export class PeerLink {
     if (!this.#ended) this.#channel?.lost(reason);
   }
 
-  /** Ends the link with a goodbye. The owner is not called. */
+  /** Ends the link with a goodbye message. The owner is not notified. */
   close(reason: string): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -140,7 +140,7 @@ export class PeerLink {
     this.#closeConnection();
   }
 
-  /** Ends the link without a goodbye. The owner is not called. */
+  /** Ends the link without a goodbye message. The owner is not notified. */
   abandon(): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -148,13 +148,13 @@ export class PeerLink {
     this.#closeConnection();
   }
 
-  /** Like `close`, but waits for nothing, because the page is about to go. */
+  /** Like `close`, but does not wait for buffered data, because the page is unloading. */
   destroy(reason: string): void {
     this.close(reason);
     this.#connection?.destroy();
   }
 
-  /** Closes a data channel that has no runner yet. Otherwise the runner has closed the channel. */
+  /** Closes a data channel that has no runner yet. If there is a runner, it has already closed the channel. */
   #closeConnection(): void {
     if (this.#connection !== undefined) this.#channel?.close();
   }

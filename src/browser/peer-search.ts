@@ -1,9 +1,11 @@
 /**
- * Peers that the node wants and that no room lists. Most are closed tabs, so none of them gets a link attempt: the
- * transport dials them when they enter a room. A few may be running, behind another server or while the server is
- * down. The search sends each of them one signal through members; a peer that receives it starts the attempt.
+ * Searches for peers that the node wants to link to but that no room lists. Most are closed tabs, so they get no link
+ * attempt; the transport dials them when they enter a room. A few may be running, either behind another server or while
+ * the server is down. The search therefore sends each peer one signal through members, and a peer that receives it
+ * starts the attempt.
  *
- * Limits: MEMBERS_MAX peers. After a burst of 16 signals, one is sent every 2 s without a room and every 20 s with one.
+ * Limits: MEMBERS_MAX peers. After a burst of 16 signals, one is sent every 2 s while not in a room, and every 20 s
+ * while in one.
  */
 
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
@@ -23,9 +25,9 @@ export interface PeerSearchHost {
 export class PeerSearch {
   readonly #host: PeerSearchHost;
   readonly #wanted = new Set<NodeId>();
-  /** The wanted peers that the node has asked for since their last signal. */
+  /** Wanted peers that the node has requested again since they were last signalled. */
   readonly #due = new Set<NodeId>();
-  /** Signals to each peer since its last link. A peer that has had a link starts at -1, so that it comes first. */
+  /** Number of signals sent to each peer since its last link. A previously linked peer starts at -1 for priority. */
   readonly #signals = new Map<NodeId, number>();
   #allowed = BURST;
   #allowedAtMs: number;
@@ -55,7 +57,7 @@ export class PeerSearch {
     this.resume();
   }
 
-  /** Sends the signals that are due and allowed. Call it when the room or the neighbours have changed. */
+  /** Sends the due signals that the rate limit allows. Call it when the room or the neighbours change. */
   resume(): void {
     this.stop();
     const { clock } = this.#host;

@@ -1,12 +1,12 @@
 /**
- * One WebRTC data channel, made with simple-peer. Everything that needs a real browser is in this file, so that
- * the rest of the transport runs in Node with a fake.
+ * One WebRTC data channel, built on simple-peer. Everything that needs a real browser is in this file, so that the rest
+ * of the transport can run in Node with a fake.
  *
- * simple-peer negotiates the connection. Frames, back-pressure and the end come from the channel itself, because
- * simple-peer's stream buffers without limit and fails at a large `write`. The channel is negotiated by number, so
- * both sides have it from the start.
+ * simple-peer only negotiates the connection. Frames, back-pressure and closing use the channel directly, because
+ * simple-peer's stream buffers without limit and fails on a large `write`. The channel is pre-negotiated with a fixed
+ * id, so both sides have it from the start.
  *
- * simple-peer is loaded for the first connection, or by `preloadWebRtc`. If that fails, so does the connection.
+ * simple-peer is loaded for the first connection, or by `preloadWebRtc`. If loading fails, the connection fails.
  */
 
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -27,9 +27,9 @@ export interface RtcHandlers {
   frame(bytes: Uint8Array): void;
   /** The buffer fell to LOW_WATER_BYTES. */
   drained(): void;
-  /** The browser refuses this STUN or TURN address, which is then left out. Undefined: it refuses any connection. */
+  /** The browser rejected this STUN or TURN address, so it is skipped. An undefined `url` means all connections. */
   refused?(url: string | undefined, cause: unknown): void;
-  /** Called once, as the last of all. Never called after `close` or `destroy`. */
+  /** Called once, after all other handlers. Never called after `close` or `destroy`. */
   closed(reason: string): void;
 }
 
@@ -38,19 +38,19 @@ export interface RtcConnection {
   signal(data: RtcSignal): void;
   send(frame: Uint8Array): void;
   readonly bufferedBytes: number;
-  /** Closes the connection after everything was sent. */
+  /** Closes the connection once all buffered data is sent. */
   close(): void;
-  /** Closes at once, for a page that is about to go. */
+  /** Closes the connection immediately. For a page that is unloading. */
   destroy(): void;
 }
 
-/** Throws if there is no WebRTC, or no further connection. */
+/** Throws if WebRTC is unavailable or the browser allows no more connections. */
 export type RtcFactory = (initiator: boolean, handlers: RtcHandlers) => RtcConnection;
 
-/** How long a closed connection may take to send the rest. */
+/** How long a closing connection may take to send its buffered data. */
 const LINGER_MS = 1_000;
 const CHANNEL_NAME = "tabring";
-/** How long a browser that says it is offline may look for an address of its own. */
+/** How long a browser that reports being offline may spend gathering a local ICE candidate. */
 const OFFLINE_MS = 1_000;
 const EARLY_SIGNALS_MAX = 64;
 
@@ -62,12 +62,12 @@ export function connectWithSimplePeer(
   handlers: RtcHandlers,
   iceServers: IceServers = [],
 ): RtcConnection {
-  if (typeof RTCPeerConnection !== "function") throw new TypeError("This browser has no WebRTC.");
+  if (typeof RTCPeerConnection !== "function") throw new TypeError("This browser does not support WebRTC.");
   return new SimplePeerConnection(initiator, handlers, iceServers);
 }
 
 class SimplePeerConnection implements RtcConnection {
-  /** Undefined while its code loads; signals wait in `#early`. */
+  /** Undefined while simple-peer is loading. Meanwhile, signals are queued in `#early`. */
   #peer: SimplePeer | undefined;
   readonly #early: RtcSignal[] = [];
   readonly #handlers: RtcHandlers;
@@ -102,7 +102,7 @@ class SimplePeerConnection implements RtcConnection {
       }
     }
     const handlers = this.#handlers;
-    // simple-peer calls this with `new`, and so gets the object that it returns.
+    // simple-peer calls this with `new`, which yields the object that the function returns.
     function Connection(config: RTCConfiguration): RTCPeerConnection {
       return withAcceptedServers((accepted) => new CapturedConnection(accepted), config, handlers);
     }
@@ -139,15 +139,18 @@ class SimplePeerConnection implements RtcConnection {
     });
   }
 
-  /** Without a network, or with WebRTC forbidden by a policy, a browser finds no address and reports no failure. */
+  /**
+   * Fails the connection if no ICE candidate is found. Without a network, or if a policy blocks WebRTC, the browser
+   * finds none and reports no error.
+   */
   #assertAddress(connection: RTCPeerConnection): void {
     let hasAddress = false;
-    const check = (): void => (hasAddress ? undefined : this.#fail("this browser has no address for WebRTC"));
+    const check = (): void => (hasAddress ? undefined : this.#fail("this browser found no network address for WebRTC"));
     connection.addEventListener("icecandidate", ({ candidate }) => {
       if (candidate === null) check();
       else hasAddress ||= candidate.candidate !== "";
     });
-    // Without a network, Chromium never ends its search.
+    // Without a network, Chromium never finishes gathering candidates.
     if (!navigator.onLine) this.#peer?.on("signal", () => deadline(pageClock, OFFLINE_MS, check));
   }
 
@@ -161,7 +164,7 @@ class SimplePeerConnection implements RtcConnection {
       if (this.#peer !== undefined) this.#peer.signal(data);
       else if (this.#early.length < EARLY_SIGNALS_MAX) this.#early.push(data);
     } catch {
-      this.#fail("a signal from the other side was refused");
+      this.#fail("a signal from the peer was rejected");
     }
   }
 
@@ -177,7 +180,7 @@ class SimplePeerConnection implements RtcConnection {
   close(): void {
     if (this.#ended) return;
     this.#ended = true;
-    // The channel closes after it has sent everything, and simple-peer ends with it.
+    // The channel closes once its buffer is sent, and simple-peer then shuts down too.
     this.#channel?.close();
     setTimeout(() => this.#peer?.destroy(), LINGER_MS);
   }
@@ -196,14 +199,14 @@ class SimplePeerConnection implements RtcConnection {
   #onOpen(): void {
     if (this.#ended || this.#connection === undefined) return;
     const binding = bindingOf(this.#connection);
-    if (binding === undefined) this.#fail("the certificates of the connection are not known");
+    if (binding === undefined) this.#fail("the connection's certificates are unavailable");
     else this.#handlers.open(binding);
   }
 
   #onMessage(data: unknown): void {
     if (this.#ended) return;
     if (data instanceof ArrayBuffer) this.#handlers.frame(new Uint8Array(data));
-    else this.#fail("the other side sent text");
+    else this.#fail("the peer sent text instead of binary data");
   }
 
   #onClosed(): void {
@@ -220,8 +223,8 @@ class SimplePeerConnection implements RtcConnection {
 }
 
 /**
- * One address that a browser dislikes makes its constructor throw, which would also end the direct links that need no
- * ICE server. So the connection is then made with those addresses that the browser accepts one by one.
+ * A single ICE server address that the browser rejects makes the constructor throw, which would also break direct links
+ * that need no ICE server. In that case, probe each address separately and connect with the accepted ones.
  */
 function withAcceptedServers(
   create: (config: RTCConfiguration) => RTCPeerConnection,
@@ -231,7 +234,7 @@ function withAcceptedServers(
   try {
     return create(config);
   } catch {
-    // The attempts below find the cause.
+    // The probes below find the cause.
   }
   const probe = (iceServers: RTCIceServer[], url?: string): RTCIceServer[] | undefined => {
     try {
@@ -255,18 +258,18 @@ function withAcceptedServers(
   }
 }
 
-/** Describes simple-peer's errors in our own words, so that a node's log does not depend on a library. */
+/** Our own messages for simple-peer's error codes, so that a node's log does not depend on the library. */
 const REASONS: Readonly<Record<string, string>> = {
   ERR_ICE_CONNECTION_FAILURE: "the other side could not be reached, or the connection was lost",
   ERR_CONNECTION_FAILURE: "the other side could not be reached, or the connection was lost",
-  ERR_PC_CONSTRUCTOR: "the browser allows no further connection",
+  ERR_PC_CONSTRUCTOR: "the browser allows no more connections",
   ERR_DATA_CHANNEL: "the data channel broke",
 };
 
 /**
- * `local` comes from this side's description. `remote` is the hash of the certificate that DTLS received. If the
- * browser does not show that certificate, it is the only fingerprint in the remote description, against which DTLS
- * has checked the certificate.
+ * `local` is the fingerprint in the local description. `remote` is the hash of the certificate that DTLS received. If
+ * the browser does not expose that certificate, `remote` is the sole fingerprint in the remote description, against
+ * which DTLS verified the certificate.
  */
 function bindingOf(connection: RTCPeerConnection): Binding | undefined {
   const local = fingerprintOf(connection.localDescription?.sdp);

@@ -30,7 +30,7 @@ afterEach(() => {
   for (const end of ends.splice(0)) end();
 });
 
-/** A tab in the room, and what was reported to it, in order. */
+/** A tab in the room, with a log of the events that it received. */
 class Guest {
   readonly node: NodeId;
   readonly room: SameBrowserRoom;
@@ -197,7 +197,7 @@ test("a tab that announces itself without a lock is reported as gone", async () 
   await ada.until(`absent ${nobody}`);
 });
 
-test("clusters do not hear each other", async () => {
+test("rooms of different clusters are isolated", async () => {
   const [ada, bob] = [new Guest(newCluster()), new Guest(newCluster())];
   await ada.until("joined");
   await bob.until("joined");
@@ -234,7 +234,7 @@ test("only a limited number of signals is accepted from one tab", async () => {
   expect(ada.count(`signal ${loud.node}`)).toBe(200);
 });
 
-test("a full room refuses by name, and the tab tries again later", async () => {
+test("a full room refuses with room-full, and the tab retries later", async () => {
   const cluster = newCluster();
   const freed = new AbortController();
   ends.push(() => freed.abort());

@@ -1,14 +1,14 @@
 /**
- * A signaling room without a server: tabs of one browser pass each other signals on a BroadcastChannel. Links are
- * WebRTC as usual, or otherwise relayed on further channels, with the same proofs of the secret and sealed frames.
+ * A signaling room without a server: tabs of one browser exchange signals over a BroadcastChannel. Links use WebRTC as
+ * usual, or fall back to being relayed over additional channels, with the same proof of the secret and sealed frames.
  *
- * Each tab in the room holds a Web Lock in its node's name. A newcomer reads the locks of the others and announces
- * itself with `here`. Each tab also requests the locks of all others, and gets one when that tab has gone. So no
- * timer is needed, which a hidden tab would delay.
+ * Each tab in the room holds a Web Lock named after its node. A new tab finds the others by querying the locks, and
+ * announces itself with `here`. Each tab also requests every other tab's lock, which is granted when that tab goes
+ * away. This detects departures without timers, which a hidden tab would delay.
  *
  * States: entering, joined, waiting (10 s, if the room was full or the browser refused a lock), suspended, closed.
- * Limits: ROOM_MEMBERS_MAX tabs. Each tab, and all newcomers together, may send 20 signals a second after a burst
- * of 200.
+ * Limits: ROOM_MEMBERS_MAX tabs. Each tab, and all new tabs together, may send 20 signals per second after a burst of
+ * 200.
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -27,7 +27,7 @@ import { missingHere } from "./identity.ts";
 import type { SignalingClientOptions } from "./signaling-client.ts";
 import { type Signaling, SignalingError, type SignalingHandlers } from "./signaling.ts";
 
-/** Stands for the room of this browser in a list of server addresses. */
+/** Denotes this browser's room in a list of server addresses. */
 export const SAME_BROWSER = "same-browser";
 
 const RETRY_MS = 10_000;
@@ -41,35 +41,35 @@ export interface RoomChannel {
 }
 
 export interface SameBrowserRoomOptions extends Pick<SignalingClientOptions, "self" | "cluster" | "clock"> {
-  /** The browser's own by default. */
+  /** Defaults to `navigator.locks`. */
   readonly locks?: Pick<LockManager, "request" | "query">;
   readonly makeChannel?: (name: string) => RoomChannel;
 }
 
 interface OtherTab {
   readonly signals: TokenBucket;
-  /** For the relayed frames of these two tabs, so that the others need not read them. */
+  /** A private channel for frames relayed between these two tabs, so that other tabs need not read them. */
   readonly channel: RoomChannel;
-  /** It has relayed something to this tab, so it has that channel open. */
+  /** True once the other tab has relayed something to this one, which shows that it has `channel` open. */
   listens: boolean;
 }
 
-/** One stay in the room. Its lock requests end with it. */
+/** The state of one visit to the room. Its lock requests are aborted when the visit ends. */
 interface Stay {
   readonly channel: RoomChannel;
-  /** For the first relayed frame to a tab. Older tabs would refuse it on `channel`. */
+  /** Carries the first relayed frame to a tab. Older builds would reject that frame on `channel`. */
   readonly relays: RoomChannel;
   readonly ended: AbortController;
   readonly others: Map<NodeId, OtherTab>;
   readonly newcomers: TokenBucket;
   readonly waiting: ((handlers: SignalingHandlers) => void)[];
   joined: boolean;
-  toldOfRubbish: boolean;
+  hasReportedInvalid: boolean;
 }
 
 export class SameBrowserRoom implements Signaling {
   readonly place = "same-browser";
-  /** A BroadcastChannel does not report its buffer, which the credit windows of links bound. */
+  /** A BroadcastChannel does not report its buffer size. The links' credit windows keep the buffer bounded. */
   readonly bufferedBytes = 0;
   readonly #options: SameBrowserRoomOptions;
   readonly #locks: Pick<LockManager, "request" | "query">;
@@ -81,14 +81,16 @@ export class SameBrowserRoom implements Signaling {
   /** Throws an `InsecureContextError` if the browser has no Web Locks. */
   constructor(options: SameBrowserRoomOptions) {
     this.#options = options;
-    // TypeScript's types promise features that an insecure origin does not have.
+    // The DOM types declare Web Locks as always present, but insecure origins lack them.
     const page = globalThis as { navigator?: { locks?: LockManager } };
     const locks = options.locks ?? page.navigator?.locks;
     if (locks === undefined) throw missingHere("Web Locks");
     this.#locks = locks;
   }
 
-  /** Enters before there are handlers, and calls `needed` when another tab is there. Its messages wait for `start`. */
+  /**
+   * Enters the room before handlers exist, and calls `needed` when another tab appears. Queues messages until `start`.
+   */
   enterEarly(needed: () => void): void {
     this.#needed = needed;
     this.#enter();
@@ -106,14 +108,14 @@ export class SameBrowserRoom implements Signaling {
   signal(to: NodeId, session: string, payload: string): boolean {
     const stay = this.#stay;
     if (stay?.joined !== true || !stay.others.has(to)) return false;
-    return this.#say(stay, { type: "signal", from: this.#options.self, to, session, payload });
+    return this.#broadcast(stay, { type: "signal", from: this.#options.self, to, session, payload });
   }
 
   relay(to: NodeId, payload: Uint8Array): boolean {
     const stay = this.#stay;
     const other = stay?.others.get(to);
     if (stay === undefined || other === undefined) return false;
-    // A view would be posted with all of its buffer.
+    // Copy the payload, because posting a view would clone its whole underlying buffer.
     (other.listens ? other.channel : stay.relays).postMessage([this.#options.self, to, payload.slice()]);
     return true;
   }
@@ -135,7 +137,7 @@ export class SameBrowserRoom implements Signaling {
 
   #enter(): void {
     const { self, cluster, clock } = this.#options;
-    // Listen before this tab is visible, so that it hears tabs that enter meanwhile.
+    // Start listening before this tab becomes visible to others, so that it notices tabs that enter meanwhile.
     const stay: Stay = {
       channel: this.#listen(`tabring-room-${cluster}`, (data) => this.#onMessage(stay, data)),
       relays: this.#listen(`tabring-relay/${cluster}`, (data) => this.#onRelay(stay, data)),
@@ -144,7 +146,7 @@ export class SameBrowserRoom implements Signaling {
       newcomers: new TokenBucket(PER_SECOND, BURST, clock.now()),
       waiting: [],
       joined: false,
-      toldOfRubbish: false,
+      hasReportedInvalid: false,
     };
     this.#stay = stay;
     const { signal } = stay.ended;
@@ -168,17 +170,17 @@ export class SameBrowserRoom implements Signaling {
       const message =
         `${ROOM_MEMBERS_MAX} tabs of this cluster are open in this browser, which is the limit. ` +
         "Close one of them.";
-      this.#handlers?.refused(new SignalingError("room-full", message, "The room of this browser"));
+      this.#handlers?.refused(new SignalingError("room-full", message, "This browser's signaling room"));
       this.#tryLater();
       return;
     }
     for (const node of present) this.#meet(stay, node);
     stay.joined = true;
-    this.#say(stay, { type: "here", protocol: SIGNALING_PROTOCOL, node: self });
+    this.#broadcast(stay, { type: "here", protocol: SIGNALING_PROTOCOL, node: self });
     this.#handlers?.joined([...stay.others.keys()], undefined);
   }
 
-  /** Adds a node to the room until its lock is free. */
+  /** Adds a node to the room until its lock is released. */
   #meet(stay: Stay, node: NodeId): void {
     const { others, ended } = stay;
     const { self, cluster, clock } = this.#options;
@@ -193,7 +195,8 @@ export class SameBrowserRoom implements Signaling {
       if (!others.delete(node) || !stay.joined || ended.signal.aborted) return;
       this.#handlers?.absent(node);
     });
-    // This stay is over, or the browser refuses the lock. In that case a link to the node fails by itself.
+    // Either this visit has ended or the browser refused the lock. In the latter case the departure goes unnoticed
+    // here, but a link to the node fails by itself.
     gone.catch(() => {});
   }
 
@@ -203,8 +206,8 @@ export class SameBrowserRoom implements Signaling {
       message = parseRoomMessage(typeof data === "string" ? data : "");
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
-      if (!stay.toldOfRubbish) this.#handlers?.refused(error);
-      stay.toldOfRubbish = true;
+      if (!stay.hasReportedInvalid) this.#handlers?.refused(error);
+      stay.hasReportedInvalid = true;
       return;
     }
     const now = this.#options.clock.now();
@@ -215,7 +218,7 @@ export class SameBrowserRoom implements Signaling {
       case "signal": {
         const { from, to, session, payload } = message;
         if (to !== this.#options.self || !stay.joined) return;
-        // Its `here` was over the limit, or there was no room.
+        // The sender may be unknown because its `here` was rate-limited or the room was full.
         if (!stay.others.has(from) && stay.newcomers.tryTake(1, now)) this.#meet(stay, from);
         if (stay.others.get(from)?.signals.tryTake(1, now) === true)
           this.#deliver(stay, (handlers) => handlers.signal(from, session, payload));
@@ -230,7 +233,7 @@ export class SameBrowserRoom implements Signaling {
     const [from, to, payload] = Array.isArray(data) ? (data as unknown[]) : [];
     if (to !== this.#options.self || typeof from !== "string" || !isNodeId(from)) return;
     if (!(payload instanceof Uint8Array) || payload.length > RELAY_BYTES_MAX) return;
-    // Its `here` is on another channel, and may come later.
+    // The sender's `here` travels on another channel and may arrive later.
     if (!stay.others.has(from) && stay.newcomers.tryTake(1, this.#options.clock.now())) this.#meet(stay, from);
     const other = stay.others.get(from);
     if (other === undefined) return;
@@ -249,7 +252,7 @@ export class SameBrowserRoom implements Signaling {
     else if (waiting.push(deliver) > BURST) waiting.shift();
   }
 
-  #say({ channel }: Stay, message: RoomMessage): boolean {
+  #broadcast({ channel }: Stay, message: RoomMessage): boolean {
     channel.postMessage(formatMessage(message));
     return true;
   }

@@ -36,7 +36,7 @@ function world(...seeds: string[]) {
   return { rooms, clock, story, says, joins, stops, addresses: () => [...open.keys()] };
 }
 
-test("a node is reached through one server until it leaves that one, and the room is down only with the last", () => {
+test("a node keeps its server until it leaves it, and the room is down only when all servers are", () => {
   const { rooms, story, says, joins, stops } = world(ONE, TWO);
   joins(TWO);
   joins(ONE);
@@ -49,7 +49,7 @@ test("a node is reached through one server until it leaves that one, and the roo
   expect(story).toEqual(["absent", "joined", "down"]);
 });
 
-test("of two addresses of one server, one rests until the other fails", async () => {
+test("if two addresses lead to one server, one is suspended until the other fails", async () => {
   const { clock, story, says, joins, stops, addresses } = world(ONE, TWO);
   joins(ONE);
   says(ONE, { type: "error", code: "duplicate-node", message: "" });
@@ -61,7 +61,7 @@ test("of two addresses of one server, one rests until the other fails", async ()
   expect(story).not.toContain("refused");
 });
 
-test("it learns a bounded number of servers, none twice and none at another computer's localhost", () => {
+test("learned servers are bounded in number, and exclude duplicates and another computer's localhost", () => {
   const { rooms, clock, joins, addresses } = world(ONE);
   joins(ONE);
   rooms.learn(seed, TWO);

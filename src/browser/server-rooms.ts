@@ -1,9 +1,9 @@
 /**
- * The cluster's rooms at all its servers, as one room. A tab stays connected to every server that it was given or has
- * learned of, so it meets the tabs of each, and goes on at once when one stops.
+ * Presents the cluster's rooms on all its servers as a single room. A tab stays connected to every server that it was
+ * configured with or has learned of, so it meets the tabs on each and fails over immediately when one stops.
  *
- * Everything for one node goes through one server, because the frames of a link must stay in order. When that server
- * changes, the node is reported as absent first, which ends its relayed link.
+ * All traffic for a given node goes through one server, because a link's frames must stay in order. When that server
+ * changes, the node is first reported as absent, which ends its relayed link.
  */
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -21,17 +21,17 @@ export interface ServerRoomsOptions extends SignalingClientOptions {
 
 interface Room {
   readonly client: SignalingClient;
-  /** Undefined unless it is joined. */
+  /** Undefined while this room is not joined. */
   members: Set<NodeId> | undefined;
   seed: NodeId | undefined;
-  /** Another address leads to the same server, so this one is not used for now. */
+  /** True if another address leads to the same server, in which case this address is suspended. */
   isTwin: boolean;
 }
 
 export class ServerRooms implements Signaling {
   readonly place = "server";
   readonly #options: ServerRoomsOptions;
-  /** By address, in the order in which they became known. */
+  /** Keyed by address, in the order of discovery. */
   readonly #rooms = new Map<string, Room>();
   readonly #routes = new Map<NodeId, Room>();
   #handlers: SignalingHandlers | undefined;
@@ -59,7 +59,7 @@ export class ServerRooms implements Signaling {
     const { seeds } = this.#options;
     if (this.#handlers === undefined || this.#suspended) return;
     if (this.#rooms.has(address) || this.#routes.get(node)?.seed === node) return;
-    // On another device, a server's "localhost" is something else.
+    // A server's "localhost" address means a different machine on another device.
     if (isLoopback(address) && !seeds.some(isLoopback)) return;
     const learned = [...this.#rooms].filter(([known]) => !seeds.includes(known));
     if (learned.length >= SERVERS_MAX) {
@@ -153,7 +153,10 @@ export class ServerRooms implements Signaling {
     if (this.#routes.has(node)) this.#handlers?.present(node);
   }
 
-  /** A server's node is reached at that server. Other nodes keep their server while they are there. */
+  /**
+   * Chooses the server for a node. A server's own node is reached at that server; others keep their current server for
+   * as long as they are present there.
+   */
   #route(node: NodeId): void {
     const before = this.#routes.get(node);
     const rooms = [...(before === undefined ? [] : [before]), ...this.#rooms.values()];
@@ -163,7 +166,7 @@ export class ServerRooms implements Signaling {
     if (before !== undefined && before !== room) this.#handlers?.absent(node);
   }
 
-  /** Two connections to one server would replace each other for ever. */
+  /** Suspends a duplicate connection, because two connections to one server would replace each other forever. */
   #onTwin(room: Room): void {
     room.isTwin = true;
     room.client.suspend();
@@ -181,7 +184,7 @@ export class ServerRooms implements Signaling {
     }
   }
 
-  /** For an unknown node any server answers that it is not there. */
+  /** For an unknown node, uses any joined server, which will reply that the node is absent. */
   #clientFor(node: NodeId): SignalingClient | undefined {
     return (this.#routes.get(node) ?? this.#joined()[0])?.client;
   }

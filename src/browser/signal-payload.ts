@@ -1,12 +1,12 @@
 /**
- * What two tabs tell each other while they negotiate a link, as the JSON payload of a signal.
+ * The messages that two tabs exchange to negotiate a link, as the JSON payload of a signal.
  *
- * - knock: the tab that dials asks whether the other is there.
+ * - knock: the dialing tab asks whether the other tab is online.
  * - want: the other tab asks to be dialled.
- * - offer, answer, candidate: the browser's own signals.
+ * - offer, answer, candidate: the browser's WebRTC signals.
  *
- * Each has a sequence number that its sender uses only once, so that copies over several ways count once. Incoming
- * signals are rebuilt field by field.
+ * Each carries a sequence number that its sender never reuses, so that duplicates arriving over several paths count
+ * once. Incoming signals are rebuilt field by field.
  */
 
 import { fitting, integer, object, or, text, variant } from "../core/protocol/shapes.ts";
@@ -21,7 +21,7 @@ const ofBrowser = { offer: description, answer: description, candidate: { candid
 const rtcSignal = variant(ofBrowser);
 const signalPayload = object({ sequence: integer(0), signal: variant({ knock: {}, want: {}, ...ofBrowser }) });
 
-/** The signals that the browser itself makes. */
+/** The signals that the browser generates. */
 export type RtcSignal = ReturnType<typeof rtcSignal>;
 export type SignalPayload = ReturnType<typeof signalPayload>;
 

@@ -9,7 +9,7 @@ const [ada, bob, seed] = ["a", "b", "5"].map((digit) => digit.repeat(32)) as [No
 
 type Listener = (event: { readonly data: unknown }) => void;
 
-/** A socket whose other side is the test. */
+/** A fake socket whose remote end is controlled by the test. */
 class FakeSocket implements SocketLike {
   binaryType = "blob";
   bufferedAmount = 0;
@@ -37,7 +37,7 @@ class FakeSocket implements SocketLike {
   }
 }
 
-/** A client with the sockets that it made, its reports, and a clock that the test moves. */
+/** Creates a client with a manual clock, and records its sockets and events. */
 function world(server = "ws://one") {
   const sockets: (FakeSocket & { readonly address: string })[] = [];
   const told: unknown[] = [];
@@ -92,7 +92,7 @@ function world(server = "ws://one") {
       sockets.at(-1)!.happens("open");
       sockets.at(-1)!.says({ type: "joined", node: ada, members: [], seed: null });
     },
-    /** The page stands still for a while. Then due timers run before anything that arrived meanwhile. */
+    /** Pauses the page for `ms`. Due timers then run before anything that arrived in the meantime. */
     holdUp: (ms: number) => {
       nowMs += ms;
       const due = timers.filter(({ atMs }) => atMs <= nowMs);
@@ -113,7 +113,7 @@ function world(server = "ws://one") {
   };
 }
 
-test("an answer that arrived while the page was busy is read before the server is given up", () => {
+test("a reply that arrived while the page was busy is read before the connection times out", () => {
   const { sockets, told, holdUp, join, pass } = world();
   holdUp(60_000);
   join();
@@ -147,7 +147,7 @@ test("the client joins when the socket opens, and reports what the server says",
 });
 
 // Paper: E19.
-test("a lost server is tried again after 250 ms, doubled up to 10 s, until it has joined", () => {
+test("a lost server is retried after 250 ms, doubling up to 10 s, until the client has joined", () => {
   const { sockets, latest, told, join, pass, client } = world();
   join();
   latest().happens("close");
@@ -173,7 +173,7 @@ test("a lost server is tried again after 250 ms, doubled up to 10 s, until it ha
   expect(sockets).toHaveLength(11);
 });
 
-test("a server that does not let the client join in time is tried again", () => {
+test("the client reconnects if joining times out", () => {
   const { sockets, pass } = world();
   sockets[0]!.happens("open");
   pass(5_000);
@@ -187,7 +187,7 @@ test("a server that does not let the client join in time is tried again", () => 
   expect(sockets).toHaveLength(2);
 });
 
-test("a refusal is reported, and the next try waits long", () => {
+test("a refusal is reported, and the retry uses the longest backoff", () => {
   const { sockets, latest, told, pass } = world();
   latest().happens("open");
   latest().says({ type: "error", code: "room-full", message: "The room is full." });
@@ -208,7 +208,7 @@ test("an invalid message ends the connection and is reported, and so is an inval
   expect(world("bad").told).toEqual([["refused", "bad-address"]]);
 });
 
-test("restart connects again at once; close says goodbye and does not connect again", () => {
+test("restart reconnects immediately; close leaves the room and does not reconnect", () => {
   const { client, sockets, latest, told, join, pass } = world();
   join();
   client.restart();
@@ -237,7 +237,7 @@ test("a suspended client leaves in every state, and stays away until it is resta
   expect(sockets).toHaveLength(1);
   client.restart();
   expect(sockets).toHaveLength(2);
-  // While the client waits for its next try.
+  // Suspend while the client is waiting to retry.
   latest().happens("close");
   client.suspend();
   pass(60_000);
@@ -277,7 +277,7 @@ test.each([
   expect(sockets.map(({ closed }) => closed)).toEqual([true, false]);
 });
 
-test("a page that wakes does not wait for its next try, unless the client is suspended", () => {
+test("waking skips the retry delay, unless the client is suspended", () => {
   const { client, sockets, latest } = world();
   latest().happens("close");
   client.wake();

@@ -1,14 +1,15 @@
 /**
- * The WebSocket to the signaling server: joins the cluster's room, reports its members, passes signals and relay
- * envelopes.
+ * The WebSocket client for the signaling server. It joins the cluster's room, reports the room's members, and carries
+ * signals and relay envelopes.
  *
- * States: connecting (up to 5 s), joined, waiting for the next try (250 ms, doubled up to 10 s, plus up to a
- * quarter at random), suspended (no socket until `restart`, to simulate a server that is down), closed.
+ * States: connecting (up to 5 s), joined, waiting to retry (250 ms, doubling up to 10 s, plus up to 25% jitter),
+ * suspended (no socket until `restart`, to simulate a server outage), closed.
  *
- * A socket that died during sleep looks open, and a page cannot see the server's pings. So after 10 s without a message
- * the client sends a signal to itself, which servers of every version return, and replaces a socket that stays silent.
+ * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 10 s
+ * without a message the client sends a signal to itself, which every server version echoes, and replaces the socket if
+ * nothing comes back.
  *
- * Nothing is queued while not joined: the caller is told, and tries another way.
+ * Nothing is queued while the room is not joined: the send returns false, and the caller tries another path.
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -44,7 +45,7 @@ export interface SignalingClientOptions {
   /** Returns unpredictable bytes, as `crypto.getRandomValues` does. */
   readonly random: (count: number) => Uint8Array;
   readonly clock: Clock;
-  /** The browser's own by default. */
+  /** Defaults to the browser's `WebSocket`. */
   readonly socket?: SocketConstructor;
 }
 
@@ -54,11 +55,9 @@ const QUIET_MS = 10_000;
 const WAKE_MS = 3_000;
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 10_000;
-/**
- * A WebSocket does not report when its buffer empties. While something waits for that, the client checks this often.
- */
-const BUFFER_LOOK_MS = 20;
-/** The client refuses to send if the buffer is larger. Links hold back long before. */
+/** A WebSocket has no event for a drained buffer, so the client polls at this interval while a sender is waiting. */
+const BUFFER_POLL_MS = 20;
+/** The client refuses to send while more than this is buffered. Links apply back-pressure long before. */
 const BUFFERED_BYTES_MAX = 16 * 1_048_576;
 
 export class SignalingClient implements Signaling {
@@ -70,9 +69,9 @@ export class SignalingClient implements Signaling {
   #joined = false;
   #retryMs = RETRY_MS_MIN;
   #stopTimer: () => void = () => {};
-  #looking = false;
+  #isPolling = false;
   #isWaiting = false;
-  #heard = false;
+  #hasReceived = false;
 
   constructor(address: string, options: SignalingClientOptions) {
     this.#address = address;
@@ -81,7 +80,7 @@ export class SignalingClient implements Signaling {
 
   get bufferedBytes(): number {
     const bytes = this.#socket?.bufferedAmount ?? 0;
-    if (bytes > LOW_WATER_BYTES) this.#look();
+    if (bytes > LOW_WATER_BYTES) this.#pollBuffer();
     return bytes;
   }
 
@@ -91,7 +90,7 @@ export class SignalingClient implements Signaling {
   }
 
   signal(to: NodeId, session: string, payload: string): boolean {
-    return this.#say({ type: "signal", to, session, payload });
+    return this.#send({ type: "signal", to, session, payload });
   }
 
   relay(to: NodeId, payload: Uint8Array): boolean {
@@ -116,7 +115,7 @@ export class SignalingClient implements Signaling {
 
   close(): void {
     if (this.#handlers === undefined) return;
-    this.#say({ type: "leave" });
+    this.#send({ type: "leave" });
     this.#leave();
     this.#handlers = undefined;
   }
@@ -147,7 +146,7 @@ export class SignalingClient implements Signaling {
     socket.addEventListener("close", () => {
       if (isCurrent()) this.#lost();
     });
-    // A failed socket closes too. This listener keeps the error from being reported.
+    // A failed socket also emits `close`. This listener only keeps the error from being reported as unhandled.
     socket.addEventListener("error", () => {});
     this.#stopTimer();
     this.#stopTimer = deadline(this.#options.clock, JOIN_WITHIN_MS, () => this.#lost());
@@ -155,9 +154,9 @@ export class SignalingClient implements Signaling {
 
   /** Calls `silent` unless a message arrives in time. */
   #listen(withinMs = QUIET_MS, silent = (): void => this.#probe(QUIET_MS)): void {
-    this.#heard = false;
+    this.#hasReceived = false;
     this.#stopTimer();
-    this.#stopTimer = deadline(this.#options.clock, withinMs, () => (this.#heard ? this.#listen() : silent()));
+    this.#stopTimer = deadline(this.#options.clock, withinMs, () => (this.#hasReceived ? this.#listen() : silent()));
   }
 
   #probe(withinMs: number): void {
@@ -166,7 +165,7 @@ export class SignalingClient implements Signaling {
   }
 
   #onMessage(data: unknown): void {
-    this.#heard = true;
+    this.#hasReceived = true;
     try {
       if (typeof data === "string") this.#onText(data);
       else if (data instanceof ArrayBuffer) {
@@ -199,7 +198,7 @@ export class SignalingClient implements Signaling {
       case "undeliverable":
         return this.#handlers?.undeliverable(message.to, message.session);
       case "error":
-        // Wait long if this node was refused, or replaced by a newer connection of its own.
+        // Use the longest backoff if this node was refused, or was replaced by its own newer connection.
         this.#retryMs = RETRY_MS_MAX;
         return this.#handlers?.refused(new SignalingError(message.code, message.message));
       default:
@@ -207,7 +206,7 @@ export class SignalingClient implements Signaling {
     }
   }
 
-  #say(message: ClientMessage): boolean {
+  #send(message: ClientMessage): boolean {
     return this.#joined && this.#put(formatMessage(message));
   }
 
@@ -215,7 +214,7 @@ export class SignalingClient implements Signaling {
     const socket = this.#socket;
     if (socket === undefined || socket.bufferedAmount > BUFFERED_BYTES_MAX) return false;
     try {
-      // A view of a shared buffer would be refused; these are not shared.
+      // `send` rejects views of a SharedArrayBuffer, but these buffers are never shared.
       socket.send(data as string | Uint8Array<ArrayBuffer>);
       return true;
     } catch {
@@ -223,7 +222,7 @@ export class SignalingClient implements Signaling {
     }
   }
 
-  /** The connection is gone or useless: try again after a while. */
+  /** Drops a dead or unusable connection and schedules a retry. */
   #lost(): void {
     this.#leave();
     this.#retry();
@@ -253,13 +252,13 @@ export class SignalingClient implements Signaling {
     this.#retryMs = Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
   }
 
-  #look(): void {
-    if (this.#looking) return;
-    this.#looking = true;
-    this.#options.clock.after(BUFFER_LOOK_MS, () => {
-      this.#looking = false;
+  #pollBuffer(): void {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    this.#options.clock.after(BUFFER_POLL_MS, () => {
+      this.#isPolling = false;
       if (this.#socket === undefined || this.#handlers === undefined) return;
-      if (this.#socket.bufferedAmount > LOW_WATER_BYTES) this.#look();
+      if (this.#socket.bufferedAmount > LOW_WATER_BYTES) this.#pollBuffer();
       else this.#handlers.drained();
     });
   }

@@ -1,18 +1,18 @@
-/** What the transport needs of a room in which nodes meet, at a server or in this browser. */
+/** The transport's interface to a signaling room, where nodes find each other: on a server or within this browser. */
 
 import { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 
-/** The server, or the room of this browser, refused this node. Its data is not affected. */
+/** The server, or this browser's room, refused this node. The node's data is not affected. */
 export class SignalingError extends TabringError {
   override readonly name: string = "SignalingError";
   constructor(code: string, message: string, who = "The signaling server") {
-    super(code, `${who} refused: ${message} Links that are up stay up.`);
+    super(code, `${who} refused: ${message} Existing links are not affected.`);
   }
 }
 
 export interface SignalingHandlers {
-  /** All members of the room now. Replaces what was known before, and can come again. */
+  /** Reports the room's current members, replacing any earlier list. May be called more than once. */
   joined(members: readonly NodeId[], seed: NodeId | undefined, seedsOfOtherServers?: readonly NodeId[]): void;
   present(node: NodeId): void;
   absent(node: NodeId): void;
@@ -23,28 +23,28 @@ export interface SignalingHandlers {
   /** The socket's buffer fell to LOW_WATER_BYTES. */
   drained(): void;
   refused(error: TabringError): void;
-  /** This node is no longer joined. */
+  /** This node is no longer in the room. */
   down(): void;
 }
 
-/** What the transport needs of signaling. None of its methods throws. */
+/** The signaling operations that the transport uses. None of them throws. */
 export interface Signaling {
   readonly place: "server" | "same-browser";
   start(handlers: SignalingHandlers): void;
-  /** Returns false if nothing was sent, because this node is not joined or the target is not there. */
+  /** Returns false if nothing was sent, because this node is not in the room or the target is absent. */
   signal(to: NodeId, session: string, payload: string): boolean;
   relay(to: NodeId, payload: Uint8Array): boolean;
   readonly bufferedBytes: number;
-  /** With several servers: the buffer of the connection that leads to this node. */
+  /** With several servers, the bytes buffered on the connection that leads to `node`. */
   bufferedBytesTo?(node: NodeId): number;
-  /** Also connects to the server of this node. */
+  /** Additionally connects to the server at `address`, whose own node is `node`. */
   learn?(node: NodeId, address: string): void;
-  /** Drops the present connections, or the one that leads to `serverOf`, and makes new ones at once. */
+  /** Drops all connections, or only the one that leads to `serverOf`, and reconnects immediately. */
   restart(serverOf?: NodeId): void;
-  /** The device may have slept or changed its network: checks the connections, and makes missing ones at once. */
+  /** Checks the connections and reopens missing ones immediately. The device may have slept or changed networks. */
   wake?(): void;
-  /** Drops the present connection and makes none until `restart`. */
+  /** Drops the current connection and stays disconnected until `restart`. */
   suspend(): void;
-  /** Says goodbye. A second call does nothing. */
+  /** Leaves the room. Idempotent. */
   close(): void;
 }

@@ -1,10 +1,10 @@
-/** Loads simple-peer. The code for links cannot, because a file that is loaded late must import nothing. */
+/** Loads simple-peer. The link code cannot do this itself, because a lazy chunk must not import anything. */
 
 import { onDemand } from "../driver/on-demand.ts";
 
 export const simplePeer = onDemand("WebRTC", () => import("simple-peer/simplepeer.min.js"));
 
 export function preloadWebRtc(): void {
-  // The first connection tries again, and reports a failure.
+  // Ignore a failure here. The first connection retries the load and reports the error.
   if (typeof RTCPeerConnection === "function") simplePeer().catch(() => {});
 }

@@ -1,6 +1,6 @@
-/** Lets the tabs of one browser do something one after another. */
+/** Serializes work across the tabs of one browser. */
 
-/** A tab that the browser has frozen may hold its turn. The others go on without it after this time. */
+/** A frozen tab may hold the lock indefinitely, so other tabs proceed without the lock after this long. */
 const WAIT_MS = 3_000;
 
 export async function inTurnOfTabs<Result>(
@@ -8,14 +8,14 @@ export async function inTurnOfTabs<Result>(
   work: () => Promise<Result>,
   waitMs = WAIT_MS,
 ): Promise<Result> {
-  // TypeScript's types promise it, but an insecure page has none.
+  // The DOM types declare `locks` as always present, but insecure pages lack it.
   const { locks } = navigator as { readonly locks?: LockManager };
   let begun: Promise<Result> | undefined;
   const begin = (): Promise<Result> => (begun ??= work());
   // Safari before 16 has no `AbortSignal.timeout`.
   const waiting = new AbortController();
   const timer = setTimeout(() => waiting.abort(), Math.min(waitMs, WAIT_MS));
-  // It rejects if the wait is over, if the browser refuses locks, or as the work does.
+  // The request rejects if the wait times out, the browser refuses locks, or the work itself rejects.
   await locks?.request(name, { signal: waiting.signal }, begin).catch(() => undefined);
   clearTimeout(timer);
   return begin();

@@ -1,4 +1,4 @@
-/** WebRTC for tests and benchmarks of the transport in Node: a data channel is a pair of objects. */
+/** A fake WebRTC for transport tests and benchmarks in Node. A data channel is a pair of objects. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8Encode } from "../base/bytes.ts";
@@ -6,11 +6,11 @@ import type { RtcConnection, RtcFactory, RtcHandlers } from "./rtc-connection.ts
 import type { RtcSignal } from "./signal-payload.ts";
 
 /**
- * Data channels between the nodes of one world. Those in `blocked` never open; `intercepted` ones have an attacker
- * in the middle.
+ * Data channels between the nodes of one test. If `blocked` is set, channels never open. If `intercepted` is set, they
+ * have a man in the middle.
  */
 export class VirtualRtc {
-  /** Of all frames that were sent. */
+  /** Total size of all frames sent. */
   bytes = 0;
   frames = 0;
   made = 0;

@@ -1,6 +1,6 @@
-/** The moments at which a page's sockets may have died unnoticed. */
+/** Detects the moments when a page's sockets may have died unnoticed. */
 
-/** Calls back when the page is shown or unfrozen, or has a network again, until the returned function is called. */
+/** Calls `wake` when the page becomes visible, is unfrozen or goes online. Returns a function that unsubscribes. */
 export function onWaking(wake: () => void): () => void {
   if (typeof document === "undefined") return () => {};
   const stop = new AbortController();

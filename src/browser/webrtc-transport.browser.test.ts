@@ -122,7 +122,7 @@ test("without the server, two tabs are linked through a common neighbour", async
   for (const transport of transports) await transport.close();
 });
 
-test("an address from an older server that the browser refuses is reported, and the link does without it", async () => {
+test("an ICE address that the browser rejects is reported, and the link is made without it", async () => {
   const room = new InMemoryRoom(queueMicrotask);
   const [good, bad] = ["stun:127.0.0.1:3478", "stun:127.0.0.1?transport=udp"];
   const ids = [newId(), newId()] as const;

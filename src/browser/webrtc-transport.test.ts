@@ -1,6 +1,6 @@
 /**
- * The logic of the transport in Node: dialling, sessions, routes, relays and cuts. Time is virtual, and a data
- * channel is a pair of objects.
+ * The transport's logic, tested in Node: dialling, sessions, routing, relays and simulated network partitions. Time is
+ * virtual, and a data channel is a pair of objects.
  */
 
 import { describe, expect, test } from "vitest";
@@ -16,14 +16,14 @@ import type { Signaling } from "./signaling.ts";
 import { VirtualRtc } from "./virtual-rtc.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "./webrtc-transport.ts";
 
-/** Both ends have closed a dead link after this time, even if they send nothing. */
+/** Both ends close a dead link within this time, even if they send nothing. */
 const IDLE_SILENT_MS = 13_000;
 
 const ids = Array.from({ length: 6 }, (_, i) => `${i + 1}`.repeat(32)) as NodeId[];
 const [n1, n2, n3] = ids as [NodeId, NodeId, NodeId];
 const secret = sha256(utf8Encode("secret"));
 
-/** Turns and timers in virtual time. */
+/** Event loop turns and timers in virtual time. */
 class VirtualTime {
   nowMs = 1_000;
   #turns: (() => void)[] = [];
@@ -40,7 +40,7 @@ class VirtualTime {
     },
   };
 
-  /** The page stands still for a while. Then due timers run before anything that arrived meanwhile. */
+  /** Pauses the page for `forMs`. Due timers then run before anything that arrived in the meantime. */
   holdUp(forMs: number): void {
     this.nowMs += forMs;
     const due = this.#timers.filter(({ atMs }) => atMs <= this.nowMs).sort((a, b) => a.atMs - b.atMs);
@@ -48,7 +48,7 @@ class VirtualTime {
     for (const { callback } of due) callback();
   }
 
-  /** Runs everything that happens within `forMs`, with the turns of promises. */
+  /** Runs everything that happens within `forMs`, including promise callbacks. */
   async run(forMs = 100): Promise<void> {
     const untilMs = this.nowMs + forMs;
     for (;;) {
@@ -140,7 +140,7 @@ describe("dialling", () => {
   test.each([
     ["the lower id calls connect", [0]],
     ["the higher id calls connect", [1]],
-    ["both do, at once", [0, 1]],
+    ["both do, simultaneously", [0, 1]],
     ["both do, the other way round, and more than once", [1, 0, 1, 0]],
   ])("makes one pair of connections and one link: %s", async (_, callers) => {
     const [world, ...tabs] = await worldOf(2);
@@ -160,7 +160,7 @@ describe("dialling", () => {
     expect([a.story, b.story]).toEqual([[], []]);
   });
 
-  test("ignores a want that crossed the new link, and takes a later one as a sign that the link is dead", async () => {
+  test("ignores a want that crossed the new link, and treats a later one as a dead link", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     await world.linked([a, b]);
     const want = (sequence: number) =>
@@ -179,7 +179,7 @@ describe("dialling", () => {
   test("replaces the link of a node that has reloaded: lost, then connected", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     await world.linked([a, b]);
-    // Its page was killed: there is no goodbye, and nothing closes the connection.
+    // Simulate a killed page: it sends no goodbye, and nothing closes the connection.
     a.transport.setCut("all");
     const again = await world.add(a.id);
     await world.time.run(2_000);
@@ -191,7 +191,7 @@ describe("dialling", () => {
 });
 
 describe("sessions", () => {
-  test("signals of an older session, copies and invalid signals are ignored", async () => {
+  test("signals of an older session, duplicates and invalid signals are ignored", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     const signal = (session: string, payload: string) => world.room.signal(a.id, b.id, session, payload);
     const offer = formatSignalPayload({ sequence: 1, signal: { type: "offer", sdp: "x" } });
@@ -266,8 +266,8 @@ describe("when no data channel can be made", () => {
   });
 
   test.each([
-    ["at once if it says so", true, 100],
-    ["later if it says nothing, like an older tab", false, 8_000],
+    ["immediately if it declines", true, 100],
+    ["after a timeout if it does not reply, like an older build", false, 8_000],
   ])("a peer without WebRTC is dialled twice and relayed %s", async (_, declines, withinMs) => {
     const [world, a] = (await worldOf(1)) as [World, Tab];
     const b = await world.add(n2, {
@@ -284,7 +284,7 @@ describe("when no data channel can be made", () => {
     expect(a.transport.counters.connectionsMade).toBe(2);
   });
 
-  test("after three data channels that opened and fell silent, only that peer is relayed", async () => {
+  test("after three data channels open and go silent, only that peer is relayed", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     for (let i = 0; i < 3; i++) {
       await world.linked([a, b]);
@@ -329,10 +329,10 @@ describe("when no data channel can be made", () => {
     },
   );
 
-  test("an answer that arrived while the page was busy is read before its offer is given up", async () => {
+  test("an answer that arrived while the page was busy is read before the offer times out", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     a.transport.connect(b.id);
-    // The page stands still before it reads the answer, and all its timers are due when it continues.
+    // Pause the page before it reads the answer, so that all its timers are due when it resumes.
     world.time.holdUp(60_000);
     await world.time.run(100);
     expect(a.story).toEqual(["connected 2 webrtc"]);
@@ -349,7 +349,7 @@ describe("when no data channel can be made", () => {
 });
 
 describe("a link is refused", () => {
-  test("with a wrong secret, by name at both ends, and is not relayed", async () => {
+  test("with a WrongSecretError at both ends if the secrets differ, and is not relayed", async () => {
     const [world, a] = (await worldOf(1)) as [World, Tab];
     const stranger = await world.add(n2, { secret: sha256(utf8Encode("guess")) });
     a.transport.connect(stranger.id);
@@ -369,7 +369,7 @@ describe("a link is refused", () => {
   });
 });
 
-test("a message over the limit is refused by name, and the link stays", async () => {
+test("an oversized message is refused with an OversizedError, and the link stays up", async () => {
   const [world, a, b] = (await worldOf(2)) as Two;
   await world.linked([a, b]);
   a.transport.send(b.id, new Uint8Array(MESSAGE_BYTES_MAX), "foreground");
@@ -381,7 +381,7 @@ test("a message over the limit is refused by name, and the link stays", async ()
 });
 
 describe("without the server", () => {
-  test("until cutServer is undone, links stay, new ones go through members, and no seed is dialled", async () => {
+  test("during setServerCut, links stay up, new ones go through members, and no seed is dialled", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [b, c]);
     for (const tab of [a, b, c]) tab.transport.setServerCut(true);
@@ -390,7 +390,7 @@ describe("without the server", () => {
     a.transport.connect(c.id);
     await world.time.run(100);
     expect(a.story).toEqual(["connected 3 webrtc"]);
-    // The end of another cut does not bring it back.
+    // Healing an unrelated partition does not reconnect to the server.
     a.transport.setCut("all");
     a.transport.setCut("none");
     await world.time.run(1_000);
@@ -446,7 +446,7 @@ describe("without the server", () => {
     expect(a.story).toEqual(["connected 3 webrtc"]);
   });
 
-  test("a neighbour that is linked later is used at once", async () => {
+  test("a neighbour that is linked later is used for signaling immediately", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([b, c]);
     c.signaling.close();
@@ -459,13 +459,13 @@ describe("without the server", () => {
   });
 });
 
-describe("beside 190 closed peers", () => {
+describe("with 190 closed peers", () => {
   const closed = Array.from({ length: 190 }, (_, i) => `${i + 1}`.padStart(32, i % 2 ? "0" : "f") as NodeId);
   const dialClosed = (...tabs: Tab[]): void => {
     for (const { transport } of tabs) for (const peer of closed) transport.connect(peer);
   };
 
-  test("open peers link at once, and no attempt is made for a closed one until it enters the room", async () => {
+  test("open peers link immediately, and a closed peer is not dialled until it enters the room", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     dialClosed(a, b);
     await world.linked([a, b]);
@@ -507,7 +507,7 @@ describe("beside 190 closed peers", () => {
   });
 });
 
-describe("cuts", () => {
+describe("simulated network partitions", () => {
   test("a node that is cut off loses its links at both ends and cannot connect until it is healed", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [b, c]);
@@ -543,7 +543,7 @@ describe("cuts", () => {
     expect(b.transport.linkOf(c.id)).toBe("webrtc");
   });
 
-  test("a cut to one peer does not affect others, and members do not carry signals across it", async () => {
+  test("cutting off one peer does not affect others, and members do not forward its signals", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [b, c], [a, c]);
     a.transport.setCut([c.id]);
@@ -562,7 +562,7 @@ describe("cuts", () => {
     expect(a.story.at(-1)).toBe("connected 3 webrtc");
   });
 
-  test("a short cut that lost frames ends the link, and nothing is delivered after a gap", async () => {
+  test("a brief partition that dropped frames ends the link, and nothing is delivered after the gap", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     await world.linked([a, b]);
     a.transport.setCut([b.id]);
@@ -571,11 +571,11 @@ describe("cuts", () => {
     a.transport.setCut("none");
     world.say(a, b, "after");
     await world.time.run(500);
-    expect(a.story).toEqual(["lost 2: frames were lost in a cut"]);
+    expect(a.story).toEqual(["lost 2: frames were lost in a network partition"]);
     expect(b.story).toEqual(["lost 1: the connection was closed"]);
   });
 
-  test("a cut also hides that the other side has closed", async () => {
+  test("a partition also hides that the peer has closed the link", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     await world.linked([a, b]);
     a.transport.setCut([b.id]);
@@ -586,7 +586,7 @@ describe("cuts", () => {
     expect(a.story).toEqual(["lost 2: silent"]);
   });
 
-  test("a relayed link is cut too", async () => {
+  test("a partition also affects relayed links", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     world.rtc.failsAtOnce = true;
     a.transport.connect(b.id);
@@ -600,7 +600,7 @@ describe("cuts", () => {
 });
 
 describe("the room", () => {
-  test.each([0, 1])("a link that was asked for in vain is made when tab %i is back in the room", async (away) => {
+  test.each([0, 1])("a link requested while tab %i was out of the room is made when the tab returns", async (away) => {
     const [world, ...tabs] = (await worldOf(2)) as Two;
     tabs[away]!.transport.setServerCut(true);
     await world.time.run();
@@ -611,7 +611,7 @@ describe("the room", () => {
     expect(tabs[0].story).toEqual(["connected 2 webrtc"]);
   });
 
-  test("a node with another link leaves a tab alone for a minute that has turned it away three times", async () => {
+  test("a node with another link backs off for a minute from a tab that dropped it three times", async () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     for (let i = 0; i < 3; i++) {
       await world.linked([a, b], [a, c]);
@@ -624,7 +624,7 @@ describe("the room", () => {
     await world.linked([a, b]);
   });
 
-  test("the nodes in it are known, also those that enter later", async () => {
+  test("lists its nodes, including those that enter later", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     expect(a.transport.present).toEqual([b.id]);
     const c = await world.add(n3);
@@ -649,7 +649,7 @@ describe("the room", () => {
     const [world, a, b, c] = (await worldOf(3)) as Three;
     await world.linked([a, b], [a, c]);
     void a.transport.close();
-    // Everything happens within the call, because a page that is left gets no other turn.
+    // Everything happens synchronously, because an unloading page gets no further turn.
     expect(a.story).toEqual(["lost 2: closed", "lost 3: closed"]);
     await world.time.run(100);
     expect(b.story).toEqual(["lost 1: goodbye: closed"]);

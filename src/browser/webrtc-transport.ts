@@ -1,13 +1,13 @@
 /**
- * Links between tabs over WebRTC data channels, and the link to the server's seed node over its WebSocket. Links
- * are negotiated through the signaling server, through the room of this browser, or through members. If no data
- * channel can be made, the server or the room of this browser relays the link.
+ * Links between tabs over WebRTC data channels, plus the link to the server's seed node over its WebSocket. Links are
+ * negotiated through the signaling server, this browser's room, or other members. If no data channel can be
+ * established, the server or this browser's room relays the link.
  *
- * Each peer has at most one attempt ({@link LinkAttempt}) and one link that is up ({@link PeerLink}). A newer link
- * replaces the older one: `lost`, then `connected`. If the server dies, only the seed's link and relayed links are
- * lost. Only peers in a room are dialled; {@link PeerSearch} looks for the others.
+ * Each peer has at most one attempt ({@link LinkAttempt}) and one established link ({@link PeerLink}). A newer link
+ * replaces the older one, which is reported as `lost` followed by `connected`. If the server dies, only the seed's link
+ * and relayed links are lost. Only peers that are in a room are dialled; {@link PeerSearch} looks for the rest.
  *
- * Limits: 64 links and attempts together, and those to servers. Peers can start at most 32 attempts at a time.
+ * Limits: 64 links and attempts in total, plus those to servers. Peers can start at most 32 concurrent attempts.
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -46,14 +46,14 @@ const ANSWERS_MAX = 32;
 const GREETED_MAX = 3;
 const GREET_MS = 5_000;
 const SEEDS_MAX = 64;
-/** The peer may not know yet that a link this young is up, so a `want` that arrives now is out of date. */
+/** The peer may not yet know that a link younger than this is up, so a `want` from it is treated as stale. */
 const FRESH_LINK_MS = 2_000;
 
-/** `seeds` may also be `SAME_BROWSER` alone. */
+/** `seeds` may also consist of just `SAME_BROWSER`. */
 export interface WebRtcTransportOptions extends ServerRoomsOptions {
   /** 32 bytes, from the invite link. */
   readonly secret: Uint8Array;
-  /** With false, the transport makes only the links that the node asks for. True by default. */
+  /** If false, the transport opens only the links that the node requests. Defaults to true. */
   readonly greet?: boolean;
   readonly iceServers?: IceOptions["own"];
 
@@ -79,11 +79,11 @@ export class WebRtcTransport implements Transport {
   readonly #attempts = new Map<NodeId, LinkAttempt>();
   #joined = false;
   readonly #present = new Set<NodeId>();
-  /** The nodes of the servers that are connected. */
+  /** The seed nodes of the connected servers. */
   #seeds: readonly NodeId[] = [];
-  /** Nodes of servers known so far, at most 64. They have no WebRTC, and can be reached only through a server. */
+  /** All seed nodes seen so far, at most 64. They have no WebRTC, and are reachable only through a server. */
   readonly #seedsMet = new Set<NodeId>();
-  /** Peers that refused this node, or that it refused, since it joined the room. They are not greeted again. */
+  /** Peers that refused this node, or were refused by it, since it joined the room. They are not greeted again. */
   readonly #unwelcome = new Set<NodeId>();
   readonly #search: PeerSearch;
   readonly #history = new LinkHistory();
@@ -92,7 +92,7 @@ export class WebRtcTransport implements Transport {
   #serverCut = false;
   #lastNumber = 0;
   #stopGreeting: () => void = () => {};
-  /** Since the transport was created. */
+  /** Totals since the transport was created. */
   readonly counters = { connectionsMade: 0, attempts: 0 };
 
   constructor(options: WebRtcTransportOptions) {
@@ -205,7 +205,7 @@ export class WebRtcTransport implements Transport {
     const links = [...this.#links.values()];
     this.#links.clear();
     for (const link of links) link.destroy("closed");
-    // Closes the channels whose closing has waited for the end of a cut.
+    // Closes the channels whose close was deferred by a simulated partition.
     this.#cuts.set("none");
     this.#signaling?.close();
     this.#turns.stop();
@@ -237,14 +237,14 @@ export class WebRtcTransport implements Transport {
     return this.#seeds[0];
   }
 
-  /** Nodes in the room at the server, without this one and the seed. */
+  /** The nodes in the server's room, excluding this node and the seed. */
   get present(): readonly NodeId[] {
     return [...this.#present];
   }
 
   /**
-   * Replaces the present cut; "all" includes the server. A link that lost frames to a cut ends with the cut at the
-   * latest.
+   * Replaces the current simulated network partition; "all" includes the server. A link that dropped frames during a
+   * partition ends no later than when the partition heals.
    */
   setCut(cut: Cut): void {
     const before = this.#cuts.current;
@@ -254,8 +254,8 @@ export class WebRtcTransport implements Transport {
   }
 
   /**
-   * Simulates a server that is down: closes the socket and opens none until `cut` is false. Data channels stay,
-   * and new ones are negotiated through members.
+   * Simulates a server outage: closes the socket and keeps it closed until `cut` is false. Data channels stay up, and
+   * new ones are negotiated through members.
    */
   setServerCut(cut: boolean): void {
     if (cut === this.#serverCut) return;
@@ -270,19 +270,19 @@ export class WebRtcTransport implements Transport {
     if (!this.#serverCut) this.#signaling?.restart(serverOf);
   }
 
-  /** Whether this is the node of a server and can be reached, at its own server or as a guest of another. */
+  /** Whether `node` is a server's node and is reachable, either at its own server or as a guest of another. */
   #isSeed(node: NodeId): boolean {
     return this.#seeds.includes(node) || (this.#seedsMet.has(node) && this.#present.has(node));
   }
 
   #noteSeed(seed: NodeId): void {
     if (this.#seedsMet.has(seed)) return;
-    // Before it was known to be a seed, this node dialled it like a tab.
+    // Any existing attempt dialled the node as a tab, before it was known to be a seed.
     this.#dropAttempt(seed);
     if (this.#seedsMet.size < SEEDS_MAX) this.#seedsMet.add(seed);
   }
 
-  #onNews({ servers, iceServers }: ServerNews): void {
+  #onServerUpdate({ servers, iceServers }: ServerNews): void {
     for (const { node, address } of servers) {
       this.#noteSeed(node);
       this.#signaling?.learn?.(node, address);
@@ -335,8 +335,8 @@ export class WebRtcTransport implements Transport {
   }
 
   /**
-   * Makes links that the node has not asked for, so that a newcomer meets its cluster: to the seeds, or to up to
-   * three random nodes if there is no link at all. Repeats while the transport is open.
+   * Opens links that the node has not requested, so that a new node finds its cluster: to the seeds or, without seeds,
+   * to up to three random nodes if there is no link at all. Repeats while the transport is open.
    */
   #greet(): void {
     this.#stopGreeting();
@@ -354,12 +354,12 @@ export class WebRtcTransport implements Transport {
 
   // Signals.
 
-  /** The lower id dials, so it knocks to be asked, and the higher id asks. */
+  /** Signals a peer that no room lists. The node with the lower id (the dialer) sends `knock`, the other `want`. */
   #searchFor(peer: NodeId): boolean {
     if (this.#handlers === undefined || this.#isCut(peer)) return true;
     const sequence = this.#nextNumber();
     const payload = formatSignalPayload({ sequence, signal: { type: this.#options.self < peer ? "knock" : "want" } });
-    // A peer that the room does not list is almost always closed, so only the neighbours' own links are searched.
+    // A peer that the room does not list is almost always closed, so while in a room, search only one hop.
     return this.#byMembers.send(peer, 0, sequence, payload, undefined, this.#joined ? 1 : undefined);
   }
 
@@ -387,7 +387,7 @@ export class WebRtcTransport implements Transport {
         return;
       case "offer":
       case "candidate":
-        // These belong to the present link or to an earlier one, and come too late.
+        // Ignore late signals that belong to the current link or an earlier one.
         if (link !== undefined && session <= link.session) return;
         if (from < this.#options.self) this.#answering(from)?.onRtcSignal(session, signal, path);
         else this.#attempts.get(from)?.onRtcSignal(session, signal, path);
@@ -400,7 +400,7 @@ export class WebRtcTransport implements Transport {
     }
   }
 
-  /** The attempt with this peer; the peer's signal starts one if there is none. */
+  /** Returns the attempt for a peer that has signalled, creating one if the limits allow. */
   #answering(peer: NodeId): LinkAttempt | undefined {
     const attempt = this.#attempts.get(peer);
     if (attempt !== undefined) return attempt;
@@ -432,7 +432,7 @@ export class WebRtcTransport implements Transport {
       this.counters.connectionsMade++;
       return link;
     } catch {
-      // There is no WebRTC, or no further connection: the attempt continues with a relayed link.
+      // WebRTC is unavailable or allows no more connections. The attempt falls back to a relayed link.
       return undefined;
     }
   }
@@ -478,7 +478,7 @@ export class WebRtcTransport implements Transport {
     const link = [this.#links.get(from), this.#attempts.get(from)?.link].find(
       (each) => each?.session === session && each.kind !== "webrtc",
     );
-    // During a cut, the link's channel loses the frame.
+    // During a simulated partition, the link's channel drops the frame.
     if (this.#isCut(from)) return link?.receive(frame);
     switch (kind) {
       case "open":
@@ -526,7 +526,7 @@ export class WebRtcTransport implements Transport {
     if (this.#links.get(link.peer) !== link) return;
     try {
       const news = decodeServerNews(bytes);
-      if (news !== undefined) return this.#onNews(news);
+      if (news !== undefined) return this.#onServerUpdate(news);
       const payload = decodeLinkPayload(bytes);
       if (payload.kind === "node") this.#handlers?.received(link.peer, payload.bytes);
       else this.#byMembers.receive(payload.route, link.peer);
@@ -559,8 +559,8 @@ export class WebRtcTransport implements Transport {
   }
 
   /**
-   * Ends a link with a goodbye. Reports the loss after the caller's turn, because the caller may be in the middle
-   * of a step.
+   * Ends a link with a goodbye message. Reports the loss in a microtask, because the caller may be in the middle of a
+   * step.
    */
   #dropLink(peer: NodeId, reason: string): void {
     const link = this.#links.get(peer);
@@ -591,7 +591,7 @@ export class WebRtcTransport implements Transport {
     return this.#links.size + this.#attempts.size >= LINKS_MAX;
   }
 
-  /** Grows with every call, and over reloads too unless the wall clock is set back. */
+  /** Increases with every call, and also across reloads unless the wall clock is set back. */
   #nextNumber(): number {
     this.#lastNumber = Math.max(this.#lastNumber + 1, Math.floor(this.#options.clock.wall()) * 1_000);
     return this.#lastNumber;
@@ -604,8 +604,8 @@ function signalingOf(options: WebRtcTransportOptions): Signaling | undefined {
 }
 
 /**
- * Runs callbacks at the end of the present turn, by a message to this page. Unlike a timer, a message is never
- * late in a hidden tab.
+ * Schedules callbacks for the end of the current event loop turn, using a MessageChannel. Unlike timers, messages are
+ * not throttled in a hidden tab.
  */
 function messageChannelTurns(): { schedule: TurnScheduler; stop(): void } {
   const { port1, port2 } = new MessageChannel();

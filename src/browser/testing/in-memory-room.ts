@@ -1,6 +1,6 @@
 /**
- * A signaling server in one process, for tests of the transport: one room without sockets. Tests can take it down.
- * Messages arrive in a later turn, in order.
+ * An in-process signaling server for transport tests: one room, no sockets. Tests can take it down. Messages are
+ * delivered asynchronously and in order.
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
@@ -10,12 +10,12 @@ export class InMemoryRoom {
   readonly #post: (callback: () => void) => void;
   readonly #members = new Map<NodeId, SignalingHandlers>();
   #isDown = false;
-  /** With false, relay envelopes are dropped. */
+  /** If false, relay envelopes are dropped. */
   relays = true;
 
   /** `post` runs callbacks in later turns, in order. */
   constructor(post: (callback: () => void) => void) {
-    // Functions of the browser must not be called as a method of another object.
+    // Wrap `post`, because browser functions throw when called as a method of another object.
     this.#post = (callback) => post(callback);
   }
 
@@ -27,12 +27,12 @@ export class InMemoryRoom {
       const others = [...this.#members.keys()].filter((other) => other !== node);
       this.#members.set(node, own);
       this.#post(() => own?.joined(others, undefined));
-      for (const other of others) this.#tell(other, (handlers) => handlers.present(node));
+      for (const other of others) this.#deliver(other, (handlers) => handlers.present(node));
     };
     const leave = (): void => {
       if (!isJoined()) return;
       this.#members.delete(node);
-      for (const other of this.#members.keys()) this.#tell(other, (handlers) => handlers.absent(node));
+      for (const other of this.#members.keys()) this.#deliver(other, (handlers) => handlers.absent(node));
     };
     const suspend = (): void => {
       if (isJoined()) own?.down();
@@ -66,18 +66,18 @@ export class InMemoryRoom {
   }
 
   signal(from: NodeId, to: NodeId, session: string, payload: string): true {
-    if (this.#members.has(to)) this.#tell(to, (handlers) => handlers.signal(from, session, payload));
-    else this.#tell(from, (handlers) => handlers.undeliverable(to, session));
+    if (this.#members.has(to)) this.#deliver(to, (handlers) => handlers.signal(from, session, payload));
+    else this.#deliver(from, (handlers) => handlers.undeliverable(to, session));
     return true;
   }
 
   #relay(from: NodeId, to: NodeId, payload: Uint8Array): true {
-    if (!this.#members.has(to)) this.#tell(from, (handlers) => handlers.undeliverable(to, "relay"));
-    else if (this.relays) this.#tell(to, (handlers) => handlers.relay(from, payload));
+    if (!this.#members.has(to)) this.#deliver(from, (handlers) => handlers.undeliverable(to, "relay"));
+    else if (this.relays) this.#deliver(to, (handlers) => handlers.relay(from, payload));
     return true;
   }
 
-  #tell(node: NodeId, say: (handlers: SignalingHandlers) => void): void {
+  #deliver(node: NodeId, say: (handlers: SignalingHandlers) => void): void {
     const handlers = this.#members.get(node);
     this.#post(() => {
       if (handlers !== undefined && this.#members.get(node) === handlers) say(handlers);
