@@ -1,14 +1,16 @@
 /**
- * Decides which replaced records a node keeps, for buckets with history; point-in-time reads are built from them.
- * `replica.ts` writes what this returns in the same transaction as the change itself, and `history-pruner.ts` removes
- * what is too old.
+ * Decides which replaced records a node keeps for buckets with history. Point-in-time reads are built from them.
+ * `replica.ts` stores the writes returned here in the same transaction as the change itself, and `history-pruner.ts`
+ * removes expired records.
  *
- * A record was current from the time of its latest version (`at`, the writer's wall clock) until the latest version of
- * its successor. The state of the cluster at some time is the join of all records, kept or current, whose versions had
- * all been written by then. A writer whose clock is wrong by minutes appears that far from its true place.
+ * A record was current from the time of its latest version (`at`, the writer's wall clock) until the time of its
+ * successor's latest version. The cluster's state at a given time is the join of all records, historical or current,
+ * whose versions had all been written by then. If a writer's clock is off by minutes, its writes are misplaced by that
+ * much.
  *
- * **Coverage.** `coveredFrom` is the time from which on nothing is missing here. It is stored in a row of its own that
- * sorts before all others. Above `historyBytesMax` nothing more is kept, and `coveredFrom` advances.
+ * **Coverage.** This node's history has no gaps from `coveredFrom` onwards. That time is stored in its own row, which
+ * sorts before all others. Once the history reaches `historyBytesMax`, no more records are kept and `coveredFrom`
+ * advances.
  */
 
 import { toHex, utf8Encode } from "../../base/bytes.ts";
@@ -22,11 +24,11 @@ import { recordDigest } from "../repair/merkle-forest.ts";
 
 /** Sorts before every address, because addresses begin with eight digits. */
 export const COVERED_ADDRESS = "0";
-/** How much longer a released record counts as current, because clocks differ. Its owners have it by then. */
+/** Extra time that a released record counts as current, to allow for clock skew. Its owners have it by then. */
 const CLOCKS_APART_MS = 60_000;
 const NOBODY = "0".repeat(48) as Actor;
 
-/** What a node stores about a record that was replaced. */
+/** What a node stores about a replaced record. */
 export interface Past {
   readonly writes: readonly Write[];
   /** The latest time at which the record may have been current. */
@@ -37,7 +39,7 @@ export const NO_PAST: Past = { writes: [], until: 0 };
 
 export class HistoryLedger {
   readonly #config: Config;
-  /** Bytes kept, as far as known: records from before a restart count once the pruner has scanned them. */
+  /** Known size of the history. Records from before a restart are counted once the pruner has scanned them. */
   #bytes = 0;
   #coveredFrom: Millis = 0;
   #coveredRow: Millis | undefined;
@@ -65,38 +67,38 @@ export class HistoryLedger {
     this.#bytes = bytes;
   }
 
-  /** The earliest time from which on nothing is missing here; the largest number if no bucket keeps history. */
+  /** The time from which this node's history has no gaps. MAX_SAFE_INTEGER if no bucket keeps history. */
   get coveredFrom(): Millis {
     return this.isOn ? this.#coveredFrom : Number.MAX_SAFE_INTEGER;
   }
 
-  /** The wall clock, derived from its value at the start of the node so that it never jumps. */
+  /** Wall-clock time, extrapolated from its value at node startup so that it never jumps. */
   wall(now: Millis): Millis {
     return Math.floor(now + this.#wallOffset);
   }
 
-  /** How long replaced records of this key are kept; undefined if they are not. */
+  /** How long replaced records of this key are retained. Undefined if its bucket keeps no history. */
   keepMs(key: Key): Millis | undefined {
     return keepMsOf(this.#config, key);
   }
 
-  /** `row`: the coverage row of an earlier start. `newborn`: this node has never held any data. */
+  /** `row` is the coverage row from an earlier run. `newborn` is true if this node has never held any data. */
   start(now: Millis, wall: Millis, incarnation: number, newborn: boolean, row: StoredRecord | undefined): void {
     this.#wallOffset = wall - now;
     this.#incarnation = incarnation;
     const left = row?.set.siblings[0];
-    // The previous start wrote this row and kept history for the same buckets.
+    // Coverage is unbroken if the immediately preceding run wrote this row and kept history for the same buckets.
     const unbroken = left?.operation === this.#policy && left.dots[0]?.counter === incarnation - 1;
     this.#coveredFrom = newborn ? 0 : unbroken ? left.at : this.wall(now);
     this.#coveredRow = undefined;
   }
 
   /**
-   * What to write when `after` replaces `before`, or when `before` is dropped (`after` is undefined).
+   * Returns the writes to make when `after` replaces `before`, or when `before` is dropped (`after` is undefined).
    *
-   * Two cases besides changes matter. A record may arrive when its successor is already here: its sender was
-   * told that it is safe with this node. And a record that is handed over is kept, because its new owners may
-   * have received a newer one first.
+   * Besides ordinary updates, two cases matter. A record may arrive after its successor; it is kept because its sender
+   * was told that this node has it safely. A record that is handed over is also kept, because its new owners may have
+   * received a newer one first.
    */
   replaced(key: Key, position: Position, before: DvvSet, after: DvvSet | undefined, now: Millis): Past {
     const keepMs = this.keepMs(key);
@@ -114,12 +116,12 @@ export class HistoryLedger {
     return { writes: [{ store: "history", address, record: { set: before, minted: undefined } }], until };
   }
 
-  /** A record that was current until then is not in the history. */
+  /** Records a gap: a record that was current until `until` is missing from the history. */
   missing(until: Millis): void {
     this.#coveredFrom = Math.max(this.#coveredFrom, until);
   }
 
-  /** The coverage row, if the one on the disk is out of date. */
+  /** Returns a write of the coverage row if the stored row is out of date. */
   rowIfDue(): Write[] {
     if (!this.isOn || this.#coveredRow === this.#coveredFrom) return [];
     this.#coveredRow = this.#coveredFrom;
@@ -129,25 +131,25 @@ export class HistoryLedger {
     return [{ store: "history", address: COVERED_ADDRESS, record }];
   }
 
-  /** A write failed that may have contained a record that was current until then, and the coverage row. */
+  /** Handles a failed write that may have included the coverage row and a record that was current until `until`. */
   failed(until: Millis): void {
     this.missing(until);
     this.rowFailed();
   }
 
-  /** The coverage row may not be on the disk. */
+  /** Marks the coverage row for rewriting, because it may not have reached the disk. */
   rowFailed(): void {
     this.#coveredRow = undefined;
   }
 
-  /** Identifies the set of buckets that keep history. If it has changed, something may be missing. */
+  /** A hash of the set of buckets that keep history. If it changes between runs, the history may have gaps. */
   get #policy(): OperationId {
     const buckets = Object.keys(this.#config.history).sort();
     return toHex(md5Of(utf8Encode(JSON.stringify(buckets)))) as OperationId;
   }
 }
 
-/** How long replaced records of this key are kept; undefined if they are not. */
+/** How long replaced records of this key are retained. Undefined if its bucket keeps no history. */
 export function keepMsOf({ history }: Config, key: Key): Millis | undefined {
   return history[bucketOf(key)]?.keepMs;
 }

@@ -1,4 +1,4 @@
-/** The history pruner alone, with a map as its disk. */
+/** The history pruner in isolation, with a map as its disk. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -41,7 +41,7 @@ class Fixture {
     this.serve();
   }
 
-  /** A record that was replaced `ago` milliseconds before now. */
+  /** Adds a record that was replaced `ago` milliseconds ago. */
   add(i: number, ago: Millis, damaged = false): string {
     const until = this.ledger.wall(this.env.now) - ago;
     const record = recordAt(until);
@@ -58,7 +58,7 @@ class Fixture {
       for (const name of this.env.pass(step)) if (name === "history") this.keeper.onTimer();
       this.keeper.persist();
       this.serve();
-      // The node persists at the end of each step, and every answer of the disk is a step.
+      // The node calls `persist` after each step, and every disk result is a step.
       this.keeper.persist();
       this.serve();
     }
@@ -103,14 +103,14 @@ class Fixture {
   }
 }
 
-test("expired records are removed, others stay, and a damaged record counts as missing", () => {
+test("expired records are removed, others are kept, and a corrupt record counts as a gap", () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 0, max: 2 * KEEP_MS }), fc.boolean()), { maxLength: 600 }),
       (records) => {
         const fixture = new Fixture();
         const added = records.map(([ago, damaged], i) => ({ ago, damaged, address: fixture.add(i, ago, damaged) }));
-        // Far enough from either side of the bound.
+        // Long enough for a full round. Records that expire during this time are not checked.
         fixture.pass(35_000);
         for (const { ago, damaged, address } of added) {
           if (damaged || ago > KEEP_MS) expect(fixture.disk.has(address)).toBe(false);
@@ -124,7 +124,7 @@ test("expired records are removed, others stay, and a damaged record counts as m
   );
 });
 
-test("after a busy hour the pruner hurries until the expired records are gone, then slows down again", () => {
+test("the pruner speeds up while many records have expired, then slows down again", () => {
   const fixture = new Fixture();
   for (let i = 0; i < 20_000; i++) fixture.add(i, KEEP_MS + 1_000);
   fixture.pass(60_000);
@@ -153,7 +153,7 @@ test("a failed removal is tried again in the next round", () => {
   for (let i = 0; i < 1_000; i++) fixture.add(i, KEEP_MS + 1_000);
   fixture.pass(15_000);
   expect(fixture.disk.has(address)).toBe(true);
-  // The pruner gives a failing disk some time.
+  // The pruner backs off from a failing disk.
   expect(fixture.scans).toBeLessThanOrEqual(2);
   fixture.fails = false;
   fixture.pass(15_000);

@@ -1,12 +1,14 @@
 /**
- * Keeps this node's history within its bounds; `history-ledger.ts` says what the history contains. States, in order:
+ * Keeps this node's history within its age and size limits. `history-ledger.ts` describes the contents. States, in
+ * order:
  *
- *   starting   reads the coverage row from the disk; until then the node answers no requests
- *   walking    scans a page every `historyWalkMs`, round after round, and removes what no bucket keeps any longer
- *   hurrying   scans a page every HURRY_MS while much of each page has expired, or the history is nearly full
+ *   starting   reads the coverage row from disk; the node serves no requests until this is done
+ *   walking    scans one page every `historyWalkMs`, in repeated rounds, and removes expired records
+ *   hurrying   scans one page every HURRY_MS while pages have many expired records or the history is nearly full
  *
- * If a round finds too much, the next one removes the oldest records until three quarters of `historyBytesMax` remain.
- * Damaged records are removed too, and count as missing. Limits: one page at a time; about SLOTS sums of bytes by age.
+ * If a round finds the history too large, the next round removes the oldest records until three quarters of
+ * `historyBytesMax` remain. Corrupt records are also removed, and count as gaps. Limits: one page at a time; about
+ * SLOTS age buckets of byte totals.
  */
 
 import { COVERED_ADDRESS, type HistoryLedger, bytesOf } from "./history-ledger.ts";
@@ -21,9 +23,9 @@ const BYTES_PER_PAGE = 1_048_576;
 const END = "g";
 const SLOTS = 64;
 const HURRY_MS = 250;
-/** The history is nearly full above this share of `historyBytesMax`. */
+/** The history counts as nearly full above this fraction of `historyBytesMax`. */
 const FULL = 0.9;
-/** If at least this share of a page has expired, the next page follows sooner. */
+/** If at least this fraction of a page has expired, the next page is scanned sooner. */
 const MUCH = 1 / 4;
 
 export class HistoryPruner {
@@ -32,16 +34,16 @@ export class HistoryPruner {
   #started: boolean;
   #load: Ticket | undefined;
   #scan: Ticket | undefined;
-  /** Writes under way; each may fail. */
+  /** Writes in flight, any of which may fail. */
   readonly #stores = new Set<Ticket>();
   /** After a failed write, the coverage row is not written again before this time. */
   #restsUntil: Millis = -Infinity;
   #after = COVERED_ADDRESS;
-  /** In this round: bytes by the time at which the records were replaced. */
+  /** Bytes seen in this round, grouped by the time at which the records were replaced. */
   #ages = new Map<number, number>();
   #total = 0;
   #bytesAtStart = 0;
-  /** Records that were replaced by this time are removed to make room. */
+  /** Records replaced at or before this time are removed to free space. */
   #horizon: Millis = 0;
   #wall: Millis = 0;
   #incarnation = 1;
@@ -81,13 +83,13 @@ export class HistoryPruner {
     this.#env.emit({ kind: "load", ticket: this.#load, reads: [{ store: "history", address: COVERED_ADDRESS }] });
   }
 
-  /** True if the load belongs to this mechanism. */
+  /** Returns false if the ticket belongs to another component. */
   onLoaded(ticket: Ticket, records: readonly (ReadRecord | undefined)[]): boolean {
     if (ticket !== this.#load) return false;
     this.#load = undefined;
     const [row] = records;
     const { now, config } = this.#env;
-    // Treat an unreadable row like none: anything up to now may be missing.
+    // Treat an unreadable row as absent: the history may have gaps up to now.
     const found = typeof row === "string" ? undefined : row;
     this.#ledger.start(now, this.#wall + now, this.#incarnation, this.#newborn && row === undefined, found);
     this.#started = true;
@@ -112,7 +114,7 @@ export class HistoryPruner {
     this.#scan = scan(this.#env, "history", range, RECORDS_PER_PAGE, BYTES_PER_PAGE);
   }
 
-  /** True if the scan belongs to this mechanism. */
+  /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     if (ticket !== this.#scan) return false;
     this.#scan = undefined;
@@ -146,11 +148,11 @@ export class HistoryPruner {
     this.#stores.delete(ticket);
   }
 
-  /** True if the scan or store belongs to this mechanism. The next round finds again what could not be removed. */
+  /** Returns false if the ticket belongs to another component. The next round retries failed removals. */
   onFailed(ticket: Ticket): boolean {
     if (this.#stores.delete(ticket)) {
       this.#ledger.rowFailed();
-      // Give a disk that rejects writes some time.
+      // Back off from a disk that is rejecting writes.
       this.#restsUntil = this.#env.now + this.#env.config.historyWalkMs;
       this.#env.timers.set("history", this.#restsUntil);
       return true;
@@ -173,10 +175,12 @@ export class HistoryPruner {
     return Math.floor((until * SLOTS) / keepMs);
   }
 
-  /** The size of the history is now known. If it is too large, the next round removes the oldest records. */
+  /**
+   * Updates the size of the history after a full scan. If it is too large, the next round removes the oldest records.
+   */
   #endRound(): void {
     const { historyBytesMax, history } = this.#env.config;
-    // Records that arrived during the round may or may not have been scanned. Count them to be safe.
+    // Records added during the round may or may not have been scanned. Count them again to be safe.
     this.#ledger.bytes = this.#total + Math.max(0, this.#ledger.bytes - this.#bytesAtStart);
     if (this.#total <= historyBytesMax * FULL) return;
     const keepMs = Math.max(1, ...Object.values(history).map((policy) => policy.keepMs));

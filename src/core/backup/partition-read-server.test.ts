@@ -1,4 +1,4 @@
-/** Serving archive pages, alone: node 1 sends node 2 pages of partition 0, and the test acts as the disk. */
+/** The read server in isolation: node 1 sends node 2 pages of partition 0, and the test plays the disk. */
 
 import { beforeEach, expect, test } from "vitest";
 import {
@@ -68,7 +68,7 @@ function ask(what: Partial<ArchiveRequest> = {}, from = OTHER): void {
 const scans = () =>
   env.effects.splice(0).filter((effect): effect is Extract<Effect, { kind: "scan" }> => effect.kind === "scan");
 
-/** Answers the one scan under way and returns the page. */
+/** Completes the single pending scan and returns the resulting page. */
 function read(entries: readonly { address: string; record: ReadRecord }[], done = true): ArchivePage {
   const [scan, ...others] = scans();
   expect(others).toEqual([]);
@@ -141,7 +141,7 @@ test("records come only from a node that serves reads throughout; hints and hist
   expect(given.at(-1)!.page).toMatchObject({ outcome: "refused", records: [] });
 });
 
-test("a request is refused from a stranger, for an unknown partition, or by a node without a cluster", () => {
+test("a request is refused from a non-member, for an unknown partition, or by a node with no cluster", () => {
   ask({}, STRANGER);
   ask({ partition: PARTITIONS, store: "hints" });
   env.ring = undefined;
@@ -160,7 +160,7 @@ test("a request beyond the maximum number of pages is refused", () => {
   expect(given[0]!.page.outcome).toBe("refused");
 });
 
-test("a page is refused if a read fails, and counts damaged records", () => {
+test("a page is refused if a read fails, and corrupt records are counted", () => {
   ask();
   expect(read([entry(at(ADA), freshWrite()), entry(at(BEN), "failed")])).toMatchObject({
     outcome: "refused",

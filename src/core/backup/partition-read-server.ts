@@ -1,13 +1,13 @@
 /**
- * Serves archives and point-in-time reads: reads pages of a partition from this node's disk and sends them to
- * the requester. It has one state: a page is being read.
+ * Serves archives and point-in-time reads by reading pages of a partition from this node's disk and sending them to the
+ * requester. Its only state is the set of pages being read.
  *
- * Only a node that serves reads of the partition sends records. Every member sends hints and history, because
- * no other node may have them. If a record cannot be read, the whole page is refused; damaged records are
- * left out and counted. Records whose digest the requester already has are not sent, so that each further
- * replica costs only one digest per record.
+ * Only a node that serves reads for the partition sends records. Every member sends hints and history, because it may
+ * have the only copy. If a record cannot be read, the whole page is refused; corrupt records are omitted and counted.
+ * Records whose digest the requester already has are not sent, so each additional replica costs only one digest per
+ * record.
  *
- * Limits: PAGES_MAX pages at once, and refusals beyond it; RECORDS_PER_PAGE_MAX records and
+ * Limits: PAGES_MAX concurrent pages, beyond which requests are refused; RECORDS_PER_PAGE_MAX records and
  * `transferPageBytesMax` per page.
  */
 
@@ -26,7 +26,7 @@ const RECORDS_PER_PAGE_MAX = 256;
 export interface PartitionReadServerActions {
   /** Whether this node serves reads of the partition. */
   answersFor(partition: Partition): boolean;
-  /** `epoch`: the requester's epoch when it asked. The requester may be this node itself. */
+  /** `epoch` is the requester's epoch at the time of its request. The requester may be this node. */
   reply(to: NodeId, page: ArchivePage, epoch: Epoch): void;
 }
 
@@ -71,20 +71,20 @@ export class PartitionReadServer {
       return;
     }
     const { after, before } = rangeFrom(asked.after, partitionRange(asked.partition, partitions));
-    // The first address after the last one that is wanted.
+    // Convert the inclusive bound `through` to an exclusive one.
     const end = asked.through === undefined ? before : `${asked.through}\u0000`;
     const range = { after, before: end < before ? end : before };
     const bytesMax = Math.min(asked.bytesMax, this.#env.config.transferPageBytesMax);
     this.#pages.set(scan(this.#env, asked.store, range, RECORDS_PER_PAGE_MAX, bytesMax), page);
   }
 
-  /** True if the scan belongs to this mechanism. */
+  /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const page = this.#pages.get(ticket);
     if (page === undefined) return false;
     this.#pages.delete(ticket);
     const { asked } = page;
-    // This node may have stopped serving reads while the disk was read.
+    // This node may have stopped serving reads during the scan.
     const answers = asked.store !== "records" || this.#node.answersFor(asked.partition);
     if (!answers || entries.some(({ record }) => record === "failed")) {
       this.#refuse(page);

@@ -1,4 +1,4 @@
-/** What a caller asks of `partition-reader.ts`, and what it gets. */
+/** The request and result types of `partition-reader.ts`. */
 
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
@@ -9,25 +9,25 @@ export interface Gathering {
   readonly stores: readonly ArchiveStore[];
   /** Only keys with this prefix. */
   readonly prefix: string;
-  /** The time to read the history for; see `archive-request`. */
+  /** The point in time to read the history for; see `archive-request`. */
   readonly moment: Millis;
-  /** Find every write that was acknowledged by at least this many nodes. Default: the cluster's w. */
+  /** Include every write that at least this many nodes acknowledged. Defaults to the cluster's `w`. */
   readonly w: number | undefined;
   readonly timeoutMs: Millis;
 }
 
-/** How much of a partition was read. */
+/** Describes how completely a partition was read. */
 export interface GatheredPart {
   readonly partition: Partition;
-  /** All members that were asked, and those that could not be read in full. Both are sorted. */
+  /** All members that were queried, and those that could not be read completely. Both arrays are sorted. */
   readonly members: readonly NodeId[];
   readonly unread: readonly NodeId[];
   /** The result contains every write that this many nodes acknowledged before the last attempt began. */
   readonly coversW: number;
   readonly attempts: number;
-  /** Since the last attempt began. */
+  /** Time since the last attempt began. */
   readonly elapsedMs: Millis;
-  /** The earliest time for which the history that was read is complete enough. */
+  /** The earliest time for which the collected history is sufficiently complete. */
   readonly coveredFrom: Millis;
 }
 

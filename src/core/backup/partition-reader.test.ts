@@ -1,4 +1,4 @@
-/** Which members the partition reader asks, in which order, and what it reports about those that do not answer. */
+/** Which members the partition reader queries, in what order, and how it reports those that do not reply. */
 
 import { expect, test } from "vitest";
 import { PartitionReader } from "./partition-reader.ts";
@@ -34,7 +34,7 @@ const record = (n: number): { key: Key; set: DvvSet } => ({
 class Fixture {
   readonly env = new StubEnvironment(A, viewOf(SHAPE));
   readonly given: Gathered[] = [];
-  /** Requests without an answer. */
+  /** Outstanding requests. */
   open: { readonly to: NodeId; readonly asked: ArchiveRequest }[] = [];
   readonly #own: ArchiveRequest[] = [];
   readonly gather = new PartitionReader(
@@ -82,13 +82,13 @@ class Fixture {
   }
 }
 
-test("it reads all hints first, then one quorum member's records, then the differences of the others", () => {
+test("the reader gets all hints, then one quorum member's records, then the others' differences", () => {
   const f = new Fixture();
   expect(f.look()).toEqual(["1 hints", "2 hints", "3 hints", "4 hints"]);
   for (const node of [A, B, C]) f.answer(node);
   expect(f.look()).toEqual(["4 hints"]);
   f.answer(D, { records: [record(1)] });
-  // A page has arrived: nothing more is asked until the caller wants more.
+  // After delivering a page, the reader sends no requests until the caller asks for more.
   expect(f.given).toEqual([{ outcome: "page", records: [record(1)] }]);
   expect(f.look()).toEqual([]);
   f.gather.more(7);
@@ -115,7 +115,7 @@ test("it reads all hints first, then one quorum member's records, then the diffe
   expect(f.gather.size).toBe(0);
 });
 
-test("with w or more silent members it starts again, and reports them when the time is over", () => {
+test("with w or more unreachable members the reader retries, and reports them at the deadline", () => {
   const f = new Fixture();
   f.env.down.add(D);
   f.gather.onPeerDown(D);
@@ -142,9 +142,9 @@ test("with w or more silent members it starts again, and reports them when the t
   expect(g.given.at(-1)).toMatchObject({ outcome: "done", part: { unread: [C, D], coversW: 3 } });
 });
 
-test("with one of few members unread, it promises only writes whose quorum meets those that were read", () => {
-  // Three of the five planned replicas. Others may have joined since, and a single acknowledgement says
-  // nothing about them.
+test("if only one quorum member is read, only writes whose quorum must include it are guaranteed", () => {
+  // Only three of the five intended replicas are known. Others may have joined since, and a single reply says nothing
+  // about them.
   const old = new Ring(viewOf({ ...SHAPE, nodes: 3, n: 5, r: 3, w: 3 }));
   const f = new Fixture({ timeoutMs: 2_000 }, old);
   for (const node of [B, C]) f.env.down.add(node);
@@ -155,7 +155,7 @@ test("with one of few members unread, it promises only writes whose quorum meets
   expect(f.given.at(-1)).toMatchObject({ outcome: "done", part: { unread: [B, C], coversW: 5 } });
 });
 
-test("a member that refuses is asked again later, then another one leads", () => {
+test("a member that refuses is retried, then replaced as the lead", () => {
   const f = new Fixture();
   for (const node of [A, B, C, D]) f.answer(node);
   for (let i = 0; i < 3; i++) {
@@ -173,14 +173,14 @@ test("a member that refuses is asked again later, then another one leads", () =>
   expect(f.given.at(-1)).toMatchObject({ outcome: "done", part: { unread: [A], coversW: 2 } });
 });
 
-test("a member with a damaged record counts as not read in full", () => {
+test("a member with a corrupt record counts as incompletely read", () => {
   const f = new Fixture({ w: 1, timeoutMs: 0 });
   for (const node of [A, B, C, D]) f.answer(node, node === D ? { damaged: 1 } : {});
   for (const node of [A, B, C]) f.answer(node);
   expect(f.given.at(-1)).toMatchObject({ outcome: "done", part: { unread: [D], coversW: 2 } });
 });
 
-test("it starts again when the quorum members change, in its own ring or in a reply", () => {
+test("the reader restarts when its own ring or a reply shows that the quorum members changed", () => {
   const f = new Fixture();
   for (const node of [A, B, C, D]) f.answer(node);
   f.env.ring = new Ring(viewOf({ ...SHAPE, nodes: 5, version: 2 }));
@@ -197,7 +197,7 @@ test("it starts again when the quorum members change, in its own ring or in a re
   expect(g.look()).toEqual(["1 hints", "2 hints", "3 hints", "4 hints"]);
 });
 
-test("it reads history after the records, and reports members whose history does not go back far enough", () => {
+test("history is read after the records, and members whose history is too short are reported", () => {
   const f = new Fixture({ stores: ["hints", "records", "history"], moment: 500 });
   for (const node of [A, B, C, D]) f.answer(node);
   for (const node of [A, B, C]) f.answer(node);
@@ -206,7 +206,7 @@ test("it reads history after the records, and reports members whose history does
   expect(f.given.at(-1)).toMatchObject({ part: { unread: [A, B], coversW: 3, coveredFrom: 700, attempts: 1 } });
 });
 
-test("late, repeated and foreign replies change nothing, and an idle caller is forgotten", () => {
+test("late, duplicate and misdirected replies are ignored, and an idle caller is dropped", () => {
   const f = new Fixture();
   const [first] = f.open;
   f.answer(A);
@@ -227,7 +227,7 @@ function page(request: number): ArchivePage {
   return { kind: "archive-page", request, ring: 0, outcome: "page", ...rest };
 }
 
-test("a read concerns its partition until it ends", () => {
+test("a partition counts as being read until the read ends", () => {
   const f = new Fixture();
   expect([f.gather.concerns(0), f.gather.concerns(1)]).toEqual([true, false]);
   f.gather.onAbandoned(7);

@@ -1,16 +1,16 @@
 /**
- * Reads everything that the cluster has of one partition, for an archive or a point-in-time read, while
- * writes continue. The caller takes it page by page. Each attempt has these states; a new one begins until
- * one is complete or the time is over:
+ * Reads all of the cluster's data for one partition, for an archive or a point-in-time read, while writes continue. The
+ * caller consumes the result page by page. Attempts are repeated until one is complete or the deadline passes. States
+ * of an attempt:
  *
- *   hints      every member sends the hints that it keeps
- *   records    quorum members send their records: one leads, the others send only what differs from its pages
- *   history    every member sends replaced records, if the caller wants them
- *   done       the caller learns who was not read, and which writes are certainly included
- *   pausing    too many members could not be read, or the quorum members have changed
+ *   hints      every member sends its hints
+ *   records    quorum members send their records: one leads, and the others send only what differs from its pages
+ *   history    every member sends its replaced records, if the caller requested them
+ *   done       the caller is told which members were not read and which writes are guaranteed to be included
+ *   pausing    too many members could not be read, or the quorum members changed
  *
- * Limits: PARTS_MAX partitions; for each RECORDS_TOGETHER records or PAGES_TOGETHER pages, and one page from
- * each member.
+ * Limits: PARTS_MAX partitions. Each buffers BATCH_RECORDS_MAX records or BATCH_PAGES_MAX pages, plus one page per
+ * member.
  */
 
 import type { Gathered, GatheredRecord, Gathering } from "./partition-read.ts";
@@ -22,23 +22,25 @@ import type { Environment } from "../protocol/environment.ts";
 import type { PartitionReadServer } from "./partition-read-server.ts";
 
 const PARTS_MAX = 64;
-/** A caller that has asked for nothing for this long may be gone. */
+/** A caller that has not requested a page for this long is presumed gone. */
 const IDLE_MS = 600_000;
 const TICK_MS = 250;
-const AGAIN_MS = 400;
+const RETRY_MS = 400;
 const PAUSE_MS = 1_000;
-/** The most that the caller gets at once. */
-const RECORDS_TOGETHER = 1_024;
-const PAGES_TOGETHER = 4;
-/** For one page of one member. */
+/** The maximum batch size delivered to the caller. */
+const BATCH_RECORDS_MAX = 1_024;
+const BATCH_PAGES_MAX = 4;
+/** Maximum tries per page and member. */
 const TRIES_MAX = 3;
 
 export interface PartitionReaderActions {
-  /** Delivers a page or the end. Writes made meanwhile may be missing. Pages of abandoned attempts are valid, too. */
+  /**
+   * Delivers a page or the final result. Concurrent writes may be missing. Pages from abandoned attempts stay valid.
+   */
   gathered(request: RequestId, what: Gathered): void;
 }
 
-interface Ask {
+interface PendingRequest {
   readonly request: RequestId;
   readonly after: string;
   readonly askedAt: Millis;
@@ -50,7 +52,7 @@ interface Part {
   readonly wanted: Gathering;
   readonly deadline: Millis;
   askedAt: Millis;
-  /** The caller waits for a page. */
+  /** True while the caller is waiting for a page. */
   wantsPage: boolean;
   attempts: number;
   beganAt: Millis;
@@ -60,22 +62,24 @@ interface Part {
   members: ReadonlySet<NodeId>;
   /** The quorum members of the partition. */
   quorum: ReadonlySet<NodeId>;
-  /** Members that are no longer asked in this attempt, because they failed too often. */
+  /** Members that failed too often and are skipped for the rest of this attempt. */
   readonly silent: Set<NodeId>;
   readonly incomplete: Set<NodeId>;
-  /** For the history: the time from which on each member's history is complete. */
+  /** For each member, the time from which its history is complete. */
   readonly coveredFrom: Map<NodeId, Millis>;
-  /** The members or quorum members have changed since the attempt began. */
+  /** True if the members or quorum members have changed since the attempt began. */
   stale: boolean;
-  /** Members that have more to send for this window, and the address after which they continue. */
+  /** Members that have more to send for this window, each with the address to resume after. */
   readonly remaining: Map<NodeId, string>;
-  readonly asked: Map<NodeId, Ask>;
+  readonly asked: Map<NodeId, PendingRequest>;
   readonly tries: Map<NodeId, number>;
-  /** A member that refused is asked again after this time: it may have reached its limit for one peer. */
+  /** When to retry each member that refused. It may have hit its per-peer rate limit. */
   readonly retryAt: Map<NodeId, Millis>;
-  /** The member whose pages define the windows for the others; undefined for hints and history: they have none. */
+  /**
+   * The member whose pages define the windows for the others. Undefined for hints and history, which use no windows.
+   */
   lead: NodeId | undefined;
-  /** The window begins after `from` and ends with `through`, or with the partition if `through` is undefined. */
+  /** The window starts after `from` and ends at `through`, or at the end of the partition if that is undefined. */
   from: string;
   through: string | undefined;
   known: readonly { readonly key: Key; readonly digest: Digest }[];
@@ -84,7 +88,7 @@ interface Part {
 
 export class PartitionReader {
   readonly #env: Environment;
-  /** Reads this node's own share. */
+  /** Reads this node's own data. */
   readonly #server: Pick<PartitionReadServer, "onRequest">;
   readonly #node: PartitionReaderActions;
   readonly #parts = new Map<RequestId, Part>();
@@ -100,7 +104,7 @@ export class PartitionReader {
     return this.#parts.size;
   }
 
-  /** True while the partition is being read: its caller still merges new pages with earlier ones. */
+  /** True while the partition is being read, which means that the caller is still merging its pages. */
   concerns(partition: Partition): boolean {
     return [...this.#parts.values()].some(({ wanted }) => wanted.partition === partition);
   }
@@ -109,7 +113,7 @@ export class PartitionReader {
     return this.#parts;
   }
 
-  /** Starts to read; the first page follows when it is ready. */
+  /** Starts a read. The first page is delivered when it is ready. */
   start(request: RequestId, wanted: Gathering): void {
     const { ring, now } = this.#env;
     if (this.#parts.size >= PARTS_MAX) this.#forgetIdle(IDLE_MS / 10);
@@ -149,7 +153,7 @@ export class PartitionReader {
     this.#advance(part);
   }
 
-  /** The caller has processed its page and wants the next one. */
+  /** Called when the caller has processed a page and wants the next. */
   more(request: RequestId): void {
     const part = this.#parts.get(request);
     if (part === undefined) {
@@ -161,7 +165,7 @@ export class PartitionReader {
     this.#advance(part);
   }
 
-  /** The caller is no longer interested. */
+  /** Called when the caller cancels the read. */
   onAbandoned(request: RequestId): void {
     const part = this.#parts.get(request);
     if (part !== undefined) this.#end(part);
@@ -207,12 +211,12 @@ export class PartitionReader {
 
   onRing(): void {
     for (const part of this.#parts.values()) {
-      const { members, quorum } = this.#askable(part.wanted.partition);
+      const { members, quorum } = this.#currentMembers(part.wanted.partition);
       if (!isSubset(members, part.members) || !isSubset(quorum, part.quorum)) part.stale = true;
     }
   }
 
-  #askable(partition: Partition): { readonly members: Set<NodeId>; readonly quorum: Set<NodeId> } {
+  #currentMembers(partition: Partition): { readonly members: Set<NodeId>; readonly quorum: Set<NodeId> } {
     const { ring } = this.#env;
     return {
       members: new Set(ring === undefined ? [] : presentMembers(ring.view).map(({ node }) => node)),
@@ -222,7 +226,7 @@ export class PartitionReader {
 
   /** Starts a new attempt from the beginning. */
   #begin(part: Part): void {
-    const { members, quorum } = this.#askable(part.wanted.partition);
+    const { members, quorum } = this.#currentMembers(part.wanted.partition);
     part.attempts++;
     part.beganAt = this.#env.now;
     part.pausedUntil = undefined;
@@ -237,8 +241,9 @@ export class PartitionReader {
   }
 
   /**
-   * Hints are read before records: a hint is dropped only when its owner has it durably, so that a missing
-   * hint is in a record. Records move on to the history in the same way, and are read before it.
+   * Moves on to the store at index `step`. Hints are read before records: a hint is dropped only once its owner has
+   * stored it durably, so a hint that is gone will be found in a record. For the same reason, records are read before
+   * the history.
    */
   #enter(part: Part, step: number): void {
     part.step = step;
@@ -260,7 +265,7 @@ export class PartitionReader {
     return [...nodes].filter((node) => !part.silent.has(node));
   }
 
-  /** Opens the next window of records, after `from`. The leader's page decides where it ends. */
+  /** Opens the next window of records, starting after `from`. The lead member's page determines where it ends. */
   #openWindow(part: Part, from: string): void {
     const { self } = this.#env;
     const senders = this.#senders(part);
@@ -277,7 +282,7 @@ export class PartitionReader {
     if (page.damaged > 0) part.incomplete.add(from);
     const store = part.wanted.stores[part.step];
     if (store === "history") part.coveredFrom.set(from, page.coveredFrom);
-    // A page may leave out records that the requester has. Earlier records stay, and none is taken twice.
+    // A page may omit records that the requester already has, so append to the earlier records.
     part.records.push(...page.records);
     if (part.lead !== from || store !== "records") {
       if (page.next !== undefined) part.remaining.set(from, page.next);
@@ -291,7 +296,7 @@ export class PartitionReader {
   #failed(part: Part, node: NodeId, after: string): void {
     const tries = (part.tries.get(node) ?? 0) + 1;
     part.tries.set(node, tries);
-    part.retryAt.set(node, this.#env.now + tries * AGAIN_MS);
+    part.retryAt.set(node, this.#env.now + tries * RETRY_MS);
     if (tries >= TRIES_MAX || !this.#env.reachable(node)) this.#silence(part, node);
     else part.remaining.set(node, after);
   }
@@ -299,11 +304,11 @@ export class PartitionReader {
   #silence(part: Part, node: NodeId): void {
     part.silent.add(node);
     part.remaining.delete(node);
-    // If the window was not open yet, another member leads it. Otherwise the others complete it.
+    // If the window is not open yet, another member takes the lead. Otherwise the remaining members complete it.
     if (part.lead === node) part.lead = undefined;
   }
 
-  /** Does everything that is possible now, until it has to wait for answers or for the caller. */
+  /** Makes as much progress as possible, until the read has to wait for replies or for the caller. */
   #advance(part: Part): void {
     for (;;) {
       if (!this.#parts.has(part.request)) return;
@@ -318,8 +323,8 @@ export class PartitionReader {
         continue;
       }
       const store = part.wanted.stores[part.step];
-      // Hand out the whole window together, so that all replicas' versions of a key arrive together, unless
-      // it grows too large.
+      // Deliver the whole window at once, so that all replicas' versions of a key arrive together, unless the batch
+      // grows too large.
       if (part.records.length > 0 && (part.remaining.size === 0 || this.#isLarge(part))) {
         if (!part.wantsPage) break;
         part.wantsPage = false;
@@ -332,7 +337,7 @@ export class PartitionReader {
       if (part.remaining.size > 0) {
         const due = [...part.remaining].filter(([node]) => (part.retryAt.get(node) ?? 0) <= this.#env.now);
         if (due.length === 0) break;
-        for (const [node, after] of due) this.#ask(part, node, after);
+        for (const [node, after] of due) this.#requestPage(part, node, after);
       } else if (store === undefined) {
         this.#finish(part);
         return;
@@ -346,15 +351,15 @@ export class PartitionReader {
   }
 
   #isLarge({ records }: Part): boolean {
-    if (records.length >= RECORDS_TOGETHER) return true;
+    if (records.length >= BATCH_RECORDS_MAX) return true;
     let bytes = 0;
     for (const { set } of records) for (const { value } of set.siblings) bytes += value?.length ?? 0;
-    return bytes >= PAGES_TOGETHER * this.#env.config.transferPageBytesMax;
+    return bytes >= BATCH_PAGES_MAX * this.#env.config.transferPageBytesMax;
   }
 
   /** True if this attempt cannot become complete and there is time for another. */
   #shouldRetry(part: Part): boolean {
-    // Another attempt does not help if the history was pruned, or if a member's build cannot send archives.
+    // Retrying does not help if the history was pruned, or if a member runs a build that cannot serve archives.
     const unread = this.#unreadNow(part);
     const unable = [...unread].filter((node) => !this.#env.reads(node, "archive-request"));
     const isFailed = part.stale || this.#covers(part, unread) > this.#demanded(part);
@@ -363,12 +368,13 @@ export class PartitionReader {
   }
 
   /**
-   * The smallest write quorum whose writes are certainly included if these members could not be read in full.
+   * The smallest write quorum whose writes are guaranteed to be included if the members in `unread` could not be read
+   * completely.
    *
-   * Each acknowledgement stands for one replica: a record of a quorum member, or a hint for it. An unread
-   * member hides at most one of them. But without all quorum members there may be members that this node does
-   * not know yet. Then the result promises only what a get with as many answers could: it includes the writes
-   * whose quorums intersect with them.
+   * Each acknowledgement corresponds to one replica: a quorum member's record, or a hint for that member. An unread
+   * member hides at most one replica. However, if some quorum member was not read, there may be members that this node
+   * does not know about yet. The result then guarantees only what a get with the same number of replies would: it
+   * includes the writes whose quorums intersect the members that were read.
    */
   #covers({ quorum }: Part, unread: ReadonlySet<NodeId>): number {
     const { n = 1 } = this.#env.ring?.view.parameters ?? {};
@@ -381,9 +387,9 @@ export class PartitionReader {
     return wanted.w ?? this.#env.ring?.view.parameters.w ?? 1;
   }
 
-  /** Members that could not be read in full, but may be in another attempt. */
+  /** Members that could not be read completely, but for which another attempt may succeed. */
   #unreadNow(part: Part): Set<NodeId> {
-    const { members, quorum } = this.#askable(part.wanted.partition);
+    const { members, quorum } = this.#currentMembers(part.wanted.partition);
     const unknown = [...members, ...quorum].filter((node) => !part.members.has(node) && !part.quorum.has(node));
     return new Set([...part.silent, ...part.incomplete, ...unknown]);
   }
@@ -393,12 +399,12 @@ export class PartitionReader {
     return new Set([...this.#unreadNow(part), ...late, ...this.#departed(part).keys()]);
   }
 
-  /** Members that have left since the requested time, and when. Their history left with them. */
+  /** Members that have left since the requested time, with their departure times. Their history is gone. */
   #departed({ wanted, coveredFrom }: Part): Map<NodeId, Millis> {
     const departed = new Map<NodeId, Millis>();
     if (!wanted.stores.includes("history")) return departed;
     const members = this.#env.ring?.view.members ?? [];
-    // A keeper was sent every write, so its history stands for that of the visitors.
+    // A server that keeps data was sent every write, so its history covers that of dormant members.
     const hasKeeper = members.some((member) => isKeeper(member) && coveredFrom.has(member.node));
     for (const member of members) {
       if (hasKeeper && isDormant(member)) continue;
@@ -408,7 +414,7 @@ export class PartitionReader {
     return departed;
   }
 
-  #ask(part: Part, node: NodeId, after: string): void {
+  #requestPage(part: Part, node: NodeId, after: string): void {
     const { ring, self, config, now } = this.#env;
     const { partition, stores, prefix, moment } = part.wanted;
     const store = stores[part.step];
@@ -433,14 +439,14 @@ export class PartitionReader {
     part.asked.set(node, { request, after, askedAt: now });
     this.#bySent.set(request, { part, node });
     if (node === self) this.#server.onRequest(self, asked);
-    else if (!this.#isAsked(node, asked)) {
+    else if (!this.#trySend(node, asked)) {
       part.asked.delete(node);
       this.#bySent.delete(request);
       this.#silence(part, node);
     }
   }
 
-  #isAsked(node: NodeId, asked: ArchiveRequest): boolean {
+  #trySend(node: NodeId, asked: ArchiveRequest): boolean {
     if (this.#env.reads(node, "archive-request")) return this.#env.send(node, asked, "background");
     this.#env.note({ what: "older-peer", peer: node, message: "archive-request" });
     return false;
@@ -451,8 +457,8 @@ export class PartitionReader {
     const unread = this.#unread(part);
     const gone = [...this.#departed(part).values()].map((at) => at + 1);
     const late = [...part.coveredFrom.values(), ...gone].sort((a, b) => b - a);
-    // This many of the members that were read may lack history; the next one decides from when on it is
-    // complete.
+    // Up to `spare` of the members that were read may lack history. The next member in order determines the time from
+    // which the result is complete.
     const spare = Math.max(0, this.#demanded(part) - 1 - this.#unreadNow(part).size);
     const coversW = this.#covers(part, unread);
     this.#end(part);

@@ -125,7 +125,7 @@ test("a restart detects whether history may be missing", () => {
     return ledger.coveredFrom;
   };
   expect(begun(4)).toBe(700);
-  // Another start in between kept no history; or other buckets had history; or there was no row.
+  // History may have gaps if a run in between kept none, if the set of buckets changed, or if the row is missing.
   expect(begun(3)).toBe(9_000);
   expect(begun(4, true, { ...config, history: { carts: { keepMs: 1 }, books: { keepMs: 1 } } as never })).toBe(9_000);
   expect(begun(4, false)).toBe(9_000);

@@ -1,9 +1,9 @@
-/** The state of a key at an earlier time, from the records that were kept; see `history-ledger.ts`. */
+/** Reconstructs a key's state at an earlier time from its historical records; see `history-ledger.ts`. */
 
 import { type DvvSet, EMPTY, sync } from "../replica/dvvset.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 
-/** Joins the records of a key whose versions were all written by `moment`, by their writers' wall clocks. */
+/** Joins those records of a key whose versions were all written by `moment`, according to the writers' wall clocks. */
 export function stateAt(sets: Iterable<DvvSet>, moment: Millis): DvvSet {
   let state = EMPTY;
   for (const set of sets)

@@ -1,12 +1,12 @@
 /**
- * Carries the messages of channels, which no node stores. A node sends a message to every peer that answers, and names
- * these peers in it. A member passes it on, once, to its own peers that are not named. So it reaches every node to
- * which members lead, and costs one copy for each node where all have links to each other.
+ * Routes channel messages, which are never stored. A node sends a message to every reachable peer and lists those peers
+ * in the message. A member forwards it once to each of its own peers that is not listed. The message thus reaches every
+ * node that is connected through members, and in a fully connected cluster it costs one copy per node.
  *
- * The author numbers its messages. A node drops one unless it is the newest so far: that ends copies and circles, and
- * keeps the author's order. Nothing is sent again.
+ * The author numbers its messages, and a node drops any message that is not the newest so far. This suppresses
+ * duplicates and loops, and preserves the author's order. Lost messages are not retransmitted.
  *
- * Limits: STREAMS_MAX authors are remembered; each may send PER_SECOND messages, on all of its channels together.
+ * Limits: STREAMS_MAX authors are tracked. Each may send PER_SECOND messages per second across all its channels.
  */
 
 import { TokenBucket } from "../../base/token-bucket.ts";
@@ -25,7 +25,7 @@ export class ChannelRouter {
   readonly #env: Environment;
   readonly #peers: Peers;
   readonly #passesOn: boolean;
-  /** By author and stream; the one that has been silent longest comes first. */
+  /** Keyed by author and stream, least recently active first. */
   readonly #streams = new Map<string, { readonly sequence: number; readonly allowed: TokenBucket }>();
   #stream: number | undefined;
   #sequence = 0;
@@ -43,7 +43,7 @@ export class ChannelRouter {
 
   send(post: ChannelPost): void {
     const { self: author, random, now } = this.#env;
-    // The time tells two starts apart even if a test gives both the same random numbers.
+    // Adding the time distinguishes two runs of the node even if a test gives both the same random numbers.
     const stream = (this.#stream ??= random.below(2 ** 32) + Math.floor(now));
     this.#spread({ kind: "channel-message", ...post, author, stream, sequence: ++this.#sequence, covered: [] });
   }
@@ -81,7 +81,7 @@ export class ChannelRouter {
     const isFor = (node: NodeId): boolean => to?.includes(node) !== false;
     for (const node of next) {
       const passesOn = !this.#peers.isLight(node);
-      // In the background, so that no request waits behind a cursor.
+      // Use the background lane, so that requests never queue behind traffic such as cursor updates.
       if (isFor(node) || (needsMembers && passesOn))
         env.send(node, { ...message, covered: passesOn ? covered : [] }, "background");
     }

@@ -1,4 +1,4 @@
-/** The answer to a `follow-request` before anything is in it. */
+/** An empty reply to a `follow-request`. */
 
 import type { FollowPage, FollowRequest } from "../protocol/message.ts";
 

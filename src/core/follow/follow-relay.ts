@@ -1,11 +1,12 @@
 /**
- * Follows keys for light clients. A light client has links to a few members, and none of them has all keys. So it asks
- * one member, which follows the whole cluster itself and passes on what it learns. Clients can share a window.
+ * Follows keys on behalf of light clients. A light client is linked to only a few members, none of which has all keys.
+ * It therefore subscribes through one member, which follows the whole cluster and forwards the updates. Several clients
+ * can share a window.
  *
- * States of a window: gathering (requests wait), followed. It is given up when the last lease has ended.
+ * States of a window: gathering (requests wait), followed. A window is dropped when its last lease expires.
  *
- * Limits: RELAYED_FACTOR × `followedMax` leases; WAITING_MAX requests for each window; a lease is LEASE_MS long;
- * RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` in a page.
+ * Limits: RELAYED_FACTOR × `followedMax` leases, each lasting LEASE_MS; WAITING_MAX requests per window;
+ * RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` per page.
  */
 
 import type { Environment } from "../protocol/environment.ts";
@@ -26,17 +27,17 @@ const RECORDS_PER_PAGE_MAX = 1_024;
 
 interface Relayed {
   readonly wanted: WantedKeys;
-  /** Before its first answer nobody needs news: the pages will have everything. */
+  /** Until the first reply, no updates are sent, because the pages will contain everything. */
   hasAnswered: boolean;
   readonly request: RequestId;
-  /** Names these records. When the window is followed anew, a client has to fetch all of it again. */
+  /** Identifies this set of records. It changes if the window is followed again, so that clients refetch everything. */
   readonly log: string;
-  /** By the position of their last change, ascending. */
+  /** Ordered by the position of each record's last change, ascending. */
   readonly records: Map<Key, { readonly set: DvvSet; readonly position: number }>;
-  /** Of its last change. */
+  /** The position of the window's last change. */
   position: number;
   state: Omit<Followed, "records">;
-  /** What its clients were last prompted to ask for. */
+  /** The window state that clients were last notified of. */
   announced: string;
   readonly leases: Map<string, { readonly node: NodeId; readonly id: number | undefined; readonly endsAt: Millis }>;
   readonly waiting: { readonly to: NodeId; readonly epoch: Epoch; readonly asked: FollowRequest }[];
@@ -49,7 +50,7 @@ export class FollowRelay {
   readonly #relayed = new Map<string, Relayed>();
   readonly #byRequest = new Map<RequestId, Relayed>();
   #leases = 0;
-  /** Counts the changes of all windows, so that one position answers a renewal of many. */
+  /** Counts changes across all windows, so that a single position can answer a renewal of many leases. */
   #position = 0;
 
   constructor(env: Environment, follower: Pick<Follower, "start" | "more" | "onAbandoned">, actions: FollowReplies) {
@@ -84,7 +85,7 @@ export class FollowRelay {
     this.#answer(relayed);
   }
 
-  /** Windows that are incomplete are called stale, so that the client asks for their state. */
+  /** Renews leases. Incomplete windows are reported as stale, so that the client requests their state. */
   #onRenew(from: NodeId, { request, leases }: FollowRenew): void {
     const changes: FollowRenewed["changes"][number][] = [];
     const stale = leases.filter((lease) => {
@@ -105,7 +106,7 @@ export class FollowRelay {
     this.#node.reply(from, { kind: "follow-renewed", ...reply }, this.#env.epochOf(from));
   }
 
-  /** News of a window that this relay follows. Returns false if somebody else does. */
+  /** Handles an update for a window. Returns false if the window does not belong to this relay. */
   onFollowed(request: RequestId, { records, ...state }: Followed): boolean {
     const relayed = this.#byRequest.get(request);
     if (relayed === undefined) return false;
@@ -200,7 +201,7 @@ export class FollowRelay {
       for (const { value } of record.set.siblings) bytes += value?.length ?? 0;
       last = record.position;
     }
-    // A client of protocol 3 judges all partitions, even for one key.
+    // A protocol 3 client checks all partitions, even when it follows a single key.
     const partitions = partitionsOf(ring, { ...wanted, isOneKey: wanted.isOneKey && asked.window !== undefined });
     return {
       ...emptyPage(asked, "page"),
@@ -210,7 +211,8 @@ export class FollowRelay {
       until: state.until,
       unreached: state.unreached ?? [],
       log,
-      // After the first page the changes since then follow. Later it is as far as this page goes.
+      // An initial listing is followed by the changes since its first page. A partial page of changes reports only the
+      // position that it reached.
       upTo: hasMore && asked.since !== undefined ? last : this.#position,
     };
   }

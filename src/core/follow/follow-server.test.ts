@@ -1,4 +1,4 @@
-/** The pages and limits of a member that is followed. The scenarios `followed-*.txt` show whole clusters. */
+/** Paging and limits of the follow server. The `followed-*.txt` scenarios cover whole clusters. */
 
 import { expect, test } from "vitest";
 import { HintIndex } from "../handoff/hint-index.ts";
@@ -55,7 +55,7 @@ function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_0
   return { server, hints, pages, renewals, reads, ask, sent };
 }
 
-test("leases that have ended make room, though nothing was written under their prefixes", () => {
+test("expired leases free their slots, even if nothing was written under their prefixes", () => {
   const leases = new Leases(2);
   const renew = (prefix: string, now: number) =>
     leases.renew(nodeNamed(2), { prefix, isOneKey: false, window: undefined }, now);
@@ -64,7 +64,7 @@ test("leases that have ended make room, though nothing was written under their p
   expect(["0/a", "1/a"].map((key) => leases.on(key as Key, LEASE_MS).length)).toEqual([1, 0]);
 });
 
-test("large changes come in several pages, each of them once", () => {
+test("large changes are split across pages, and each is sent once", () => {
   const { pages, ask, sent } = member();
   do ask({ since: { log: LOG, position: pages.at(-1)?.upTo ?? 0 } });
   while (pages.at(-1)?.next !== undefined && pages.length < 9);
@@ -77,40 +77,40 @@ test.for([
   [{ after: KEYS[0], until: KEYS[3] }, ["23", "4"]],
   [{ after: KEYS[4], until: KEYS[1], reverse: true }, ["43", "2"]],
   [{ after: "cars/" as Key, limit: 1 }, ["1", "23", "45"]],
-] as const)("the window %o comes in the order of its keys", ([bounds, wanted]) => {
+] as const)("the window %o is sent in key order", ([bounds, wanted]) => {
   const { pages, ask, sent } = member();
   do ask({ window: { ...WHOLE, ...bounds }, after: pages.at(-1)?.next ?? "" });
   while (pages.at(-1)?.next !== undefined && pages.length < 9);
   expect(sent()).toEqual(wanted);
 });
 
-test("a key of which there is only a hint takes its place among the records", () => {
+test("a key that has only a hint is listed in order among the records", () => {
   const { hints, ask, sent } = member({ bytes: 1 });
   for (const key of ["carts/2+", "other/1"]) hints.add(key as Key, nodeNamed(3));
   ask({ window: { ...WHOLE, limit: 3 } });
   expect(sent()).toEqual(["122+"]);
 });
 
-test("a record that cannot be read is not passed over, unless it is damaged", () => {
+test("an unreadable record fails the page, but a corrupt record is skipped", () => {
   const [failing, damaged] = [member({ fails: true }), member({ fails: true, isDamaged: true })];
   for (const { ask } of [failing, damaged]) for (const since of [undefined, { log: LOG, position: 0 }]) ask({ since });
   expect(failing.pages.map(({ outcome }) => outcome)).toEqual(["refused", "refused"]);
   expect(damaged.pages).toMatchObject([0, 1].map(() => ({ outcome: "page", records: [] })));
 });
 
-test("a member without a log has everything read again only if something has changed", () => {
+test("a member without a log forces a full reread only if something has changed", () => {
   const { pages, ask } = member({ logged: 0 });
   for (const position of [5, 4, 0]) ask({ since: { log: LOG, position } });
   expect(pages.map(({ outcome }) => outcome)).toEqual(["page", "restart", "restart"]);
 });
 
-test("for one key only that key is read", () => {
+test("following a single key reads only that key", () => {
   const { ask, reads } = member();
   ask({ prefix: KEYS[1]!, isOneKey: true });
   expect(reads).toEqual([KEYS[1]]);
 });
 
-test("a renewal names the changes in its windows without reading them, and the windows of another log", () => {
+test("a renewal lists changes without reading them, and marks windows from another log as stale", () => {
   const { server, renewals, reads } = member();
   const leases = [
     { prefix: KEYS[4]!, isOneKey: true, window: WHOLE, log: LOG, position: 2 },

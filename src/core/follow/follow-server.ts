@@ -1,12 +1,12 @@
 /**
- * Serves those who follow keys: sends the records that this node has in a window of keys, and then each change as soon
- * as it is stored. A follower renews its leases from time to time, and so learns of changes that were lost on the way.
+ * The server side of following keys. Sends this node's records in a window of keys, then each change as soon as it is
+ * stored. A follower renews its leases periodically, which also reveals any changes that were lost in transit.
  *
- * States of a page: its keys are being listed (from the disk's index, unless the log of recent writes names them), and
- * then their records are being read.
+ * States of a page: listing its keys (from the disk's index, unless the log of recent writes has them), then reading
+ * their records.
  *
- * Limits: PAGES_MAX pages at once, and `followedMax` more for single keys; LEASES_FACTOR × `followedMax` leases. A page
- * ends once it has KEYS_PER_PAGE_MAX keys or `transferPageBytesMax`.
+ * Limits: PAGES_MAX concurrent pages, plus `followedMax` for single keys; LEASES_FACTOR × `followedMax` leases. A page
+ * ends once it has KEYS_PER_PAGE_MAX keys or `transferPageBytesMax` bytes.
  */
 
 import type { HintIndex } from "../handoff/hint-index.ts";
@@ -40,13 +40,13 @@ import { WindowIndex } from "./window-index.ts";
 const PAGES_MAX = 256;
 const LEASES_FACTOR = 16;
 const KEYS_PER_PAGE_MAX = 256;
-/** Records that are read at once before their size is known. */
+/** How many records are read in the first batch, before their size is known. */
 const FIRST_READS = 8;
-/** A prefix followed by this text is greater than every key with the prefix. */
+/** A prefix followed by this string sorts after every key with that prefix. */
 const BEYOND_ALL = "\uffff".repeat(KEY_BYTES_MAX / 2);
 
 export interface FollowReplies {
-  /** The asker may be this node itself. */
+  /** The requester may be this node. */
   reply(to: NodeId, reply: FollowPage | FollowRenewed, epoch: Epoch): void;
   tell(to: NodeId, news: FollowNews | FollowVersion | FollowRenewed): void;
 }
@@ -61,14 +61,14 @@ interface Page {
   readonly asked: FollowRequest;
   readonly records: { readonly key: Key; readonly set: DvvSet }[];
   bytes: number;
-  /** What the disk is asked to list. */
+  /** The key range requested from the disk. */
   range?: KeyRange;
-  /** The keys that are still to be added, in order. Those from the log have their position. */
+  /** The keys still to be added, in order. Keys taken from the log include their position. */
   unread: readonly { readonly key: Key; readonly position?: LogPosition }[];
-  /** How many of them are being read, and the results so far. */
+  /** How many of the `unread` keys are being read, and the results so far. */
   reading: number;
   readonly read: Map<Key, DvvSet | undefined>;
-  /** How far in the log the page goes. */
+  /** The log position up to which the page is complete. */
   upTo: LogPosition;
   next: string | undefined;
 }
@@ -148,7 +148,7 @@ export class FollowServer {
     this.#readOn(ticket, page);
   }
 
-  /** Renews leases, and names the changes since their positions by digests. It reads no record. */
+  /** Renews leases and reports the digests of the changes since their positions. Reads no records. */
   #onRenew(from: NodeId, { request, leases, values }: FollowRenew): void {
     const { ring, now } = this.#env;
     if (ring === undefined) return;
@@ -187,12 +187,12 @@ export class FollowServer {
     this.#readOn(ticket, page);
   }
 
-  /** A key was read: its record joined with its hints. */
+  /** Handles the result of reading a key: its record joined with its hints. */
   onCompletion(completion: Completion): void {
     const { origin, key } = completion;
     const page = origin.kind === "follow" ? this.#pages.get(origin.ticket) : undefined;
     if (origin.kind !== "follow" || page === undefined || completion.kind !== "read") return;
-    // A damaged record is left out: another replica has a sound copy, and repair brings it here.
+    // Omit a corrupt record. Another replica has an intact copy, and repair will restore this one.
     if (completion.outcome === "failed" && !this.#replica.isDamaged(key))
       return this.#end(origin.ticket, page, "refused");
     page.read.set(key, completion.outcome === "found" ? completion.set : undefined);
@@ -205,12 +205,12 @@ export class FollowServer {
     return page !== undefined;
   }
 
-  /** The record, or a hint of it, is stored here. A follower that cannot be reached learns of it from the log. */
+  /** Notifies followers that a record or hint was stored. An unreachable follower catches up from the log later. */
   onStored(key: Key, set: DvvSet): void {
     const leases = this.#leases.on(key, this.#env.now);
     if (leases.length === 0) return;
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
-    // The log has no hints, so a follower could not fetch their values later.
+    // Hints are not in the log, so a follower could not fetch their values later. Always send the value.
     const isHint = this.#hints.targetsOf(key).size > 0;
     const wantsValue = new Map<NodeId, boolean>();
     for (const { node, prefix, values } of leases)
@@ -229,7 +229,7 @@ export class FollowServer {
     return this.#log.since(new Map(partitions.map((partition) => [partition, since])), Infinity, Infinity);
   }
 
-  /** Adds what was read to the page, and reads as many further keys as are likely to fit. */
+  /** Adds the records just read to the page, then reads as many more keys as are likely to fit. */
   #readOn(ticket: Ticket, page: Page): void {
     const { transferPageBytesMax } = this.#env.config;
     const { records } = page;
@@ -258,7 +258,7 @@ export class FollowServer {
     if (!asked.isOneKey) this.#rangePages--;
     const page = { ...emptyPage(asked, outcome), log: this.#log.id };
     if (outcome !== "page" || ring === undefined) return this.#node.reply(to, page, epoch);
-    // A follower of protocol 3 judges all partitions, even for one key.
+    // A protocol 3 follower checks all partitions, even when it follows a single key.
     const partitions = partitionsOf(ring, {
       prefix: asked.prefix,
       isOneKey: asked.isOneKey && asked.window !== undefined,
@@ -268,14 +268,15 @@ export class FollowServer {
   }
 }
 
-/** The keys of the page that follows the key `last`, or of the first page if `last` is empty. */
+/** The key range of the page after the key `last`, or of the first page if `last` is empty. */
 function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, last: string): KeyRange {
   const start = last || after;
   // No key lies between a key and the same key followed by U+0000.
   const lowest = (reverse ? until : start && `${start}\0`) ?? "";
   const end = prefix + BEYOND_ALL;
   const highest = (reverse ? start : until && `${until}\0`) ?? end;
-  // A second page of a short window is needed only behind deleted keys, and there may be many of them.
+  // A window with a small limit needs a second page only if it ran into deleted keys, and there may be many of those,
+  // so later pages are full size.
   const countMax = Math.min(KEYS_PER_PAGE_MAX, last === "" ? (limit ?? Infinity) : Infinity);
   return { from: lowest > prefix ? lowest : prefix, before: highest < end ? highest : end, reverse, countMax };
 }

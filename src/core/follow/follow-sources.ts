@@ -1,4 +1,6 @@
-/** Which members a follower asks, which of them sends the values, and when their answers are enough. */
+/**
+ * Chooses the members that a follower queries and the ones that send values, and decides when their replies suffice.
+ */
 
 import { presentMembers } from "../membership/membership.ts";
 import type { Key, NodeId, Partition } from "../protocol/identifiers.ts";
@@ -6,12 +8,15 @@ import { quorumOf } from "../requests/quorum.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { WantedKeys } from "./followed.ts";
 
-/** Keys are placed by their hash, so every partition may have keys of a list. */
+/** Keys are placed by hash, so a list's keys may be in any partition. */
 export function partitionsOf(ring: Ring, { prefix, isOneKey }: WantedKeys): Partition[] {
   return isOneKey ? [ring.partitionOf(prefix as Key)] : ring.view.claims.map((_, partition) => partition);
 }
 
-/** For a list, all members. For one key, those that a put writes to: its holders, and stand-ins for absent ones. */
+/**
+ * For a list, all members. For a single key, the nodes that a put writes to: its holders, plus fallbacks for
+ * unreachable ones.
+ */
 export function membersFor(ring: Ring, wanted: WantedKeys, canAsk: (node: NodeId) => boolean): NodeId[] {
   if (!wanted.isOneKey) return presentMembers(ring.view).map(({ node }) => node);
   const { counted, joining, fallbacks } = ring.listOf(wanted.prefix as Key);
@@ -19,7 +24,7 @@ export function membersFor(ring: Ring, wanted: WantedKeys, canAsk: (node: NodeId
   return [...counted, ...joining, ...(absent === 0 ? [] : fallbacks.filter(canAsk).slice(0, absent))];
 }
 
-/** The partitions whose values each member is to send. A follower that holds a partition gets them as a replica. */
+/** Assigns each partition to a member that sends its values. A follower that holds the partition is its own sender. */
 export function valueSenders(ring: Ring, self: NodeId, canAsk: (node: NodeId) => boolean): Map<NodeId, Partition[]> {
   const senders = new Map<NodeId, Partition[]>();
   for (let partition = 0; partition < ring.view.claims.length; partition++) {
@@ -31,8 +36,8 @@ export function valueSenders(ring: Ring, self: NodeId, canAsk: (node: NodeId) =>
 }
 
 /**
- * A partition is covered when so many of its holders serve it that one of them has any write that W nodes have
- * acknowledged. Returns the other holders of the partitions that are not covered; undefined if all are.
+ * A partition is covered when enough of its holders serve it that every write acknowledged by W nodes is on at least
+ * one of them. Returns the non-serving holders of all uncovered partitions, or undefined if all partitions are covered.
  */
 export function lackingHolders(
   ring: Ring,

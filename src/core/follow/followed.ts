@@ -1,22 +1,22 @@
-/** Which keys a caller follows, and what it learns of them; see `follower.ts`. */
+/** The types that describe which keys a caller follows and the updates it receives; see `follower.ts`. */
 
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Key, Millis, NodeId } from "../protocol/identifiers.ts";
 
-/** How long a follower gets news without asking again. */
+/** How long a follower keeps receiving updates without renewing its lease. */
 export const LEASE_MS: Millis = 30_000;
-/** The most leases that one message renews, and the most changes that its answer names. */
+/** The maximum number of leases in a renewal, and of changes in its reply. */
 export const RENEWED_MAX = 1_024;
 
-/** The keys that begin with `prefix`, ascending or with `reverse` descending. */
+/** The keys that start with `prefix`, in ascending order, or descending if `reverse` is set. */
 export interface WantedKeys {
   readonly prefix: string;
-  /** Only the key that equals the prefix is wanted. */
+  /** If true, only the key that equals the prefix. */
   readonly isOneKey: boolean;
-  /** Only keys that follow this one in that order. */
+  /** Only keys that come after this one in the chosen order. */
   readonly after?: Key | undefined;
   readonly reverse?: boolean | undefined;
-  /** Only as far as the first so many keys that are not deleted. */
+  /** Only up to this many keys, not counting deleted ones. */
   readonly limit?: number | undefined;
 }
 
@@ -26,28 +26,28 @@ export interface KeyWindow extends WantedKeys {
 }
 
 export interface Followed {
-  /** Keys that are new or have changed since the last answer, with all that is known of each. */
+  /** Keys that are new or have changed since the last update, each with its full known state. */
   readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
   /**
-   * Whether every write that was acknowledged before is among the answers so far, as in a get with R + W > N, and later
-   * ones follow by themselves.
+   * True if the updates so far include every previously acknowledged write, as a get with R + W > N would, and later
+   * writes will be pushed automatically.
    */
   readonly complete: boolean;
-  /** It is not complete, but members that can be reached may still change that. */
+  /** True if the result is incomplete but reachable members may still complete it. */
   readonly waits: boolean;
-  /** Some member, perhaps this node, has sent all that it has. */
+  /** True if at least one member, possibly this node, has sent everything it has. */
   readonly answered: boolean;
-  /** Members that would be needed for that have an older build, which cannot be followed. */
+  /** True if members needed for a complete result run an older build that does not support following. */
   readonly older: boolean;
-  /** Keys beyond this one are not followed, even if earlier answers had some. Undefined if all wanted keys are. */
+  /** Keys beyond this one are not followed, even if earlier updates had some. Undefined if there is no such bound. */
   readonly until?: Key | undefined;
-  /** The holders that have not answered, of the partitions that make it incomplete. */
+  /** The holders that have not replied, for the partitions that make the result incomplete. */
   readonly unreached?: readonly NodeId[] | undefined;
-  /** It is incomplete because this node, or a member that it needs, follows as much as it can (`followedMax`). */
+  /** True if the result is incomplete because this node, or a member it needs, has reached `followedMax`. */
   readonly limited?: boolean | undefined;
 }
 
-/** Whether `key` comes after `bound` in the order of the window. No key is beyond a missing bound. */
+/** Whether `key` comes after `bound` in the window's order. Always false if `bound` is undefined. */
 export function isBeyond({ reverse }: WantedKeys, key: string, bound: string | undefined): boolean {
   return bound !== undefined && (reverse === true ? key < bound : key > bound);
 }
@@ -60,7 +60,7 @@ export function contains(window: KeyWindow, key: string): boolean {
   );
 }
 
-/** A name that is equal for requests that want the same keys. */
+/** A canonical name, equal for requests that select the same keys. */
 export function nameOf({ prefix, isOneKey, after, reverse = false, limit }: WantedKeys): string {
   return JSON.stringify([prefix, isOneKey, after, reverse, limit]);
 }

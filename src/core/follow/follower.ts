@@ -1,14 +1,15 @@
 /**
- * Follows windows of keys: collects what the members have of them, and then their news (`follow-server.ts`).
+ * Follows windows of keys: collects the members' current records in each window, then their updates
+ * (`follow-server.ts`).
  *
- * A light client has links to a few members only, so it asks one of them to follow the whole cluster for it
- * (`follow-relay.ts`), and another one when that is gone or does not have everything.
+ * A light client is linked to only a few members, so it asks one of them to follow the whole cluster on its behalf
+ * (`follow-relay.ts`). It switches to another member if that one goes away or cannot get a complete result.
  *
- * States of a member that is asked: asked (it sends page after page), following (it sends news), stale (it has a change
- * that has not arrived here), lost (its link is down, or it has refused). One message renews all leases at a member.
- * Values are fetched only for windows that turn out to be stale.
+ * States of a source member: asked (sending pages), following (sending updates), stale (has a change that has not
+ * arrived here), lost (link down, or request refused). One message renews all leases at a member. Values are fetched
+ * only for windows that turn out to be stale.
  *
- * Limits: `followedMax` callers, besides those of the relay; VERSIONS_MAX announced versions wait for their values.
+ * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values.
  */
 
 import { presentMembers } from "../membership/membership.ts";
@@ -31,46 +32,46 @@ import { WindowIndex } from "./window-index.ts";
 import { WindowRecords } from "./window-records.ts";
 
 const TICK_MS: Millis = 500;
-/** How often a member is asked for what was lost on the way. The lease lasts three times as long. */
+/** The interval between lease renewals, which also detect lost updates. A lease lasts three times as long. */
 const RENEW_MS: Millis = 10_000;
-/** The wait for a page doubles each time that it runs out: a disk or a link may be that slow. */
-const ANSWER_MS: Millis = 5_000;
-const ANSWER_MS_MAX: Millis = 40_000;
-/** A node that has just opened needs this long to link to the other members, and a newcomer to serve reads. */
+/** The timeout for a page. It doubles each time it expires, because a disk or link may really be that slow. */
+const REPLY_TIMEOUT_MS: Millis = 5_000;
+const REPLY_TIMEOUT_MS_MAX: Millis = 40_000;
+/** How long a freshly started node needs to link to the other members, and a new member to start serving reads. */
 const LINKS_MS: Millis = 2_000;
-/** How long the value of an announced version may take before it is fetched from the member that announced it. */
+/** How long to wait for the value of an announced version before fetching it from the member that announced it. */
 const VALUE_MS: Millis = 200;
 const VERSIONS_MAX = 16_384;
-/** The most records that the caller gets at once. */
-const RECORDS_TOGETHER = 1_024;
+/** The maximum number of records delivered to the caller at once. */
+const BATCH_RECORDS_MAX = 1_024;
 
 export interface FollowerActions {
-  /** Answers the caller. */
+  /** Delivers an update to the caller. */
   followed(request: RequestId, what: Followed): void;
-  /** Asks this node's own server. Undefined at a light client, which has none. */
+  /** Sends a request to this node's own follow server. Undefined on a light client, which has none. */
   readonly askSelf: ((request: FollowRequest | FollowRenew) => void) | undefined;
 }
 
 interface Source {
-  /** The request or renewal that it has to answer; undefined if it follows or is lost. */
+  /** The outstanding request or renewal. Undefined if the source is following or lost. */
   asked: RequestId | undefined;
   askedAt: Millis;
   answerMs: Millis;
-  /** When it was chosen, or last sent a page that brought a light client further. */
+  /** When the source was chosen, or last sent a page that made progress. Used by light clients. */
   usefulAt: Millis;
   /** Where the next page begins. */
   after: string;
-  /** All that it had up to this position of its log has arrived. */
+  /** Everything that the source had up to this position in its log has arrived. */
   log: { readonly log: string; readonly position: LogPosition } | undefined;
-  /** The end of its log when the first page was asked for. */
+  /** The head of the source's log when the first page was requested. */
   begunAt: { readonly log: string; readonly position: LogPosition } | undefined;
-  /** The partitions for which it can answer. Undefined until all of its pages have arrived, and while it is lost. */
+  /** The partitions that the source serves. Undefined until all its pages have arrived, and while it is lost. */
   serves: ReadonlySet<Partition> | undefined;
-  /** A renewal is not enough: it has to send the records that have changed. */
+  /** True if a renewal is not enough, and the source must send the changed records. */
   isStale: boolean;
-  /** It has refused because it has as many leases as it can. */
+  /** True if the source refused because it has reached its lease limit. */
   isFull: boolean;
-  /** What the last renewal has told it: the partitions whose values it is to send, and the end of the window. */
+  /** What the last renewal told the source: the partitions whose values it should send, and the end of the window. */
   values: readonly Partition[] | undefined;
   until: Key | undefined;
 }
@@ -78,19 +79,21 @@ interface Source {
 type State = Omit<Followed, "records" | "until">;
 
 class Following extends WindowRecords {
-  /** The caller's number is negative for the relay. */
+  /** The caller's request id. Negative if the caller is the relay. */
   request: RequestId = 0;
-  /** Names its leases. */
+  /** Identifies this window's leases. */
   id = 0;
-  /** When the ring last changed, before it began or while it was complete. */
+  /** When the ring last changed, either before following began or while the result was complete. */
   unsettledAt: Millis = 0;
   readonly sources = new Map<NodeId, Source>();
-  /** The caller waits for an answer. */
+  /** True while the caller is waiting for an update. */
   waits = true;
-  /** Undefined after a change of the members or of what they answer for: it has to be worked out again. */
+  /** Cached state. Reset to undefined when the sources, or the partitions that they serve, change. */
   state: State | undefined;
   told: Omit<Followed, "records"> | undefined;
-  /** At a light client: the holders that its member could not reach, and whether a member has been full. */
+  /**
+   * On a light client: the holders that its member could not reach, and whether a member has refused for being full.
+   */
   unreached: readonly NodeId[] = [];
   wasRefused = false;
 }
@@ -102,15 +105,15 @@ export class Follower {
   readonly #node: FollowerActions;
   readonly #followings = new Map<RequestId, Following>();
   readonly #index = new WindowIndex<Following>();
-  /** By the number of a `follow-request` that has not been answered. */
-  readonly #asking = new Map<RequestId, Following>();
-  /** Announced versions whose values had not arrived, the oldest first. */
+  /** Keyed by the id of an outstanding `follow-request`. */
+  readonly #pending = new Map<RequestId, Following>();
+  /** Announced versions whose values have not arrived, oldest first. */
   #versions: (FollowVersion & { readonly from: NodeId; readonly dueAt: Millis })[] = [];
   #senders = new Map<NodeId, readonly Partition[]>();
   #areSendersKnown = false;
   #callers = 0;
   #tickAt: Millis = 0;
-  /** When the ring last changed. Members that have no link long after that are not waited for. */
+  /** When the ring last changed. Members that are still unlinked long after that are not waited for. */
   #ringAt: Millis | undefined;
 
   constructor(env: Environment, actions: FollowerActions) {
@@ -139,16 +142,16 @@ export class Follower {
     if (this.#followings.size === 0) this.#tickAt = this.#env.now + TICK_MS;
     this.#followings.set(request, following);
     this.#index.add(following);
-    this.#askAll(following);
+    this.#updateSources(following);
     this.#arm();
   }
 
-  /** The caller has taken the last answer and waits for the next. */
+  /** Called when the caller has consumed the last update and is waiting for the next. */
   more(request: RequestId): void {
     const following = this.#followings.get(request);
     if (following === undefined) return;
     following.waits = true;
-    this.#tell(following);
+    this.#notifyCaller(following);
   }
 
   onAbandoned(request: RequestId): void {
@@ -170,9 +173,9 @@ export class Follower {
     else
       for (const following of this.#index.containing(message.key)) {
         following.merge(message.key, message.set);
-        // Trimming sorts the window, which is too much for each single change.
+        // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
         following.trim(2);
-        this.#tell(following);
+        this.#notifyCaller(following);
       }
   }
 
@@ -181,7 +184,7 @@ export class Follower {
     const waiting = [...this.#followings.values()].filter(({ sources }) => sources.has(peer));
     for (const following of this.#followings.values()) {
       following.state = undefined;
-      this.#askAll(following);
+      this.#updateSources(following);
     }
     this.#refresh(peer, waiting);
   }
@@ -194,8 +197,8 @@ export class Follower {
       this.#forgetRequest(source);
       source.serves = undefined;
       following.state = undefined;
-      if (following.isOneKey && !this.#isLight) this.#askAll(following);
-      this.#tell(following);
+      if (following.isOneKey && !this.#isLight) this.#updateSources(following);
+      this.#notifyCaller(following);
     }
   }
 
@@ -205,8 +208,8 @@ export class Follower {
     for (const following of this.#followings.values()) {
       if (following.told?.complete === true) following.unsettledAt = this.#env.now;
       following.state = undefined;
-      this.#askAll(following);
-      this.#tell(following);
+      this.#updateSources(following);
+      this.#notifyCaller(following);
     }
   }
 
@@ -231,7 +234,7 @@ export class Follower {
         const isLate = source.asked !== undefined && now - source.askedAt >= source.answerMs;
         if (isLate) {
           this.#forgetRequest(source);
-          source.answerMs = Math.min(2 * source.answerMs, ANSWER_MS_MAX);
+          source.answerMs = Math.min(2 * source.answerMs, REPLY_TIMEOUT_MS_MAX);
           source.serves = undefined;
           following.state = undefined;
         }
@@ -244,18 +247,18 @@ export class Follower {
         const waitMs = isOutdated || this.#isBehind(following, node, source) ? TICK_MS : RENEW_MS;
         if (now - source.askedAt < waitMs) continue;
         if (isRenewable) due.add(node);
-        else this.#ask(following, node, source);
+        else this.#requestPage(following, node, source);
       }
     for (const node of due) this.#renew(node, followingsAt.get(node)!);
     for (const following of this.#followings.values()) {
-      if (this.#isLight) this.#askAll(following);
-      // How long it waits for links depends on the time.
+      if (this.#isLight) this.#updateSources(following);
+      // An incomplete state depends on how long links have been awaited, so recompute it.
       if (following.state?.complete === false) following.state = undefined;
-      this.#tell(following);
+      this.#notifyCaller(following);
     }
   }
 
-  /** Whether the member is lost, or is needed for partitions that it did not serve when it last answered. */
+  /** Whether the member is lost, or is needed for partitions that it did not serve as of its last reply. */
   #isBehind(following: Following, node: NodeId, { serves, isFull }: Source): boolean {
     const { ring } = this.#env;
     if (serves === undefined || ring === undefined) return !isFull;
@@ -264,18 +267,18 @@ export class Follower {
     return partitionsOf(ring, following).some((partition) => !serves.has(partition) && counts(partition));
   }
 
-  /** Asks members that are new, and forgets those that are no longer needed. */
-  #askAll(following: Following): void {
+  /** Queries newly needed members, and drops those that are no longer needed. */
+  #updateSources(following: Following): void {
     const { ring, self, now } = this.#env;
     if (ring === undefined) return;
-    // This node is asked even if it holds nothing, because writes that were made offline may be on its disk alone.
+    // Query this node even if it holds nothing, because writes made offline may exist only on its disk.
     const members = new Set(
       this.#isLight
         ? this.#chosen(
             following,
             presentMembers(ring.view).map(({ node }) => node),
           )
-        : [self, ...membersFor(ring, following, (node) => this.#canAsk(node))],
+        : [self, ...membersFor(ring, following, (node) => this.#canQuery(node))],
     );
     for (const [node, source] of following.sources) {
       if (members.has(node)) continue;
@@ -284,12 +287,13 @@ export class Follower {
       following.state = undefined;
     }
     const added = [...members].filter((node) => !following.sources.has(node));
-    // All are added first: this node may answer at once, and the others must count as awaited by then.
+    // Add all sources before querying any. This node may reply synchronously, and the others must already count as
+    // pending.
     for (const node of added)
       following.sources.set(node, {
         asked: undefined,
         askedAt: 0,
-        answerMs: ANSWER_MS,
+        answerMs: REPLY_TIMEOUT_MS,
         usefulAt: now,
         after: "",
         log: undefined,
@@ -300,16 +304,16 @@ export class Follower {
         values: undefined,
         until: undefined,
       });
-    for (const node of added) this.#ask(following, node, following.sources.get(node)!);
+    for (const node of added) this.#requestPage(following, node, following.sources.get(node)!);
   }
 
   get #isLight(): boolean {
     return this.#node.askSelf === undefined;
   }
 
-  /** The member that a light client asks. Another one has to send everything again, so it changes them seldom. */
+  /** Chooses a light client's member. A new member has to resend everything, so the current one is preferred. */
   #chosen({ sources }: Following, present: readonly NodeId[]): readonly NodeId[] {
-    const able = present.filter((node) => this.#canAsk(node));
+    const able = present.filter((node) => this.#canQuery(node));
     const good = able.filter((node) => {
       const source = sources.get(node);
       return source === undefined || this.#env.now - source.usefulAt < RENEW_MS + 2 * source.answerMs;
@@ -318,11 +322,11 @@ export class Follower {
     return [before ?? this.#env.random.pick(good.length > 0 ? good : able)].flatMap((node) => node ?? []);
   }
 
-  #canAsk(node: NodeId): boolean {
+  #canQuery(node: NodeId): boolean {
     return node === this.#env.self || (this.#env.reachable(node) && this.#env.reads(node, "follow-request"));
   }
 
-  /** Members of protocol 3 know neither renewals nor the order of keys. */
+  /** Protocol 3 members support neither renewals nor listing in key order. */
   #isCurrentBuild(node: NodeId): boolean {
     return this.#env.reads(node, "follow-renew");
   }
@@ -331,12 +335,14 @@ export class Follower {
     return log !== undefined && !isStale && this.#isCurrentBuild(node);
   }
 
-  /** It stays the same array while the partitions stay the same. A relay sends all values. */
+  /**
+   * The partitions whose values `node` should send. Returns the same array until they change. A relay sends all values.
+   */
   #valuesFrom(node: NodeId): readonly Partition[] {
     const { ring, self } = this.#env;
     if (!this.#areSendersKnown && ring !== undefined && !this.#isLight) {
       const before = this.#senders;
-      this.#senders = valueSenders(ring, self, (holder) => this.#canAsk(holder));
+      this.#senders = valueSenders(ring, self, (holder) => this.#canQuery(holder));
       for (const [sender, values] of before)
         if (this.#senders.get(sender)?.join() === values.join()) this.#senders.set(sender, values);
       this.#areSendersKnown = true;
@@ -344,31 +350,31 @@ export class Follower {
     return this.#senders.get(node) ?? NO_PARTITIONS;
   }
 
-  /** Asks a member that is back for what has changed. */
+  /** Asks a member that has reconnected for the changes that were missed. */
   #refresh(node: NodeId, followings: readonly Following[]): void {
     for (const following of followings) {
       const source = following.sources.get(node);
       if (source !== undefined && source.asked === undefined && !this.#isRenewable(node, source))
-        this.#ask(following, node, source);
+        this.#requestPage(following, node, source);
     }
     this.#renew(node, followings);
   }
 
-  #ask(following: Following, node: NodeId, source: Source): void {
+  #requestPage(following: Following, node: NodeId, source: Source): void {
     source.askedAt = this.#env.now;
-    if (!this.#canAsk(node)) return;
+    if (!this.#canQuery(node)) return;
     const request = this.#env.nextRequest();
     source.asked = request;
-    // Only a request for changes is sure to bring what was announced; a further page may be about other keys.
+    // Only a request for changes is certain to fetch an announced version; the next page may cover other keys.
     if (source.log !== undefined) source.isStale = false;
-    this.#asking.set(request, following);
+    this.#pending.set(request, following);
     const asked = { request, ...windowIn(following), after: source.after, since: source.log };
     if (!this.#send(node, { kind: "follow-request", ...asked })) this.#forgetRequest(source);
   }
 
-  /** Renews all leases at the member, also those that are not due, so that they stay in step. */
+  /** Renews all leases at the member, including those that are not due yet, so that they stay synchronized. */
   #renew(node: NodeId, followings: readonly Following[]): void {
-    if (!this.#canAsk(node)) return;
+    if (!this.#canQuery(node)) return;
     const ready = followings.flatMap((following) => {
       const source = following.sources.get(node);
       const isReady = source !== undefined && source.asked === undefined && this.#isRenewable(node, source);
@@ -393,17 +399,17 @@ export class Follower {
   }
 
   #forgetRequest(source: Source): void {
-    if (source.asked !== undefined) this.#asking.delete(source.asked);
+    if (source.asked !== undefined) this.#pending.delete(source.asked);
     source.asked = undefined;
   }
 
   #onPage(from: NodeId, page: FollowPage): void {
-    const following = this.#asking.get(page.request);
+    const following = this.#pending.get(page.request);
     const source = following?.sources.get(from);
     if (following === undefined || source?.asked !== page.request) return;
     this.#forgetRequest(source);
     this.#take(following, from, source, page);
-    this.#tell(following);
+    this.#notifyCaller(following);
   }
 
   #take(following: Following, from: NodeId, source: Source, page: FollowPage): void {
@@ -415,18 +421,18 @@ export class Follower {
       if (page.isFull && this.#isLight && !following.wasRefused) {
         following.wasRefused = true;
         source.usefulAt = -Infinity;
-        this.#askAll(following);
+        this.#updateSources(following);
       }
       return;
     }
-    // A member that has started again between two pages has also forgotten the lease.
+    // A member that restarted between two pages has also lost the lease, so start over.
     if (page.outcome === "restart" || page.log !== (source.begunAt?.log ?? page.log)) {
       source.serves = undefined;
       source.after = "";
       source.begunAt = undefined;
       source.log = undefined;
       source.values = undefined;
-      this.#ask(following, from, source);
+      this.#requestPage(following, from, source);
       return;
     }
     following.endAt(page.until);
@@ -444,19 +450,19 @@ export class Follower {
       !(isInKeyOrder && (next === following.until || isBeyond(following, next, following.until)))
     ) {
       source.after = source.log === undefined ? next : "";
-      this.#ask(following, from, source);
+      this.#requestPage(following, from, source);
       return;
     }
-    // What changed while the pages were read is in the log after this position.
+    // Changes made while the pages were being read are in the log after this position.
     source.log ??= source.begunAt;
     source.begunAt = undefined;
     source.after = "";
     source.serves = new Set(page.serves);
-    source.answerMs = Math.max(ANSWER_MS, 2 * (this.#env.now - source.askedAt));
-    if (source.isStale) this.#ask(following, from, source);
+    source.answerMs = Math.max(REPLY_TIMEOUT_MS, 2 * (this.#env.now - source.askedAt));
+    if (source.isStale) this.#requestPage(following, from, source);
   }
 
-  /** The answer to a renewal. A relay also sends one unasked, when a window's state has changed. */
+  /** Handles a renewal reply. A relay also sends one unsolicited when a window's state changes. */
   #onRenewed(from: NodeId, { request, changes, stale, serves, upTo }: FollowRenewed): void {
     const staleIds = new Set(stale);
     for (const { key, digest } of changes)
@@ -476,8 +482,8 @@ export class Follower {
           following.state = undefined;
         }
       } else if (!staleIds.has(following.id)) continue;
-      if (source.isStale && source.asked === undefined) this.#ask(following, from, source);
-      this.#tell(following);
+      if (source.isStale && source.asked === undefined) this.#requestPage(following, from, source);
+      this.#notifyCaller(following);
     }
   }
 
@@ -492,26 +498,26 @@ export class Follower {
     return this.#index.containing(key).filter(({ known }) => !descends((known.get(key) ?? EMPTY).clock, clock));
   }
 
-  /** The holder that was to send the value is slow or has missed the write. */
+  /** Fetches an announced version, because the holder that should have sent its value is slow or missed the write. */
   #fetch(version: FollowVersion & { readonly from: NodeId }): void {
     for (const following of this.#lacking(version)) {
       const source = following.sources.get(version.from);
       if (source === undefined) continue;
       source.isStale = true;
-      if (source.asked === undefined) this.#ask(following, version.from, source);
+      if (source.asked === undefined) this.#requestPage(following, version.from, source);
     }
   }
 
-  #tell(following: Following): void {
+  #notifyCaller(following: Following): void {
     if (!following.waits) return;
     const state = { ...(following.state ??= this.#stateOf(following)), until: following.until };
     const { told, news } = following;
-    const isTold =
+    const isUnchanged =
       (["complete", "waits", "answered", "older", "limited", "until"] as const).every(
         (name) => told?.[name] === state[name],
       ) && told?.unreached?.join() === state.unreached?.join();
-    if (news.size === 0 && isTold) return;
-    const records = following.takeNews(RECORDS_TOGETHER);
+    if (news.size === 0 && isUnchanged) return;
+    const records = following.takeNews(BATCH_RECORDS_MAX);
     following.waits = false;
     const hasMore = news.size > 0;
     following.told = hasMore ? undefined : state;
@@ -524,7 +530,7 @@ export class Follower {
     const { ring, self, now } = this.#env;
     if (ring === undefined) return { complete: false, waits: true, answered: false, older: false };
     const all = [...sources.values()];
-    const isAsking = [...sources].some(([node, { serves, isFull }]) => !serves && !isFull && this.#canAsk(node));
+    const isAsking = [...sources].some(([node, { serves, isFull }]) => !serves && !isFull && this.#canQuery(node));
     const isWaiting = isAsking || now - unsettledAt < LINKS_MS;
     const serves = (node: NodeId, partition: Partition) => sources.get(node)?.serves?.has(partition) === true;
     const isOlder = (node: NodeId): boolean => node !== self && !this.#env.reads(node, "follow-request");
@@ -538,7 +544,7 @@ export class Follower {
     } else {
       const lacking = lackingHolders(ring, following, serves);
       const own = sources.get(self);
-      const hasOwn = own?.asked === undefined || own.log !== undefined || now - unsettledAt >= ANSWER_MS;
+      const hasOwn = own?.asked === undefined || own.log !== undefined || now - unsettledAt >= REPLY_TIMEOUT_MS;
       complete = lacking === undefined && hasOwn;
       unreached = lacking ?? [];
       older = !isAsking && unreached.some((node) => this.#env.reachable(node) && isOlder(node));

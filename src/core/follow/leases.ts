@@ -1,4 +1,4 @@
-/** Which nodes are sent the news of which keys. A lease ends LEASE_MS after it was last renewed. */
+/** Tracks which nodes receive updates for which keys. A lease expires LEASE_MS after its last renewal. */
 
 import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import type { FollowedWindow } from "../protocol/message.ts";
@@ -8,11 +8,11 @@ import { WindowIndex } from "./window-index.ts";
 export interface Lease extends KeyWindow {
   readonly node: NodeId;
   readonly endsAt: Millis;
-  /** The partitions whose values the follower wants from this node. Undefined stands for all. */
+  /** The partitions whose values the follower wants from this node. Undefined means all. */
   readonly values: ReadonlySet<Partition> | undefined;
 }
 
-/** The keys that a request or a renewal names. Protocol 3 has no windows. */
+/** The keys that a request or renewal selects. Protocol 3 has no windows. */
 export function windowOf({ prefix, isOneKey, window }: FollowedWindow): KeyWindow {
   return {
     prefix,
@@ -30,7 +30,7 @@ export function leaseName(node: NodeId, { prefix, isOneKey, window }: FollowedWi
 
 export class Leases {
   readonly #sizeMax: number;
-  /** In the order in which they end. */
+  /** Ordered by expiry time. */
   readonly #leases = new Map<string, Lease>();
   readonly #index = new WindowIndex<Lease>();
 
@@ -42,7 +42,7 @@ export class Leases {
     return this.#leases;
   }
 
-  /** False if there is no room for a new one. Without `values`, the lease keeps those that it had. */
+  /** Creates or renews a lease. Returns false if there is no room. If `values` is omitted, the previous set is kept. */
   renew(node: NodeId, asked: FollowedWindow, now: Millis, values?: ReadonlySet<Partition>): boolean {
     this.#expire(now);
     const name = leaseName(node, asked);

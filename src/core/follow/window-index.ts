@@ -1,4 +1,4 @@
-/** Finds the windows that contain a key, with one look-up for each length of their prefixes. Each write asks it. */
+/** Finds the windows that contain a key, with one lookup per distinct prefix length. Queried on every write. */
 
 import { type KeyWindow, contains } from "./followed.ts";
 

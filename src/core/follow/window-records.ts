@@ -1,9 +1,9 @@
 /**
- * What a follower knows of the keys in its window, and which of them its caller has not been told yet.
+ * A follower's records for the keys in its window, and which of them have not been delivered to the caller yet.
  *
- * A window with a `limit` has no end until that many keys with values are known. From then on its end only moves
+ * A window with a `limit` is unbounded until that many non-deleted keys are known. After that its end only moves
  * towards its start, so a member that has sent everything up to the end never has to be asked for more. If deletes
- * leave too few keys, the caller follows anew.
+ * leave too few keys, the caller starts following again.
  */
 
 import type { Key } from "../protocol/identifiers.ts";
@@ -40,7 +40,9 @@ export class WindowRecords implements KeyWindow {
     this.news.add(key);
   }
 
-  /** Ends the window at its `limit`-th key, unless it has an end and no more than `factor` times as many keys. */
+  /**
+   * Ends the window at its `limit`-th key. A window that already has an end is trimmed only above `factor` × `limit`.
+   */
   trim(factor: number): void {
     const { limit = Infinity } = this;
     if (this.until === undefined ? this.present < limit : this.present <= factor * limit) return;

@@ -1,6 +1,5 @@
 /**
- * Admission control on a test clock: what it observes, how the share changes, and that no work starves or
- * exceeds its share.
+ * Admission control on a test clock: its signals, how the share changes, and that no work starves or exceeds its share.
  */
 
 import fc from "fast-check";
@@ -35,7 +34,7 @@ class Fixture {
     });
   }
 
-  /** Lets time pass in small steps. If `busy`, a client sends a request in each, which takes `tookMs`. */
+  /** Advances time in small steps. If `busy`, each step has a client request that takes `tookMs`. */
   pass(ms: number, busy: boolean, tookMs = 1): void {
     for (let left = ms; left > 0; left -= 10) {
       if (busy) {
@@ -59,7 +58,7 @@ beforeEach(() => {
 });
 
 describe("the share", () => {
-  test("does not matter while there are no clients: all work runs at once", () => {
+  test("is ignored while there are no clients, so all work runs immediately", () => {
     for (let i = 0; i < 10_000; i++) expect(f.admission.mayWork("transfer")).toBe(true);
     expect(f.admission.status).toMatchObject({ why: "idle", perSecond: Infinity, granted: 0, grantedIdle: 10_000 });
   });
@@ -122,7 +121,7 @@ describe("the share", () => {
     ]);
   });
 
-  test("measures the disk from request to answer", () => {
+  test("is halved when disk operations take too long from request to completion", () => {
     f.pass(500, true);
     for (let ticket = 0; ticket < 30; ticket++) f.admission.onDiskAsked(ticket);
     f.pass(100, true);
@@ -154,7 +153,7 @@ describe("slices", () => {
     expect(got).toBe(1);
   });
 
-  test("work that asks later does not overtake", () => {
+  test("work that asks later does not overtake waiting work", () => {
     f.pass(500, true);
     while (f.admission.mayWork("transfer"));
     f.env.now += 200;
@@ -208,8 +207,7 @@ describe("slices", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
         f = new Fixture();
-        // A simple upper bound: the slices of the highest possible rate over this time, and those that may be
-        // saved.
+        // A simple upper bound: the slices at the highest possible rate over this time, plus the allowed burst.
         let allowed = 1 + 100 * 0.05;
         let servedAt = -Infinity;
         const waiting = new Set<BackgroundWork>();
@@ -221,7 +219,7 @@ describe("slices", () => {
           const before = f.admission.status.granted;
           if (each.do === "pass") {
             const from = f.env.now;
-            // A host wakes in time, and the rate may change at each judgement.
+            // Advance in small steps, because a host fires timers on time and each evaluation may change the rate.
             for (let left = each.ms; left > 0; left -= 50) {
               const share = f.admission.status.share;
               for (const name of f.env.pass(Math.min(50, left))) if (name === "admission") f.admission.onTimer();

@@ -1,13 +1,14 @@
 /**
- * Admission control (paper, section 6.5): decides how much background work may run, by how well clients are served.
- * Hints, transfers, tree exchanges, partition releases, the scrub, and pages for peers ask for a slice before each
- * piece of work; read repair belongs to its request and does not ask. States:
+ * Admission control (paper, section 6.5): limits background work according to how well client requests are being
+ * served. Hint delivery, transfers, tree exchanges, partition releases, the scrub and pages for peers each request a
+ * slice before every unit of work. Read repair is part of its request and needs no slice. States:
  *
- *   idle          no client request for IDLE_MS: background work runs without limit
- *   steady        the share grows by SHARE_STEP, up to 1: `backgroundPerSecond` slices a second
- *   backing off   a signal is bad: the share is halved, but never below `backgroundPerSecondMin`, so that repair ends
+ *   idle          no client request for IDLE_MS; background work is unlimited
+ *   steady        the share grows by SHARE_STEP up to 1, which means `backgroundPerSecond` slices per second
+ *   backing off   a signal is over its target; the share is halved, but never below `backgroundPerSecondMin`, so that
+ *                 repair always finishes
  *
- * Limits: each kind of work waits at most once; BURST_MS of slices are saved up; a minute of histograms.
+ * Limits: one waiter per kind of work; BURST_MS worth of accumulated slices; one minute of histograms.
  */
 
 import { Histogram } from "../../base/histogram.ts";
@@ -16,42 +17,42 @@ import type { AdmissionReason } from "../protocol/effect.ts";
 import type { Millis, Ticket } from "../protocol/identifiers.ts";
 import type { BackgroundWork, Environment } from "../protocol/environment.ts";
 
-const JUDGE_MS = 2_000;
+const EVALUATE_MS = 2_000;
 const SHARE_STEP = 0.1;
-/** After this long without a client request, background work need not give way. */
+/** After this long without a client request, background work is no longer throttled. */
 export const IDLE_MS = 1_000;
-/** Unused slices are saved up for this long. */
+/** Unused slices accumulate for at most this long. */
 const BURST_MS = 50;
-/** With fewer samples the 99th percentile is simply the maximum, which may be chance and is no reason to back off. */
+/** With fewer samples the 99th percentile is just the maximum, which is too noisy to justify backing off. */
 const SAMPLES_MIN = 20;
 const SLICE_MS = 10_000;
-/** A minute, and the current slice. */
+/** One minute, plus the current time slice. */
 const SLICES = 7;
 
 /**
- * Each is the 99th percentile of the last minute, compared with `foregroundTargetMs`: the duration of
- * requests that were asked or coordinated here; the duration of reads and writes of the disk; and how late
- * timers fire, because events wait as long as timers do.
+ * Each signal is the 99th percentile over the last minute, compared with `foregroundTargetMs`: the latency of requests
+ * issued or coordinated here; the latency of disk reads and writes; and timer lateness, which is a proxy for how long
+ * events wait in the queue.
  */
 const SIGNALS = ["requests", "disk", "queue"] as const;
 type Signal = (typeof SIGNALS)[number];
 
-/** For status lines and checks. */
+/** The state of admission control, for status displays and checkers. */
 export interface AdmissionStatus {
-  /** Part of the full speed, from 0 to 1. */
+  /** The fraction of full speed, from 0 to 1. */
   readonly share: number;
-  /** Slices a second at this share; Infinity while idle. */
+  /** Slices per second at this share. Infinity while idle. */
   readonly perSecond: number;
   readonly why: AdmissionReason;
-  /** Kinds of work that wait for a slice, the next one first. */
+  /** The kinds of work waiting for a slice, in queue order. */
   readonly waiting: readonly BackgroundWork[];
-  /** Slices granted while clients were served, and while idle. */
+  /** Slices granted while clients were being served, and while idle. */
   readonly granted: number;
   readonly grantedIdle: number;
 }
 
 export interface AdmissionActions {
-  /** This kind of work has waited and may ask again. */
+  /** Called when it is this kind of work's turn to request a slice again. */
   resume(work: BackgroundWork): void;
 }
 
@@ -59,19 +60,19 @@ export class Admission {
   readonly #env: Environment;
   readonly #node: AdmissionActions;
   #signals = freshSignals();
-  /** Operations that the disk has not answered yet. It answers each exactly once. */
-  readonly #asked = new Map<Ticket, Millis>();
-  /** When storage last failed, if that has not been judged yet. */
+  /** Outstanding disk operations and their start times. The disk completes each exactly once. */
+  readonly #diskInFlight = new Map<Ticket, Millis>();
+  /** When storage last failed, if that was after the last evaluation. */
   #failedAt: Millis = Number.NEGATIVE_INFINITY;
   #share = 1;
   #why: AdmissionReason = "steady";
-  #judgedAt: Millis = Number.NEGATIVE_INFINITY;
+  #evaluatedAt: Millis = Number.NEGATIVE_INFINITY;
   #servedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Slices that can be granted now, and when they were last topped up. */
+  /** The slices available now, and when they were last refilled. */
   #slices = 1;
   #filledAt: Millis = 0;
   readonly #waiting = new Set<BackgroundWork>();
-  /** The waiting kind of work whose turn it is. */
+  /** The kind of work that is being resumed. */
   #turn: BackgroundWork | undefined;
   #granted = 0;
   #grantedIdle = 0;
@@ -86,11 +87,11 @@ export class Admission {
       signals: SIGNALS.map((signal) =>
         this.#signals[signal].recent(this.#env.now).map(({ age, slice }) => [age, slice.data]),
       ),
-      asked: this.#asked,
+      asked: this.#diskInFlight,
       failedAt: this.#failedAt,
       share: this.#share,
       why: this.#why,
-      judgedAt: this.#judgedAt,
+      judgedAt: this.#evaluatedAt,
       servedAt: this.#servedAt,
       slices: this.#slices,
       filledAt: this.#filledAt,
@@ -114,25 +115,25 @@ export class Admission {
 
   // Observations
 
-  /** A client, of this node or of a peer, has sent a request. */
+  /** Called when a client of this node or of a peer sends a request. */
   onForeground(): void {
     if (this.#watches) this.#servedAt = this.#env.now;
   }
 
-  /** A request, a disk operation or a late timer took this long. */
+  /** Records the latency of a request, a disk operation or a late timer. */
   onTook(signal: Signal, ms: Millis): void {
     if (this.#watches) this.#signals[signal].at(this.#env.now).add(ms * 1_000);
   }
 
-  /** The disk was asked for something that a client may wait for. */
+  /** Called when a disk operation starts that a client may be waiting for. */
   onDiskAsked(ticket: Ticket): void {
-    if (this.#watches) this.#asked.set(ticket, this.#env.now);
+    if (this.#watches) this.#diskInFlight.set(ticket, this.#env.now);
   }
 
   onDiskAnswered(ticket: Ticket, failed: boolean): void {
-    const since = this.#asked.get(ticket);
+    const since = this.#diskInFlight.get(ticket);
     if (since === undefined) return;
-    this.#asked.delete(ticket);
+    this.#diskInFlight.delete(ticket);
     if (failed) this.#failedAt = this.#env.now;
     else this.onTook("disk", this.#env.now - since);
   }
@@ -140,8 +141,8 @@ export class Admission {
   // Grants
 
   /**
-   * Whether a piece of background work may begin now. If not, `resume` follows: kinds of work wait in the
-   * order in which they asked, and get one slice each turn, so that none starves another.
+   * Whether a unit of background work may start now. If not, `resume` is called later. Kinds of work wait in FIFO order
+   * and get one slice per turn, so that none starves another.
    */
   mayWork(work: BackgroundWork, slices = 1): boolean {
     if (this.#idle) {
@@ -194,7 +195,7 @@ export class Admission {
     this.#filledAt = now;
   }
 
-  /** While work waits, wakes when the next slice is available. */
+  /** While work is waiting, sets the timer for when the next slice becomes available. */
   #arm(): void {
     if (this.#waiting.size === 0) return;
     const { now, timers } = this.#env;
@@ -202,13 +203,14 @@ export class Admission {
   }
 
   /**
-   * Halving and growing in steps lets nodes that share a bottleneck converge to equal shares (Chiu and Jain
-   * 1989). After halving, the signals start again: older samples say nothing about the new share.
+   * Adjusts the share by additive increase and multiplicative decrease, so that nodes with a common bottleneck converge
+   * to equal shares (Chiu and Jain 1989). After a decrease the signals are reset, because older samples say nothing
+   * about the new share.
    */
   #evaluate(): void {
     const { now, config } = this.#env;
-    if (now - this.#judgedAt < JUDGE_MS) return;
-    this.#judgedAt = now;
+    if (now - this.#evaluatedAt < EVALUATE_MS) return;
+    this.#evaluatedAt = now;
     const why = this.#bad();
     this.#failedAt = Number.NEGATIVE_INFINITY;
     const least = Math.min(1, config.backgroundPerSecondMin / config.backgroundPerSecond);

@@ -3,13 +3,13 @@ import type { Millis } from "../protocol/identifiers.ts";
 import { defaultConfig } from "../protocol/config.ts";
 import { BACKLOG_MIN, Backlog } from "./backlog.ts";
 
-/** Requests that end in the order in which they began. */
+/** A FIFO queue of requests. */
 class Queue {
   now: Millis = 0;
   readonly backlog = new Backlog(defaultConfig);
   readonly begun: Millis[] = [];
 
-  /** Returns how many were rejected. */
+  /** Offers `count` requests and returns how many were rejected. */
   offer(count: number, timeoutMs = 5_000): number {
     let left = count;
     for (; left > 0 && this.backlog.admits(this.now, timeoutMs); left--) {
@@ -23,7 +23,7 @@ class Queue {
     for (const at of this.begun.splice(0, count)) this.backlog.onEnded(this.now, hasFailed ? undefined : this.now - at);
   }
 
-  /** So many are offered, and so many end, in each tenth of a second. */
+  /** Offers `offered` requests and completes `ended` requests every 100 ms. Returns how many were rejected. */
   run(seconds: number, offered: number, ended: number, { hasFailed = false, timeoutMs = 5_000 } = {}): number {
     let rejected = 0;
     for (let i = 0; i < seconds * 10; i++) {
@@ -47,7 +47,7 @@ test("a caller that allows more time is not rejected", () => {
   expect(new Queue().run(10, 20, 10, { timeoutMs: 60_000 })).toBe(0);
 });
 
-test("a burst is accepted, also after an overload, and so is what comes while it drains", () => {
+test("a burst is accepted even after an overload, as are requests that arrive while it drains", () => {
   const queue = new Queue();
   queue.run(6, 20, 10);
   queue.run(2, 0, 10);
@@ -65,11 +65,11 @@ test("callers that wait for each answer are not rejected, however the tab stalls
   expect(rejected).toBe(0);
 });
 
-test("requests that fail because peers are silent are no overload", () => {
+test("requests that fail because of unresponsive peers do not count as overload", () => {
   expect(new Queue().run(10, 20, 10, { hasFailed: true })).toBe(0);
 });
 
-test("an overload does not seem over when everything times out", () => {
+test("shedding continues when every request times out", () => {
   const queue = new Queue();
   queue.run(4, 20, 10);
   queue.run(3, 100, 1_000, { hasFailed: true });

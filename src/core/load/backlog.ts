@@ -1,19 +1,19 @@
 /**
- * Rejects requests that a node could not answer in time, before they cost anything. A new request has to wait for
- * about the number under way divided by the rate of answers (Little's law). States:
+ * Load shedding: rejects requests that the node could not answer in time, before they cost anything. A new request
+ * waits for roughly the number in flight divided by the completion rate (Little's law). States:
  *
- *   short     few are under way; nothing is measured
- *   long      the rate is measured. All are accepted, so that a burst of requests gets through
- *   shedding  the queue still grows, and the wait has reached half of the time bound. From then on, only those are
- *             kept that queue for a twentieth of it, until SHEDDING_MS pass without a rejection
+ *   short     few requests are in flight; nothing is measured
+ *   long      the rate is measured, but all requests are accepted, so that a burst gets through
+ *   shedding  the queue is still growing and the wait has reached half the timeout. Only requests that would queue for
+ *             at most a twentieth of the timeout are accepted, until SHEDDING_MS pass without a rejection
  *
- * Limits: a few numbers.
+ * Limits: constant memory.
  */
 
 import type { Config } from "../protocol/config.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 
-/** This many may always be under way. */
+/** This many requests may always be in flight. */
 export const BACKLOG_MIN = 16;
 const WINDOW_MS: Millis = 500;
 const SHEDDING_MS: Millis = 1_000;
@@ -24,12 +24,12 @@ interface Window {
   readonly since: Millis;
   answers: number;
   late: number;
-  /** These two go back to the time when the backlog became long. */
+  /** `peak` and `fastestMs` cover the whole time since the backlog became long. */
   peak: number;
   fastestMs: Millis;
-  /** Answers a millisecond in the two windows before. The better one counts, because answers come in batches. */
+  /** Replies per millisecond in the two previous windows. The higher rate is used, because replies come in batches. */
   readonly rates: readonly [number, number];
-  /** From this size on, the queue grows. Callers that wait for an answer before they ask again never reach it. */
+  /** At or above this size the queue counts as growing. Callers that await each reply before sending never reach it. */
   readonly growsFrom: number;
 }
 
@@ -51,7 +51,7 @@ export class Backlog {
     return now < this.#shedsUntil;
   }
 
-  /** A caller that allows more time than usual may wait longer. `size`: how many are before it. */
+  /** Whether to accept a request that has `size` others ahead of it. A longer timeout permits a longer wait. */
   admits(now: Millis, timeoutMs: Millis, size = this.#size): boolean {
     const config = this.#config;
     const isShedding = this.isShedding(now);
@@ -71,7 +71,7 @@ export class Backlog {
     const boundMs = Math.max(timeoutMs, config.requestTimeoutMs);
     const waitMs = size / Math.max(window.rates[0], window.rates[1]);
     const isInTime = waitMs <= boundMs * BURST_SHARE;
-    // The fastest answer shows the time on slow links, which no rejection shortens.
+    // Subtract the fastest reply time: it reflects link latency, which shedding cannot reduce.
     const isShort = isInTime && waitMs - window.fastestMs <= boundMs * SHEDDING_SHARE;
     const admits = isShedding ? isShort : isInTime || size < window.growsFrom;
     if (admits) window.peak = Math.max(window.peak, size + 1);
@@ -83,7 +83,7 @@ export class Backlog {
     this.#size++;
   }
 
-  /** `tookMs` is undefined if the request has failed or was abandoned. */
+  /** `tookMs` is undefined if the request failed or was abandoned. */
   onEnded(now: Millis, tookMs?: Millis): void {
     const window = this.#window;
     const config = this.#config;
@@ -96,7 +96,7 @@ export class Backlog {
     }
     const { since, answers, late, peak } = window;
     if (now - since < WINDOW_MS) return;
-    // If most answers are prompt, or none comes, requests wait for a silent peer and not in a queue.
+    // If most replies are prompt, or there are none, requests are waiting for an unresponsive peer, not in a queue.
     const growsFrom = late > answers / 2 ? peak : Infinity;
     const rates = [window.rates[1], answers / (now - since)] as const;
     this.#window = { ...window, since: now, answers: 0, late: 0, rates, growsFrom };

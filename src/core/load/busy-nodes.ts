@@ -1,8 +1,8 @@
 /**
- * Tells nodes that are busy from those that are silent: a busy one still answers, but late. To ask another node in its
- * place would add to the load that has made it late.
+ * Distinguishes busy nodes from unresponsive ones: a busy node still replies, but late. Sending its requests to another
+ * node as well would add to the load that made it late.
  *
- * Limits: one time for each node that has answered late.
+ * Limits: one timestamp per node that has replied late.
  */
 
 import type { Config } from "../protocol/config.ts";
@@ -13,17 +13,17 @@ const OVERLOAD_NODES = 3;
 const OVERLOAD_REQUESTS = 4;
 const QUEUE_REQUESTS = 128;
 
-/** Whether so many nodes are late that the load is the cause, and not single nodes. A stand-in would be late too. */
-export function isOverload(underWay: number, lateNodes: number): boolean {
-  return lateNodes >= OVERLOAD_NODES && underWay >= OVERLOAD_REQUESTS;
+/** Whether so many nodes are late that the cause is overall load. A fallback node would then be late too. */
+export function isOverload(inFlight: number, lateNodes: number): boolean {
+  return lateNodes >= OVERLOAD_NODES && inFlight >= OVERLOAD_REQUESTS;
 }
 
 /**
- * Whether the requests under way are a queue, even if no answer shows it. That alone is no overload: one slow owner
- * makes a queue as well, and a stand-in ends it.
+ * Whether enough requests are in flight to count as a queue, even if no reply shows it. A queue alone does not imply
+ * overload: a single slow owner also causes one, and a fallback node clears it.
  */
-export function isQueue(underWay: number, lateNodes: number): boolean {
-  return underWay >= (lateNodes > 0 ? BACKLOG_MIN : QUEUE_REQUESTS);
+export function isQueue(inFlight: number, lateNodes: number): boolean {
+  return inFlight >= (lateNodes > 0 ? BACKLOG_MIN : QUEUE_REQUESTS);
 }
 
 export class BusyNodes {
@@ -46,11 +46,13 @@ export class BusyNodes {
     return (this.#until.get(node) ?? 0) > now;
   }
 
-  /** A prompt answer changes nothing: a repeated write is answered at once, however long the queue is. */
+  /**
+   * A prompt reply does not clear the busy state, because a retried write is answered immediately despite any queue.
+   */
   onAnswer(node: NodeId, askedAt: Millis, now: Millis): void {
     const config = this.#config;
     const tookMs = now - askedAt;
-    // The next answer has to pass the same queue.
+    // The next reply has to pass through the same queue.
     if (config.hedges && tookMs > config.slowReplyMs / 2) this.#until.set(node, now + tookMs + config.slowReplyMs);
   }
 

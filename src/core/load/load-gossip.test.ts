@@ -1,4 +1,4 @@
-/** Load levels reach every member, cost nothing while nothing changes, and are silent once all know them. */
+/** Load levels reach every member, and gossip stops once all members have them and nothing changes. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -21,7 +21,7 @@ class World {
     const view = viewOf({ nodes, n: 2, r: 1, w: 1 });
     for (const { node } of view.members) {
       const env = new StubEnvironment(node, view, { loadFromPerSecond });
-      // Each host draws different random numbers.
+      // Advance the generator, so that each host gets different random numbers.
       for (let i = 0; i < 97 * this.hosts.size; i++) env.random.uint32();
       const peers = () => view.members.flatMap((member) => (member.node === node ? [] : [member.node]));
       const detector = { up: () => peers().filter((peer) => env.reachable(peer)) };
@@ -65,7 +65,7 @@ class World {
 
 describe("load", () => {
   // Paper: D47.
-  test("reaches every member, after which all are silent", () => {
+  test("reaches every member, after which gossip stops", () => {
     const world = new World(7).serve(2, 40, 60);
     expect(new Set(world.levels(2)).size).toBe(1);
     expect(world.levels(2)[0]).toBeGreaterThan(0);
@@ -76,7 +76,7 @@ describe("load", () => {
     expect(world.messages).toBe(0);
   });
 
-  test("is news when it has doubled, at most every ten seconds", () => {
+  test("is announced when it doubles, at most every ten seconds", () => {
     const world = new World(3);
     const notes = () => world.at(1).env.notes.filter((note) => note.what === "load").length;
     world.serve(1, 24, 120);
@@ -98,7 +98,7 @@ describe("load", () => {
   });
 
   // Paper: D47.
-  test("names slow peers; a node is slow for all if half of the others say so", () => {
+  test("includes slow peers; a node counts as slow if half of the others report it", () => {
     const world = new World(5).serve(1, 40, 20);
     for (const node of [1, 2]) world.at(node).env.slowPeers.add(nodeNamed(4));
     world.at(1).env.slowPeers.add(nodeNamed(5));
@@ -125,7 +125,7 @@ describe("load", () => {
     expect(world.at(2).load.size).toBe(world.at(3).load.size);
   });
 
-  test("from an earlier start of this node is replaced", () => {
+  test("reported by an earlier run of this node is superseded", () => {
     const world = new World(3).serve(1, 40, 20).pass(20);
     const stamp = 2 ** 40;
     world.at(1).load.onNews({ kind: "load-news", entries: [{ node: nodeNamed(1), stamp, level: 9, slow: [] }] });
@@ -135,7 +135,7 @@ describe("load", () => {
     expect(known.level).toBeLessThan(9);
   });
 
-  test("converges to each member's highest stamp, in whatever order news arrives", () => {
+  test("converges to each member's highest stamp, in whatever order updates arrive", () => {
     const entry = fc.record({
       node: fc.integer({ min: 2, max: 5 }).map(nodeNamed),
       stamp: fc.integer({ min: 1, max: 20 }),

@@ -1,13 +1,14 @@
 /**
- * Spreads load levels by gossip (paper, section 6.2). A node counts its requests, tells the others how busy
- * it is and which peers answer late, and passes on what it hears. States of a piece of news:
+ * Spreads load levels by gossip (paper, section 6.2). A node counts its requests, announces how busy it is and which
+ * peers reply late, and forwards the announcements of others. States of an update:
  *
- *   made     this node's load level or its list of slow peers has changed; at most once every CHANGE_MS
- *   spread   each node that hears it tells one random peer in each gossip round, a limited number of times
- *   known    nobody mentions it any longer; a member that comes up is told everything once
+ *   made     this node's load level or its list of slow peers changed; at most once every CHANGE_MS
+ *   spread   each node that has the update sends it to one random peer per gossip round, a limited number of times
+ *   known    the update is no longer gossiped; a member that comes up is sent all entries once
  *
- * Only plans for people use the levels: they are never stored and do not change the view. A silent node has hardly any
- * load. Limits: one entry per member; ENTRIES_PER_MESSAGE per message; one message a round.
+ * The levels are used only for plans shown to operators. They are never stored and do not change the view. A node
+ * without an entry has negligible load. Limits: one entry per member; ENTRIES_PER_MESSAGE per message; one message per
+ * round.
  */
 
 import type { NodeId, Partition } from "../protocol/identifiers.ts";
@@ -19,9 +20,9 @@ import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 
 const CHANGE_MS = 10_000;
-const TOLD_AT_LEAST = 3;
+const SENDS_MIN = 3;
 const ENTRIES_PER_MESSAGE = 256;
-/** The stamps of one start lie within a range of this size. */
+/** The stamps of one incarnation lie within a range of this size. */
 const STAMPS_PER_INCARNATION = 2 ** 20;
 
 type Detector = Pick<FailureDetector, "up">;
@@ -33,10 +34,10 @@ export class LoadGossip {
   readonly #membership: Membership;
   readonly #meter = new LoadMeter();
   readonly #entries = new Map<NodeId, LoadEntry>();
-  /** Peers that were told everything since they came up. */
+  /** Peers that have been sent all entries since they came up. */
   readonly #greeted = new Set<NodeId>();
-  /** How many more times each node's entry is passed on. */
-  readonly #news = new Map<NodeId, number>();
+  /** How many more times each node's entry will be gossiped. */
+  readonly #sendsLeft = new Map<NodeId, number>();
   #changesAt = 0;
 
   constructor(env: Environment, detector: Detector, membership: Membership) {
@@ -49,12 +50,12 @@ export class LoadGossip {
     return this.#entries.size;
   }
 
-  /** What members say about themselves, sorted by node. */
+  /** Each member's report of its own load, sorted by node. */
   get entries(): readonly LoadEntry[] {
     return [...this.#entries.values()].sort((a, b) => (a.node < b.node ? -1 : 1));
   }
 
-  /** Members that at least half of the other reachable members see answer late. */
+  /** Members that at least half of the other reachable members report as slow. */
   get slow(): readonly NodeId[] {
     const { ring, self } = this.#env;
     if (this.#entries.size === 0) return [];
@@ -69,7 +70,7 @@ export class LoadGossip {
   }
 
   get memory(): unknown {
-    return { entries: this.#entries, news: this.#news, greeted: this.#greeted, changesAt: this.#changesAt };
+    return { entries: this.#entries, news: this.#sendsLeft, greeted: this.#greeted, changesAt: this.#changesAt };
   }
 
   /** This node served a request for this partition. */
@@ -77,7 +78,7 @@ export class LoadGossip {
     if (this.#isOn) this.#meter.count(partition, this.#env.now);
   }
 
-  /** Requests of a partition that this node served in about a minute. */
+  /** How many requests this node served for the partition in about the last minute. */
   servedPerMinute(partition: Partition): number {
     return Math.round(this.#meter.perMinute(partition, this.#env.now));
   }
@@ -85,7 +86,7 @@ export class LoadGossip {
   /** Called in each round of gossip. */
   onRound(): void {
     if (!this.#isOn || this.#env.ring === undefined) return;
-    this.#lookAtSelf();
+    this.#updateOwnEntry();
     if (this.#entries.size === 0) return;
     const { view } = this.#env.ring;
     const peers = this.#detector
@@ -94,18 +95,18 @@ export class LoadGossip {
     const stranger = peers.find((peer) => !this.#greeted.has(peer));
     if (stranger !== undefined) {
       this.#greeted.add(stranger);
-      this.#tell(stranger, [...this.#entries.keys()].slice(0, ENTRIES_PER_MESSAGE));
+      this.#sendEntries(stranger, [...this.#entries.keys()].slice(0, ENTRIES_PER_MESSAGE));
       return;
     }
-    if (this.#news.size === 0) return;
+    if (this.#sendsLeft.size === 0) return;
     const peer = this.#env.random.pick(peers);
     if (peer === undefined) return;
-    const nodes = [...this.#news.keys()].slice(0, ENTRIES_PER_MESSAGE);
-    if (!this.#tell(peer, nodes)) return;
+    const nodes = [...this.#sendsLeft.keys()].slice(0, ENTRIES_PER_MESSAGE);
+    if (!this.#sendEntries(peer, nodes)) return;
     for (const node of nodes) {
-      const left = this.#news.get(node)! - 1;
-      if (left > 0) this.#news.set(node, left);
-      else this.#news.delete(node);
+      const left = this.#sendsLeft.get(node)! - 1;
+      if (left > 0) this.#sendsLeft.set(node, left);
+      else this.#sendsLeft.delete(node);
     }
   }
 
@@ -120,7 +121,8 @@ export class LoadGossip {
       const member = memberOf(ring.view, entry.node);
       if (member === undefined || !stays(member)) continue;
       if (entry.stamp <= (this.#entries.get(entry.node)?.stamp ?? 0)) continue;
-      // An earlier start of this node said so, and its disk has since gone back in time. Use a higher stamp.
+      // A newer entry about this node comes from an earlier run, so the disk has been rolled back since. Override the
+      // entry with a higher stamp.
       const own = this.#entries.get(self) ?? { node: self, level: 0, slow: [] };
       this.#learn(entry.node === self ? { ...own, stamp: entry.stamp + 1 } : entry);
     }
@@ -130,14 +132,14 @@ export class LoadGossip {
     return this.#env.config.loadFromPerSecond < Number.POSITIVE_INFINITY;
   }
 
-  #lookAtSelf(): void {
+  #updateOwnEntry(): void {
     const { now, self, ring, config } = this.#env;
     if (now < this.#changesAt || ring === undefined) return;
     for (const node of this.#entries.keys()) {
       const member = memberOf(ring.view, node);
       if (member !== undefined && stays(member)) continue;
       this.#entries.delete(node);
-      this.#news.delete(node);
+      this.#sendsLeft.delete(node);
     }
     const before = this.#entries.get(self);
     const level = levelOf(this.#meter.perSecond(now), config.loadFromPerSecond, before?.level);
@@ -152,16 +154,18 @@ export class LoadGossip {
     this.#env.note({ what: "load", level, slow });
   }
 
-  /** The number of times grows with the logarithm of the cluster's size, so that a rumour reaches every member. */
+  /**
+   * Stores an entry and schedules its gossip. The count grows with log(cluster size), so that it reaches every member.
+   */
   #learn(entry: LoadEntry): void {
     this.#entries.set(entry.node, entry);
     const members = this.#env.ring?.view.members.length ?? 1;
-    let times = TOLD_AT_LEAST;
+    let times = SENDS_MIN;
     for (let reached = 1; reached < members; reached *= 2) times += 2;
-    this.#news.set(entry.node, times);
+    this.#sendsLeft.set(entry.node, times);
   }
 
-  #tell(peer: NodeId, nodes: readonly NodeId[]): boolean {
+  #sendEntries(peer: NodeId, nodes: readonly NodeId[]): boolean {
     const entries = nodes.flatMap((node) => this.#entries.get(node) ?? []).sort((a, b) => (a.node < b.node ? -1 : 1));
     return this.#env.send(peer, { kind: "load-news", entries }, "background");
   }

@@ -1,4 +1,4 @@
-/** Token swaps even out the load and change nothing else: checked against the ring itself. */
+/** Token swaps even out the load and change nothing else. The results are checked against the real ring. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -88,7 +88,7 @@ describe("a plan for load", () => {
           expect(new Set(is).size).toBe(is.length);
           expect(zonesOf(is)).toBe(zonesOf(was));
         }
-        // No node gives back tokens.
+        // The swaps do not leave any node with surplus tokens to give away.
         for (const { node } of view.members)
           if (view.members.every((member) => claimsAfterGiving(view, member.node) === view.claims))
             expect(claimsAfterGiving(after, node)).toBe(after.claims);
@@ -146,7 +146,7 @@ describe("a plan for load", () => {
     expect(of.after).toBeLessThan(0.8 * of.before);
   });
 
-  test("is empty if every node owns everything, or if tokens are drawn", () => {
+  test("is empty if every node owns everything, or if tokens are placed randomly", () => {
     const view = grown(3, 3, 16);
     const demand = view.claims.map((_, p) => (p === 0 ? 1_000 : 1));
     expect(planForLoad(view, demand, NOBODY_SLOW).swaps).toEqual([]);

@@ -1,14 +1,14 @@
 /**
- * Plans which tokens to swap so that a hot or slow node has less to do (paper, section 6.2: nodes move on the
- * ring to shed keys or take some). A swap exchanges the owners of two tokens, so that each node keeps as many
- * as its capacity gives it. Pure: a view and the demand for each partition in, swaps out. Only placement 3
- * allows it; in 1 and 2 tokens are drawn once.
+ * Plans token swaps that take load off a hot or slow node (paper, section 6.2: nodes move on the ring to shed or take
+ * on keys). A swap exchanges the owners of two tokens, so each node keeps the number of tokens that its capacity
+ * entitles it to. Planning is a pure function of the view and the demand per partition. It applies only to placement 3;
+ * in placements 1 and 2, tokens are chosen randomly once and never move.
  *
- * All owners of a partition serve all its requests, so a node's load is the demand for all its partitions.
- * Its fair share depends on its capacity, halved if it is slow. A node above IMBALANCED times its share is
- * hot. Each step takes the swap with a token of the hottest node that evens out the load best.
+ * Every owner of a partition serves all of its requests, so a node's load is the total demand for its partitions. Its
+ * fair share is proportional to its capacity, halved if the node is slow. A node above IMBALANCED times its share is
+ * hot. Each step greedily picks the swap of one of the hottest node's tokens that best evens out the load.
  *
- * Limits: SWAPS_MAX swaps; SWAPS_LOOKED_AT candidates.
+ * Limits: SWAPS_MAX swaps; CANDIDATES_MAX candidates.
  */
 
 import type { NodeId, Partition } from "../protocol/identifiers.ts";
@@ -19,8 +19,8 @@ import { crowdsAt } from "../ring/token-spacing.ts";
 const IMBALANCED = 1.15;
 const SLOW_SHARE = 0.5;
 const SWAPS_MAX = 64;
-const SWAPS_LOOKED_AT = 2 ** 17;
-/** A swap that reduces the unevenness by less is not worth copying data for. */
+const CANDIDATES_MAX = 2 ** 17;
+/** A swap that reduces the imbalance by less than this fraction is not worth the data transfer. */
 const GAIN_MIN = 0.02;
 
 /** The tokens at the starts of these two partitions exchange owners. */
@@ -42,55 +42,55 @@ export function claimsAfterSwaps(claims: readonly Claim[], swaps: readonly Token
   );
 }
 
-/** True if all of these are tokens, and no more than a plan may contain. */
+/** True if every swap refers to existing tokens and there are at most SWAPS_MAX swaps. */
 export function areSwaps(claims: readonly Claim[], swaps: readonly TokenSwap[]): boolean {
   return swaps.length <= SWAPS_MAX && swaps.flat().every((token) => claims[token] !== undefined);
 }
 
-/** `demand`: requests for each partition in some period. `slow`: nodes that answer late. */
+/** `demand` is the number of requests per partition over some period. `slow` is the set of nodes that reply late. */
 export function planForLoad(view: View, demand: readonly number[], slow: ReadonlySet<NodeId>): LoadPlan {
   const takers = view.members.filter((member) => stays(member) && member.capacity > 0);
   const known = new Set(takers.map((member) => member.node));
-  // Tokens of a departed node have to be dealt out first, and drawn tokens never move.
+  // Plan nothing until a departed node's tokens are reassigned, or in placements whose random tokens never move.
   if (view.parameters.placement !== 3 || view.claims.some(({ owner }) => !known.has(owner)))
     return { swaps: [], load: [] };
   const weights = takers.map(({ node, capacity }) => capacity * (slow.has(node) ? SLOW_SHARE : 1));
-  const deal = new Deal(view, takers, weights, demand);
-  const before = deal.load;
+  const assignment = new Assignment(view, takers, weights, demand);
+  const before = assignment.load;
   const swaps: TokenSwap[] = [];
-  let budget = SWAPS_LOOKED_AT;
+  let budget = CANDIDATES_MAX;
   while (swaps.length < SWAPS_MAX && budget > 0) {
-    const hottest = deal.hottest();
+    const hottest = assignment.hottest();
     if (hottest === undefined) break;
     let best: { readonly swap: TokenSwap; readonly unevenness: number } | undefined;
-    for (const own of deal.tokensOf(hottest)) {
+    for (const own of assignment.tokensOf(hottest)) {
       for (let other = 0; other < view.claims.length && budget > 0; other++) {
-        if (!deal.maySwap(own, other)) continue;
+        if (!assignment.maySwap(own, other)) continue;
         budget--;
-        const unevenness = deal.unevennessAfter(own, other);
-        if (unevenness < (best?.unevenness ?? deal.unevenness * (1 - GAIN_MIN)))
+        const unevenness = assignment.unevennessAfter(own, other);
+        if (unevenness < (best?.unevenness ?? assignment.unevenness * (1 - GAIN_MIN)))
           best = { swap: [own, other], unevenness };
       }
     }
     if (best === undefined) break;
-    deal.swap(...best.swap);
+    assignment.swap(...best.swap);
     swaps.push(best.swap);
   }
-  const after = deal.load;
+  const after = assignment.load;
   return { swaps, load: takers.map(({ node }, i) => ({ node, before: before[i]!, after: after[i]! })) };
 }
 
-/** A deal of tokens with the load that it gives each node. Nodes and zones are numbers here. */
-class Deal {
+/** An assignment of tokens to nodes, with the resulting load on each. Nodes and zones are represented as indexes. */
+class Assignment {
   readonly #owners: Int32Array;
   readonly #zones: readonly number[];
   readonly #weights: readonly number[];
   readonly #demand: readonly number[];
   readonly #n: number;
-  /** The most zones and nodes that a walk along the ring can meet. */
+  /** The maximum number of zones and nodes that a walk along the ring can find. */
   readonly #zonesMet: number;
   readonly #nodesMet: number;
-  /** For each partition: its owners, and how many tokens the walk looked at. */
+  /** For each partition, its owners and the number of tokens that the walk visited. */
   readonly #lists: { readonly owners: readonly number[]; readonly steps: number }[];
   #load: Float64Array;
   readonly #evenness: number;
@@ -115,7 +115,7 @@ class Deal {
     this.#lists = view.claims.map((_, partition) => this.#walk(partition));
     this.#load = new Float64Array(takers.length);
     for (const [partition, { owners }] of this.#lists.entries())
-      for (const node of owners) this.#load[node]! += this.#asked(partition);
+      for (const node of owners) this.#load[node]! += this.#demandFor(partition);
     this.#evenness = sum(this.#load) ** 2 / sum(weights);
     this.#stepsMax = Math.max(...this.#lists.map(({ steps }) => steps));
   }
@@ -124,12 +124,12 @@ class Deal {
     return [...this.#load];
   }
 
-  /** The sum of squares of load by weight, minus its value for a fair deal. */
+  /** The sum of load² / weight over all nodes, minus its value for a perfectly fair assignment. */
   get unevenness(): number {
     return this.#unevennessOf(this.#load);
   }
 
-  /** The node that is furthest above its fair share; undefined if no node is too far above. */
+  /** The node furthest above its fair share. Undefined if no node is hot. */
   hottest(): number | undefined {
     const fair = sum(this.#load) / sum(this.#weights);
     const ratio = (node: number): number => this.#load[node]! / this.#weights[node]!;
@@ -144,7 +144,7 @@ class Deal {
     return [...this.#owners.keys()].filter((place) => this.#owners[place] === node);
   }
 
-  /** True if two nodes own these tokens and the swap does not worsen their spacing (`token-spacing.ts`). */
+  /** True if the tokens have different owners and the swap does not worsen their spacing (`token-spacing.ts`). */
   maySwap(a: number, b: number): boolean {
     const owners = this.#owners;
     const [own, its] = [owners[a]!, owners[b]!];
@@ -153,7 +153,7 @@ class Deal {
     return crowdsAt(owners, a, its, this.#n, b) + crowdsAt(owners, b, own, this.#n, a) <= before;
   }
 
-  /** Infinity if a node would become hotter than the hottest one is now. */
+  /** The imbalance after swapping `a` and `b`. Infinity if any node would be hotter than the hottest is now. */
   unevennessAfter(a: number, b: number): number {
     const load = this.#loadAfter(a, b);
     const most = (loads: Float64Array): number =>
@@ -174,7 +174,7 @@ class Deal {
     const touched = this.#touchedBy(a, b);
     this.#exchange(a, b);
     for (const partition of touched) {
-      const asked = this.#asked(partition);
+      const asked = this.#demandFor(partition);
       for (const node of this.#lists[partition]!.owners) load[node]! -= asked;
       for (const node of this.#walk(partition).owners) load[node]! += asked;
     }
@@ -186,7 +186,7 @@ class Deal {
     return load.reduce((sum, one, i) => sum + (one * one) / this.#weights[i]!, -this.#evenness);
   }
 
-  #asked(partition: Partition): number {
+  #demandFor(partition: Partition): number {
     return this.#demand[partition] ?? 0;
   }
 
@@ -196,7 +196,7 @@ class Deal {
     this.#owners[b] = owner;
   }
 
-  /** Partitions whose walk along the ring looks at one of these tokens. */
+  /** The partitions whose walk along the ring visits token `a` or `b`. */
   #touchedBy(a: number, b: number): ReadonlySet<number> {
     const total = this.#owners.length;
     const touched = new Set<number>();
@@ -208,7 +208,9 @@ class Deal {
     return touched;
   }
 
-  /** Like `ring.ts`, but the walk continues until it has met as many zones as possible: no swap may cost a zone. */
+  /**
+   * Like the walk in `ring.ts`, but continues until it has found as many zones as possible, so no swap loses a zone.
+   */
   #walk(partition: Partition): { readonly owners: readonly number[]; readonly steps: number } {
     const total = this.#owners.length;
     const met: number[] = [];

@@ -12,13 +12,13 @@ test("requests are counted by partition, and forgotten after about a minute", ()
   expect(meter.perSecond(130_000)).toBe(0);
 });
 
-test("a single request does not count as a rush", () => {
+test("a single request does not count as a spike", () => {
   const meter = new LoadMeter();
   meter.count(1, 5_000);
   expect(meter.perSecond(5_000)).toBeLessThanOrEqual(0.1);
 });
 
-test("each level stands for twice the rate of the one before, and does not drop for a slightly lower rate", () => {
+test("each level doubles the rate, and the level does not drop for a slightly lower rate", () => {
   expect([0, 15.9, 16, 31, 32, 1_000, 1_100].map((rate) => levelOf(rate, 16))).toEqual([0, 0, 1, 1, 2, 6, 7]);
   expect(perSecondOf(2, 16)).toBe(32);
   expect(levelOf(31, 16, 2)).toBe(2);

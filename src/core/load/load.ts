@@ -1,32 +1,32 @@
 /**
- * How busy nodes are, for hot key ranges and slow nodes (paper, section 6.2). A node counts its requests by
- * partition over about a minute, and tells the others its load level and which peers answer it late. The
- * entry with the higher stamp wins, so that news may arrive in any order.
+ * Measures node load, to detect hot key ranges and slow nodes (paper, section 6.2). A node counts its requests per
+ * partition over about a minute, and announces its load level and which peers reply to it late. The entry with the
+ * higher stamp wins, so updates may arrive in any order.
  *
- * Limits: SLICES counts per requested partition; each node names at most SLOW_NAMED_MAX slow peers.
+ * Limits: SLICES counts per requested partition; each node reports at most SLOW_NAMED_MAX slow peers.
  */
 
 import { RollingWindow } from "../../base/rolling-window.ts";
 import type { Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 
 const SLICE_MS = 10_000;
-/** A minute, and the current slice. */
+/** One minute, plus the current time slice. */
 const SLICES = 7;
-/** A node names at most this many others as slow. */
+/** A node reports at most this many peers as slow. */
 export const SLOW_NAMED_MAX = 8;
 /** Levels range from 0 to this. */
 export const LOAD_LEVEL_MAX = 40;
-/** The level drops only when the rate is well below it, so that a rate near the edge causes no news. */
+/** Hysteresis: the level drops only when the rate is well below it, so a rate near the boundary causes no gossip. */
 const FALLS_BELOW = 0.7;
 
-/** What a member says about itself. */
+/** A member's report of its own load. */
 export interface LoadEntry {
   readonly node: NodeId;
-  /** Grows with each change, across restarts too. */
+  /** Increases with each change, including across restarts. */
   readonly stamp: number;
-  /** 0: hardly any load. Each further level stands for twice as many requests a second; see `levelOf`. */
+  /** 0 means negligible load. Each higher level doubles the request rate; see `levelOf`. */
   readonly level: number;
-  /** Members that answer its pings but not its requests; sorted. */
+  /** Members that answer this node's pings but not its requests, sorted. */
   readonly slow: readonly NodeId[];
 }
 
@@ -53,13 +53,13 @@ export class LoadMeter {
     slice.set(partition, (slice.get(partition) ?? 0) + 1);
   }
 
-  /** Requests of the partition a minute, judged by the last minute. */
+  /** The partition's requests per minute, measured over the last minute. */
   perMinute(partition: Partition, now: Millis): number {
     const counts = this.#slices.recent(now).map(({ slice }) => slice.get(partition) ?? 0);
     return this.#rate(counts, now) * 60;
   }
 
-  /** Requests of all partitions a second. */
+  /** Requests per second across all partitions. */
   perSecond(now: Millis): number {
     return this.#rate(
       this.#slices.recent(now).flatMap(({ slice }) => [...slice.values()]),
@@ -67,7 +67,7 @@ export class LoadMeter {
     );
   }
 
-  /** A rate per second. Counts from less than a slice are spread over a whole one: a single request is no rush. */
+  /** A rate per second, averaged over at least one whole slice so that a single request does not look like a spike. */
   #rate(counts: readonly number[], now: Millis): number {
     if (this.#since === undefined || counts.length === 0) return 0;
     const sum = counts.reduce((all, count) => all + count, 0);

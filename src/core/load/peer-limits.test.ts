@@ -1,4 +1,4 @@
-/** What a peer may ask, on a test clock. */
+/** Per-peer rate limits, on a test clock. */
 
 import { expect, test } from "vitest";
 import fc from "fast-check";
@@ -40,13 +40,13 @@ const small = {
 };
 
 // Paper: E4, E6.
-test("a burst is admitted, then a fixed rate, and each refusal is noted", () => {
+test("a burst is admitted, then a fixed rate, and each refusal emits a trace event", () => {
   const { env, notes, limits: own } = limits(small);
   expect([get, put, get, put].map((message) => own.admits(id(2), message))).toEqual([true, true, true, false]);
   expect(notes).toEqual([{ what: "peer-limited", peer: id(2), message: "coordinate-put" }]);
   env.now = 500;
   expect([get, get].map((message) => own.admits(id(2), message))).toEqual([true, false]);
-  // Unused tokens are saved up to the burst.
+  // Unused tokens accumulate up to the burst size.
   env.now = 60_000;
   expect([get, get, get, get].map((message) => own.admits(id(2), message))).toEqual([true, true, true, false]);
 });
@@ -98,7 +98,7 @@ test("the defaults refuse nothing that a busy tab does, and with Infinity nothin
 });
 
 // Paper: E6.
-test("the number of peers with buckets is bounded, and the peer that was silent longest loses its own", () => {
+test("the number of peers with buckets is bounded, and the least recently active is evicted", () => {
   const { limits: own } = limits({ ...small, peerRequestsBurst: 1 });
   for (let n = 1; n <= MEMBERS_MAX; n++) own.admits(id(n), get);
   own.admits(id(1), get);
@@ -123,7 +123,7 @@ test("view requests of light clients are limited for each client and for all tog
           env.now += ms;
           if (own.admits(id(peer), ask)) served.push({ peer, at: env.now });
         }
-        // In any period no more than the burst and what was refilled during it.
+        // No interval admits more than the burst plus the refill during that interval.
         for (const first of served) {
           const later = served.filter((each) => each.at >= first.at);
           for (const last of later) {

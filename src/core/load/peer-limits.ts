@@ -1,15 +1,15 @@
 /**
- * Limits how much one peer may ask of this node, so that one runaway tab cannot take the node from the
- * others. Each peer has a token bucket per kind of work, refilled by this node's clock (DynamoDB, ATC 2022,
- * sections 4.1 to 4.3). When a bucket is empty the message is refused at once, never queued:
+ * Rate-limits each peer's requests, so that one runaway tab cannot monopolize this node. Each peer has one token bucket
+ * per kind of work, refilled by this node's clock (DynamoDB, ATC 2022, sections 4.1 to 4.3). When a bucket is empty,
+ * the message is refused immediately, never queued:
  *
- *   requests     client requests that the peer wants coordinated here. The peer tries the next node, and
- *                coordinates the request itself if all refuse, so that no write is refused
- *   background   repaired, released and hinted records, pages of transfers and archives. The sender tries again
- *   figures      statistics and sizes. They are asked only once, so a transfer must not use up their tokens
- *   views        what light clients ask about the membership. Another bucket limits all of them together
+ *   requests     client requests forwarded for coordination. The peer tries the next node, and coordinates the request
+ *                itself if all refuse, so the limit never fails a write
+ *   background   repaired, released and hinted records, and pages of transfers and archives. The sender retries
+ *   figures      statistics and sizes. These are never retried, so a transfer must not use up their tokens
+ *   views        membership requests from light clients. An additional bucket limits all light clients together
  *
- * The defaults are several times what a tab normally does. Limits: four buckets for each of PEERS_MAX peers.
+ * The defaults are several times a tab's normal rate. Limits: four buckets for each of PEERS_MAX peers.
  */
 
 import { TokenBucket } from "../../base/token-bucket.ts";
@@ -17,18 +17,19 @@ import { MEMBERS_MAX, type NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
 
-/** If there are more, the peer that has been silent longest loses its buckets; they may be full again anyway. */
+/** Beyond this, the least recently active peer's buckets are evicted. They have probably refilled anyway. */
 const PEERS_MAX = MEMBERS_MAX;
 
 export type LimitedWork = "requests" | "background" | "figures" | "views";
 
 /**
- * The bucket that a message draws on; undefined if it is never limited.
+ * The bucket that a message is charged to. Undefined if the message is never limited, which applies to three kinds:
  *
- * Three kinds of messages are never limited. Replica reads and writes for a coordinated request: it was
- * admitted there, refusing a part makes more work than it saves, and a put must not miss W because of a
- * limit. Pings, probes, gossip and releases: membership and failure detection depend on them, and silence
- * would look like a failure. Replies: this node asked for them.
+ * - Replica reads and writes for a coordinated request. The coordinator already admitted the request, refusing part of
+ *   it creates more work than it saves, and a put must not miss W because of a rate limit.
+ * - Pings, probes, gossip and releases. Membership and failure detection depend on them, and silence would look like a
+ *   failure.
+ * - Replies, because this node requested them.
  */
 export function limitedWork(message: Message): LimitedWork | undefined {
   switch (message.kind) {
@@ -54,11 +55,11 @@ export function limitedWork(message: Message): LimitedWork | undefined {
 
 export class PeerLimits {
   readonly #env: Environment;
-  /** In the order of their last message, the oldest first. */
+  /** Ordered by last message, oldest first. */
   readonly #peers = new Map<NodeId, Partial<Record<LimitedWork, TokenBucket>>>();
   /**
-   * For all light clients together, so that many stale views at once cost a member a bounded amount of work
-   * (ATC 2022, section 4.4). Undefined before the first request.
+   * Shared by all light clients, so that many views going stale at once cost a member a bounded amount of work (ATC
+   * 2022, section 4.4). Created on the first request.
    */
   #views: TokenBucket | undefined;
 
@@ -81,7 +82,7 @@ export class PeerLimits {
     return { peers, views: this.#views?.memory };
   }
 
-  /** False if the peer has asked for too much; the message must then be refused. */
+  /** Returns false if the peer has exceeded its limit, in which case the message must be refused. */
   admits(peer: NodeId, message: Message): boolean {
     const work = limitedWork(message);
     if (work === undefined) return true;

@@ -1,6 +1,6 @@
 /**
- * The replies to a peer that has asked for too much (`peer-limits.ts`). Each request whose sender waits for a
- * reply is refused; all other messages get no reply.
+ * Builds the replies for a peer that has exceeded its rate limit (`peer-limits.ts`). Requests whose sender waits for a
+ * reply get a refusal; other messages get no reply.
  */
 
 import { emptyPage } from "../follow/empty-page.ts";

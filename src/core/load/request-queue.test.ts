@@ -9,7 +9,7 @@ function queueOf(count: number) {
   const queue = new RequestQueue(env);
   const requests = Array.from({ length: count }, (_, i) => i + 1);
   const begun = requests.filter((request) => queue.enter(request, 5_000));
-  /** Answers all that have begun, and returns how many begin then. */
+  /** Completes all started requests, and returns how many start next. */
   const round = (tookMs: number): number => {
     for (const request of begun.splice(0)) queue.leave(request, tookMs);
     return begun.push(...queue.take());
@@ -26,32 +26,32 @@ test("requests beyond the limit begin in order, and a new one does not overtake 
   expect([queue.take(), [...queue.waiting]]).toEqual([[66], [67, 68]]);
 });
 
-test("the limit grows while answers take no longer than the fastest, also on a slow link", () => {
+test("the limit grows while replies are as fast as the fastest, even on a slow link", () => {
   const { round } = queueOf(5_000);
   expect([round(600), round(600), round(600)]).toEqual([96, 144, 216]);
 });
 
-test("the limit falls to its least while answers queue, and recovers", () => {
+test("the limit falls to its minimum while replies are queuing, then recovers", () => {
   const { round } = queueOf(5_000);
   round(10);
   for (let i = 0; i < 10; i++) round(500);
   expect([round(500), round(10)]).toEqual([BACKLOG_MIN, 1.5 * BACKLOG_MIN]);
 });
 
-test("after one round of answers that queued for a second, only the least number begins", () => {
+test("one round of replies that queued for a second cuts the limit to its minimum", () => {
   const { round } = queueOf(5_000);
   round(10);
   expect(round(1_000)).toBe(BACKLOG_MIN);
 });
 
-test("requests that wait for a silent peer do not hold up the others", () => {
+test("requests that wait for an unresponsive peer do not block the others", () => {
   const { env, queue } = queueOf(500);
   expect(queue.take()).toEqual([]);
   env.now = queue.stalledAt;
   expect([env.now, queue.take().length]).toEqual([800, 64]);
 });
 
-test("only a request that still waits has a timer, and it expires before the request's time is over", () => {
+test("only a waiting request has a timer, which fires before the request's timeout", () => {
   const { env, queue } = queueOf(66);
   queue.leave(1);
   queue.take();

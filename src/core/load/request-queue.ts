@@ -1,10 +1,10 @@
 /**
- * Begins only as many requests as the cluster answers promptly. The others wait here, in order, where they cost no
- * message and no write, and can still be rejected for sure. Otherwise they would wait in the queues of links and disks,
- * and time out with an unknown outcome.
+ * Starts only as many requests as the cluster can answer promptly. The rest wait here in FIFO order, where they cost no
+ * messages or writes and can still be rejected with a definite outcome. Otherwise they would wait in link and disk
+ * queues, and time out with an unknown outcome.
  *
- * The limit works like TCP's window: each prompt answer raises it while requests wait, and late ones lower it.
- * States of a request: waiting, then begun or rejected. Limits: `requestsMax` of the node.
+ * The limit works like TCP's congestion window: while requests are waiting, each prompt reply raises it, and late
+ * replies lower it. States of a request: waiting, then started or rejected. Limits: the node's `requestsMax`.
  */
 
 import type { Config } from "../protocol/config.ts";
@@ -13,7 +13,7 @@ import type { Timer, TimerTable } from "../protocol/timers.ts";
 import { BACKLOG_MIN } from "./backlog.ts";
 
 const LIMIT_FIRST = 64;
-/** A request that has waited this share of its time is rejected: the rest might not be enough. */
+/** A request is rejected after waiting for this fraction of its timeout, because the rest might not be enough. */
 const WAITING_SHARE = 0.8;
 
 interface Timing {
@@ -27,9 +27,9 @@ export class RequestQueue {
   readonly #waiting = new Map<RequestId, Timer>();
   #begun = 0;
   #limit = LIMIT_FIRST;
-  /** Since few were last under way. It shows the time on slow links, which no limit shortens. */
+  /** The fastest reply since few requests were last in flight. It estimates link latency, which no limit can reduce. */
   #fastestMs: Millis = Infinity;
-  /** While requests wait: when one last ended. */
+  /** When a request last finished. Maintained only while requests are waiting. */
   #movedAt: Millis = 0;
 
   constructor(env: Timing) {
@@ -49,7 +49,9 @@ export class RequestQueue {
     return this.#waiting.keys();
   }
 
-  /** True if the request may begin now. Otherwise `take` returns it later, or its timer "queue-timeout" expires. */
+  /**
+   * Returns true if the request may start now. Otherwise `take` returns it later, or its "queue-timeout" timer fires.
+   */
   enter(request: RequestId, timeoutMs: Millis): boolean {
     const { now, timers } = this.#env;
     if (this.#waiting.size === 0) {
@@ -64,7 +66,7 @@ export class RequestQueue {
     return false;
   }
 
-  /** `tookMs` counts from its beginning, and is undefined if it was not answered. */
+  /** `tookMs` is measured from when the request started. It is undefined if the request was not answered. */
   leave(request: RequestId, tookMs?: Millis): void {
     const { now, timers, config } = this.#env;
     timers.stop(this.#waiting.get(request));
@@ -73,22 +75,24 @@ export class RequestQueue {
     if (!isLong) this.#fastestMs = Infinity;
     else if (tookMs !== undefined) {
       const queuedMs = tookMs - (this.#fastestMs = Math.min(this.#fastestMs, tookMs));
-      // Small steps would take hundreds of answers, and by then requests time out. So none begins in this one's place.
+      // If the reply was very late, cut the limit so that no request starts in its place. Small steps would take
+      // hundreds of replies, and requests would time out by then.
       if (queuedMs > 2 * config.slowReplyMs) this.#limit = Math.max(BACKLOG_MIN, Math.min(this.#limit, this.#begun));
       else if (queuedMs > config.slowReplyMs / 2) this.#limit = Math.max(BACKLOG_MIN, this.#limit - 0.25);
       else if (queuedMs < config.slowReplyMs / 4 && this.#waiting.size > 0) this.#limit += 0.5;
     }
     if (this.#waiting.size === 0) return;
     this.#movedAt = now;
-    // Not at once: a request may end as it begins, and thousands would nest.
+    // Defer to a timer: a request can finish synchronously as it starts, so thousands of calls could nest.
     timers.set("queue", now);
   }
 
-  /** For the timer "queue": the requests that begin now. */
+  /** Handles the "queue" timer. Returns the requests that may start now. */
   take(): RequestId[] {
     const { now, timers } = this.#env;
     if (now >= this.stalledAt) {
-      // Those under way may wait for a silent peer that the others do not need.
+      // The queue has stalled. The requests in flight may be waiting for an unresponsive peer that the others do not
+      // need.
       this.#limit = Math.max(this.#limit, 2 * this.#begun);
       this.#movedAt = now;
     }
@@ -103,7 +107,7 @@ export class RequestQueue {
     return taken;
   }
 
-  /** When `take` is due although nothing has ended. */
+  /** When `take` must be called even if no request has finished. */
   get stalledAt(): Millis {
     return this.#waiting.size > 0 ? this.#movedAt + 2 * this.#env.config.slowReplyMs : Infinity;
   }

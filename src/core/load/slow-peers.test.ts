@@ -1,6 +1,4 @@
-/**
- * Slow peers, judged by the outcome of requests: which peer is blamed, which is not, and how one recovers.
- */
+/** Slow-peer detection from request outcomes: which peers are marked slow, which are not, and how they recover. */
 
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
@@ -95,7 +93,7 @@ describe("a peer", () => {
     expect(f.env.notes.at(-1)).toEqual({ what: "peer-prompt", peer: gray });
   });
 
-  test("that was asked nothing for a while gets another chance", () => {
+  test("that got no requests for a while is no longer marked slow", () => {
     for (let i = 0; i < OVERDUE_SLOW; i++) f.round();
     f.pass(10_000);
     expect(f.peers.slow(gray)).toBe(false);
@@ -131,7 +129,7 @@ describe("local health", () => {
     expect(f.env.notes).toEqual([]);
   });
 
-  test("a node with more patience waits longer before it blames a peer", () => {
+  test("a node with a larger timeout multiplier waits longer before it blames a peer", () => {
     f.patience = 3;
     for (let i = 0; i < OVERDUE_SLOW; i++) f.round();
     expect(f.overdue.length).toBeLessThan(OVERDUE_SLOW);
@@ -147,7 +145,7 @@ describe("the time after which a reply is overdue", () => {
     peers.forEach((peer, i) => f.answer(peer, requests[i]!));
   };
 
-  test("follows the replies when most peers are late, up to a limit, and is the usual one soon after", () => {
+  test("tracks reply latency, up to a limit, when most peers are late, and recovers quickly", () => {
     answeredAfter(600, all);
     expect(f.peers.overdueMs).toBe(1_800);
     f.overdue.length = 0;
@@ -158,7 +156,7 @@ describe("the time after which a reply is overdue", () => {
     expect(f.peers.overdueMs).toBe(BOUND_MS);
   });
 
-  test("stays when only two peers are late, or only a minority", () => {
+  test("is unchanged when only two peers, or a minority, are late", () => {
     answeredAfter(600, [gray, well]);
     expect(f.peers.overdueMs).toBe(BOUND_MS);
     answeredAfter(600, all);
@@ -169,7 +167,7 @@ describe("the time after which a reply is overdue", () => {
   test.each([
     { talking: all, overdue: [] },
     { talking: [], overdue: all },
-  ])("grows before the first reply only while the peers are still heard", ({ talking, overdue }) => {
+  ])("grows before the first reply only while the peers are still sending other messages", ({ talking, overdue }) => {
     f.talking = talking;
     for (const peer of all) f.ask(peer);
     f.pass(2 * BOUND_MS);
@@ -177,7 +175,7 @@ describe("the time after which a reply is overdue", () => {
   });
 });
 
-test("matches a simple model of the last outcomes", () => {
+test("slow-peer detection matches a simple model of recent outcomes", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 60 }), (outcomes) => {
       f = new Fixture();

@@ -1,16 +1,16 @@
 /**
- * Detects slow peers: a peer that answers pings but not requests is worse than one that is down, because everybody
- * waits for it (gray failure; DynamoDB, ATC 2022, section 5.3). States of a peer:
+ * Detects slow peers. A peer that answers pings but not requests is worse than one that is down, because everyone waits
+ * for it (gray failure; DynamoDB, ATC 2022, section 5.3). States of a peer:
  *
- *   prompt   as far as this node knows
- *   slow     OVERDUE_SLOW of the last OUTCOMES requests were overdue. The peer is still asked, so that it misses
- *            nothing and can recover, but a stand-in is asked at the same time, and other nodes are preferred as
- *            coordinators. It does not count as down, and no data moves
- *   prompt   at most OVERDUE_PROMPT of the last OUTCOMES were overdue, or the peer was asked nothing for FORGIVEN_MS
+ *   prompt   the initial state
+ *   slow     OVERDUE_SLOW of the last OUTCOMES requests were overdue. The peer still gets requests, so that it misses
+ *            nothing and can recover, but a fallback node gets them too, and other nodes are preferred as coordinators.
+ *            The peer does not count as down, and no data moves
+ *   prompt   at most OVERDUE_PROMPT of the last OUTCOMES were overdue, or the peer got no request for FORGIVEN_MS
  *
- * A request is overdue after `slowReplyMs`, or later if most peers are late: see `overdueMs`.
+ * A request is overdue after `slowReplyMs`, or later if most peers are late; see `overdueMs`.
  *
- * Limits: OUTSTANDING_MAX requests are watched per peer; one entry for each peer that was asked something.
+ * Limits: OUTSTANDING_MAX tracked requests per peer; one entry per peer that was sent a request.
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -23,34 +23,36 @@ export const OVERDUE_SLOW = 4;
 export const OVERDUE_PROMPT = 1;
 const FORGIVEN_MS = 10_000;
 const OUTSTANDING_MAX = 32;
-/** A coordinator waits for other nodes itself, so it gets this many times `slowReplyMs`. */
+/** A coordinator has to wait for other nodes, so its allowance is this multiple of `slowReplyMs`. */
 const COORDINATOR_SHARE = 3;
-/** A reply is overdue after this many times the usual time. */
+/** A reply is overdue after this multiple of the typical latency. */
 const USUAL_TIMES = 3;
-/** Fewer late peers may be faulty by themselves, and a stand-in helps. */
+/** If fewer peers than this are late, they may be individually faulty, and a fallback node helps. */
 const LATE_PEERS_MIN = 3;
-/** For so long a reply says how late a peer is. */
+/** How long a reply's latency remains a valid measurement of the peer. */
 const MEASURED_MS = 3_000;
 
 type Detector = Pick<FailureDetector, "patienceWith" | "onOverdue" | "silentMs">;
 
-interface Asked {
+interface TrackedRequest {
   readonly askedAt: Millis;
-  /** How many times the time of a replica the reply may take. */
+  /** The reply's time allowance, as a multiple of a replica's. */
   readonly share: number;
-  /** When it is looked at next. */
+  /** When this request is next checked. */
   until: Millis;
-  /** It was counted as overdue, and is kept only to measure its reply. */
+  /** True if the request was already counted as overdue, and is kept only to measure its latency. */
   isOverdue: boolean;
 }
 
 interface Peer {
   readonly node: NodeId;
-  /** In the order of sending. */
-  readonly outstanding: Map<RequestId, Asked>;
-  /** The last reply, prompt or not: when it came, and how long it took for each share. */
+  /** In the order sent. */
+  readonly outstanding: Map<RequestId, TrackedRequest>;
+  /** The last reply, prompt or not: its arrival time, and its latency divided by `share`. */
   reply: { readonly at: Millis; readonly tookMs: Millis } | undefined;
-  /** The latest comes last; true means overdue. Those before the first overdue one are dropped: they do not matter. */
+  /**
+   * Recent outcomes, oldest first; true means overdue. Those before the first overdue one are irrelevant and dropped.
+   */
   outcomes: boolean[];
   outcomeAt: Millis;
   /** When the peer last answered a request in time. */
@@ -83,9 +85,9 @@ export class SlowPeers {
   }
 
   /**
-   * After this time a replica's reply is overdue, and worth a ping, a stand-in or another coordinator. If most peers
-   * are late, the cause is load or this node's own network, and each further message would make all replies later. So
-   * the time follows the median of the peers, up to half of `requestTimeoutMs`.
+   * The time after which a replica's reply is overdue, which justifies a ping, a fallback node or another coordinator.
+   * If most peers are late, the cause is load or this node's own network, and every extra message would delay all
+   * replies further. The threshold therefore tracks the peers' median latency, up to half of `requestTimeoutMs`.
    */
   get overdueMs(): Millis {
     const { slowReplyMs, requestTimeoutMs, hedges } = this.#env.config;
@@ -96,8 +98,8 @@ export class SlowPeers {
   }
 
   /**
-   * How long the peer's replies take at present. At the start of a burst none has come yet, so an unanswered request
-   * counts too, but only for as long as the peer was still heard: a silent peer is not a busy one.
+   * The peer's current reply latency. At the start of a burst no reply has arrived yet, so an outstanding request
+   * counts too, but only up to when the peer was last heard from, because an unresponsive peer is not a busy one.
    */
   #replyMs({ node, outstanding, reply }: Peer): Millis | undefined {
     const { now } = this.#env;
@@ -108,7 +110,7 @@ export class SlowPeers {
     return tookMs;
   }
 
-  /** A message was sent. If a client waits for the reply, this watches for it. */
+  /** Starts tracking a sent message if a client is waiting for its reply. */
   onSent(to: NodeId, message: Message): void {
     const share = shareOf(message);
     if (share === undefined || !("request" in message)) return;
@@ -128,7 +130,7 @@ export class SlowPeers {
     this.#arm(until);
   }
 
-  /** A message has arrived that may be the reply to a watched request. */
+  /** Handles an incoming message that may be the reply to a tracked request. */
   onReceived(from: NodeId, message: Message): void {
     const peer = this.#peers.get(from);
     if (peer === undefined || !("request" in message) || !isReply(message)) return;
@@ -142,7 +144,7 @@ export class SlowPeers {
     this.#count(peer, false);
   }
 
-  /** The link is gone, so the outstanding requests say nothing new about the peer. */
+  /** Forgets the peer. With the link down, its outstanding requests say nothing more about it. */
   onPeerDown(node: NodeId): void {
     this.#peers.delete(node);
   }
@@ -170,7 +172,7 @@ export class SlowPeers {
     this.#arm(next);
   }
 
-  /** Wakes when the first reply is overdue. */
+  /** Sets the timer for when the earliest reply becomes overdue. */
   #arm(at: Millis): void {
     if (at >= this.#dueAt) return;
     this.#dueAt = at;
@@ -182,8 +184,8 @@ export class SlowPeers {
   }
 
   /**
-   * Local health (Lifeguard): an overdue request counts against the peer only if another peer has answered
-   * since, or if no other peer was asked. If nobody answers, the fault is probably here.
+   * Local health check, as in Lifeguard: an overdue request counts against the peer only if another peer has replied
+   * since, or if no other peer was sent a request. If nobody replies, the fault is probably local.
    */
   #isItsFault(peer: Peer, askedAt: Millis): boolean {
     const others = [...this.#peers.values()].filter((other) => other !== peer);
@@ -225,7 +227,7 @@ export class SlowPeers {
   }
 }
 
-/** How many times `slowReplyMs` the reply may take; undefined if no client waits for it. */
+/** The reply's time allowance, as a multiple of `slowReplyMs`. Undefined if no client is waiting for the reply. */
 function shareOf(message: Message): number | undefined {
   switch (message.kind) {
     case "replica-get":

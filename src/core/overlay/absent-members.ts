@@ -1,7 +1,7 @@
 /**
- * What a light client knows of the members that it has no link to. With each view, a member tells it which members it
- * does not reach itself. The client counts the others as up, because its requests reach them through that member.
- * This decides only what the client reports in its status.
+ * A light client's knowledge of the members that it has no link to. Along with each view, a member sends the list of
+ * members that it cannot reach itself. The client counts all others as up, because its requests reach them through that
+ * member. This affects only the client's reported status.
  */
 
 import type { FailureDetector } from "../membership/failure-detector.ts";
@@ -13,7 +13,7 @@ import type { LivenessNews } from "../protocol/message.ts";
 
 type Peers = ReturnType<FailureDetector["peers"]>;
 
-/** At a member. In a smaller ring the client has a link to every member that runs. */
+/** Runs on a member. Sends nothing in a small ring, where the client is linked to every running member. */
 export function sendAbsentMembers(env: Environment, client: NodeId): void {
   const members = env.ring === undefined ? [] : presentMembers(env.ring.view);
   if (members.length <= LIGHT_LINKS_MAX || !env.reads(client, "liveness")) return;
@@ -22,11 +22,12 @@ export function sendAbsentMembers(env: Environment, client: NodeId): void {
 }
 
 export class AbsentMembers {
-  /** Undefined until a member has told them. */
+  /** Undefined until a member has sent the list. */
   #absent: Set<NodeId> | undefined;
 
   onNews({ entries }: LivenessNews): void {
-    // Until a member knows that this is a light client, it sends its gossip. All entries of that have a version.
+    // Until a member knows that this node is a light client, it sends ordinary gossip, whose entries all have a nonzero
+    // version. Ignore that.
     if (entries.every(({ version }) => version === 0)) this.#absent = new Set(entries.map(({ node }) => node));
   }
 
@@ -42,7 +43,7 @@ export class AbsentMembers {
   }
 }
 
-/** The peers of the failure detector, and as up those that are reached through other members. */
+/** The failure detector's peers, with those reachable through other members marked as up. */
 export function withRouted(peers: Peers, routed: readonly NodeId[]): Peers {
   if (routed.length === 0) return peers;
   const all = new Map(peers.map((peer) => [peer.node, peer]));

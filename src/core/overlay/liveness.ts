@@ -1,15 +1,15 @@
 /**
- * Which members are running, in a ring in which a node has links to only some of them. As in SWIM, a member announces
- * itself, a neighbour that loses it reports it as absent, and only the member itself can refute that, with a higher
- * version. States of an entry:
+ * Tracks which members are running, in a ring where each node is linked to only some of them. As in SWIM, a member
+ * announces itself, a neighbour that loses contact reports it as absent, and only the member itself can refute that
+ * report, with a higher version. States of an entry:
  *
  *   live      the member has announced itself, and messages can be routed to it
- *   reported  another node says that it is absent. It counts as live for REFUTE_MS, because the reporter may be the one
- *             that was cut off
- *   absent    this node has lost it, or the report was not refuted
+ *   reported  another node reports it as absent. It still counts as live for REFUTE_MS, because the reporter may be the
+ *             one that was cut off
+ *   absent    this node lost contact with it, or the report was not refuted
  *
- * Changes are flooded over the links, and digests are compared to repair losses. The table is kept in memory only, so a
- * member that has not run lately has no entry and is absent. Limit: ENTRIES_MAX entries.
+ * Changes are flooded over the links, and digests are compared to recover lost updates. The table is kept only in
+ * memory, so a member that has not run recently has no entry and counts as absent. Limit: ENTRIES_MAX entries.
  */
 
 import { EPOCHS_PER_INCARNATION } from "../membership/epochs.ts";
@@ -18,13 +18,13 @@ import { type Epoch, MEMBERS_MAX, type Millis, type NodeId } from "../protocol/i
 import type { LivenessEntry, LivenessNews } from "../protocol/message.ts";
 import { type Placed, placeOf } from "./neighbours.ts";
 
-/** Twice the members, because departed ones are remembered for a while. */
+/** Twice the member limit, because departed members are remembered for a while. */
 export const ENTRIES_MAX = 2 * MEMBERS_MAX;
 const REFUTE_MS = 3_000;
-/** The least time between two floods. The changes in between are sent together. */
+/** The minimum interval between floods. Changes in between are batched. */
 const FLOOD_MS = 200;
 const COMPARE_MS = 5_000;
-/** By then no node passes on the announcement that an absent entry has replaced. */
+/** How long an absent entry is kept. After that, no node is still forwarding the announcement that it replaced. */
 const FORGET_MS = 120_000;
 
 interface Row extends Placed {
@@ -34,7 +34,7 @@ interface Row extends Placed {
 }
 
 export interface LivenessActions {
-  /** Linked members that read these messages. */
+  /** Linked members whose build understands liveness messages. */
   links(): readonly NodeId[];
   live(node: NodeId): void;
   absent(node: NodeId): void;
@@ -52,12 +52,12 @@ export class Liveness {
   readonly #env: Environment;
   readonly #node: LivenessActions;
   readonly #rows = new Map<NodeId, Row>();
-  /** When each entry that says "absent" arrived. */
+  /** When each report of absence arrived. */
   readonly #reportedAt = new Map<NodeId, Millis>();
-  /** Entries that are not flooded yet, with the link over which each came. */
-  readonly #news = new Map<NodeId, NodeId | undefined>();
+  /** Entries not yet flooded, each with the link that it arrived on. */
+  readonly #unflooded = new Map<NodeId, NodeId | undefined>();
   #own: LivenessEntry;
-  /** Of the live entries of other nodes. */
+  /** The digest of the other nodes' live entries. */
   #digest = 0;
   #floodedAt: Millis = -Infinity;
   #comparedAt: Millis;
@@ -65,7 +65,7 @@ export class Liveness {
   constructor(env: Environment, incarnation: number, actions: LivenessActions) {
     this.#env = env;
     this.#node = actions;
-    // Random, so that two starts differ even if a restored disk repeats the incarnation.
+    // The epoch is randomized, so that two runs differ even if a restored disk repeats the incarnation.
     const epoch = incarnation * EPOCHS_PER_INCARNATION + 1 + env.random.below(EPOCHS_PER_INCARNATION - 1);
     this.#own = { node: env.self, version: 1, epoch };
     this.#comparedAt = env.now;
@@ -80,7 +80,7 @@ export class Liveness {
   }
 
   get memory(): unknown {
-    return [this.#rows, this.#reportedAt, this.#news, this.#own, this.#floodedAt, this.#comparedAt];
+    return [this.#rows, this.#reportedAt, this.#unflooded, this.#own, this.#floodedAt, this.#comparedAt];
   }
 
   /** 0 unless the member is live. */
@@ -94,7 +94,7 @@ export class Liveness {
     return row?.epoch ? row.place : undefined;
   }
 
-  /** Unlike a member without an entry, which may have just started. */
+  /** True if the member has an absent entry. A member with no entry at all may have just started. */
   isKnownAbsent(node: NodeId): boolean {
     return this.#rows.get(node)?.epoch === 0;
   }
@@ -125,7 +125,7 @@ export class Liveness {
         continue;
       }
       const known = this.#rows.get(entry.node);
-      // A report about an unknown node changes nothing, and keeping it would bring forgotten entries back.
+      // Ignore a report about an unknown node: it changes nothing, and storing it would resurrect forgotten entries.
       if (known === undefined ? entry.epoch === 0 || this.#rows.size + 1 >= ENTRIES_MAX : !isNewer(entry, known.entry))
         continue;
       const row = known ?? { node: entry.node, place: placeOf(entry.node), entry: { ...entry, epoch: 0 }, epoch: 0 };
@@ -134,14 +134,14 @@ export class Liveness {
       changes.push([row, row.epoch]);
       row.epoch = entry.epoch;
     }
-    // Only now, so that whoever reacts to one member can reach the others too.
+    // Notify only after all entries are merged, so that a handler for one member can already reach the others.
     for (const [{ node }, before] of changes) {
       if (before > 0) this.#node.absent(node);
       this.#node.live(node);
     }
   }
 
-  /** This node has lost the member. */
+  /** Marks the member as absent, and gossips that, because this node has lost contact with it. */
   report(node: NodeId): void {
     const row = this.#rows.get(node);
     if (row === undefined || row.epoch === 0) return;
@@ -149,12 +149,12 @@ export class Liveness {
     this.#lose(row);
   }
 
-  /** Forgets all members without reporting them. */
+  /** Forgets all members without gossiping their absence. */
   clear(): void {
     const live = this.live();
     this.#rows.clear();
     this.#reportedAt.clear();
-    this.#news.clear();
+    this.#unflooded.clear();
     this.#digest = 0;
     for (const { node } of live) this.#node.absent(node);
   }
@@ -176,11 +176,11 @@ export class Liveness {
 
   onFloodTimer(): void {
     this.#floodedAt = this.#env.now;
-    const news = [...this.#news].flatMap(([node, from]) => {
+    const news = [...this.#unflooded].flatMap(([node, from]) => {
       const entry = node === this.#env.self ? this.#own : this.#rows.get(node)?.entry;
       return entry === undefined ? [] : [{ entry, from }];
     });
-    this.#news.clear();
+    this.#unflooded.clear();
     for (const peer of this.#node.links()) {
       const entries = news.filter(({ from }) => from !== peer).map(({ entry }) => entry);
       if (entries.length > 0) this.#send(peer, entries, undefined);
@@ -208,8 +208,8 @@ export class Liveness {
 
   #floodSoon(node: NodeId, from: NodeId | undefined): void {
     const { timers, now } = this.#env;
-    if (this.#news.size === 0) timers.set("liveness", Math.max(now, this.#floodedAt + FLOOD_MS));
-    this.#news.set(node, from);
+    if (this.#unflooded.size === 0) timers.set("liveness", Math.max(now, this.#floodedAt + FLOOD_MS));
+    this.#unflooded.set(node, from);
   }
 
   #wholeDigest(): number {

@@ -1,11 +1,11 @@
 /**
- * Which members a node keeps links to when the ring is too large for a link between every two members. Pure functions.
+ * Pure functions that choose which members a node stays linked to when the ring is too large for a full mesh.
  *
- * - **Co-owners**: the members that own or hold one of its partitions, so that a coordinator reaches its replicas
- *   directly. There are at most min(S - 1, 2 (N - 1) Q / S) of them in a balanced ring of S members.
- * - **Graph neighbours**: its neighbours in a skip graph of the live members (Aspnes and Shah, 2003). They keep the
- *   members connected and let a message reach any of them in about log S steps. The relation is symmetric, and a join
- *   changes only about log S links.
+ * - **Co-owners**: the members that own or hold one of the node's partitions, so that a coordinator reaches its
+ *   replicas directly. A balanced ring of S members has at most min(S - 1, 2 (N - 1) Q / S) of them.
+ * - **Graph neighbours**: the node's neighbours in a skip graph of the live members (Aspnes and Shah, 2003). They keep
+ *   the members connected, and let a message reach any member in about log S hops. The relation is symmetric, and a
+ *   join changes only about log S links.
  */
 
 import { hash52 } from "../../base/hash52.ts";
@@ -14,10 +14,10 @@ import type { NodeId } from "../protocol/identifiers.ts";
 import type { Ring } from "../ring/ring.ts";
 
 const PLACES = 2 ** 52;
-/** On each side, so that the circle stays closed while one neighbour is being replaced. */
+/** Nearest neighbours kept on each side, so that the circle stays connected while one of them is being replaced. */
 const NEAREST = 2;
 
-/** A node with its place on the circle of the skip graph. This circle is unrelated to the ring of partitions. */
+/** A node and its position on the skip graph's circle, which is unrelated to the ring of partitions. */
 export interface Placed {
   readonly node: NodeId;
   readonly place: number;
@@ -27,22 +27,24 @@ export const placeOf = (node: NodeId): number => hash52(node);
 
 const clockwise = (from: number, to: number): number => (to >= from ? to - from : to - from + PLACES);
 
-/** The length of the shorter way round. */
+/** The shorter distance around the circle. */
 export const distance = (a: number, b: number): number => Math.min(clockwise(a, b), clockwise(b, a));
 
-/** How many links a node uses for members. The rest of its limit stays free for newcomers and light clients. */
+/** How many links a node uses for members. The rest of its limit is reserved for joining nodes and light clients. */
 export function linkBudget(linksMax: number): number {
   return linksMax - Math.max(2, linksMax >> 3);
 }
 
 export interface GraphNeighbours {
-  /** The nearest ones come first. */
+  /** Nearest first. */
   readonly nodes: readonly NodeId[];
-  /** Whether the place lies between the nearest neighbours. Every place does for at least one live member. */
+  /**
+   * Whether the position lies between the nearest neighbours. Every position is covered by at least one live member.
+   */
   covers(place: number): boolean;
 }
 
-/** `others` are the live members without the node at `own`. */
+/** `others` are the live members, excluding the node at position `own`. */
 export function graphNeighbours(own: number, others: readonly Placed[]): GraphNeighbours {
   const ahead = [...others].sort((a, b) => clockwise(own, a.place) - clockwise(own, b.place));
   const sides = [ahead, [...ahead].reverse()];
@@ -68,7 +70,7 @@ export function graphNeighbours(own: number, others: readonly Placed[]): GraphNe
   };
 }
 
-/** The members that own or hold a partition together with `self`. Those that share the most come first. */
+/** The members that own or hold a partition together with `self`, ordered by most shared partitions first. */
 export function coOwners(ring: Ring, self: NodeId): NodeId[] {
   const own = memberOf(ring.view, self);
   const shared = new Map<NodeId, number>();

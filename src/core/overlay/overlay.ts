@@ -1,13 +1,13 @@
 /**
- * Lets the mechanisms of a node treat every live member as linked, although a browser allows only so many links. The
- * paper links every node to every other; so does a small ring here, and the overlay then does next to nothing. In a
- * ring with more members than `linkBudget` it is *routing*:
+ * Lets the rest of the node treat every live member as linked, although a browser allows only a limited number of
+ * links. The paper assumes a full mesh. A small ring is a full mesh here too, and the overlay then does almost nothing.
+ * In a ring with more members than `linkBudget`, the overlay is *routing*:
  *
- * - the node keeps links to its neighbours (`neighbours.ts`), and some spare ones (`spare-links.ts`)
- * - neighbours tell everybody who is running (`liveness.ts`), so a member without a link is not taken for down
- * - messages to such a member are passed on by others (`router.ts`)
+ * - the node keeps links to its neighbours (`neighbours.ts`), plus some spare links (`spare-links.ts`)
+ * - neighbours gossip who is running (`liveness.ts`), so an unlinked member is not mistaken for being down
+ * - messages to an unlinked member are forwarded by other members (`router.ts`)
  *
- * When the ring becomes small again, the node goes on routing until it has a link to every live member.
+ * When the ring shrinks again, the node keeps routing until it is linked to every live member.
  */
 
 import { isServer } from "../membership/acquaintance.ts";
@@ -25,12 +25,14 @@ import { type GraphNeighbours, coOwners, graphNeighbours, linkBudget, placeOf } 
 import type { Router, RouterActions } from "./router.ts";
 import type { SpareLinks } from "./spare-links.ts";
 
-/** A live graph neighbour without a link is probed through others after this time, and reported after the second. */
+/** An unlinked live graph neighbour is probed indirectly after PROBE_AFTER_MS, and reported after REPORT_AFTER_MS. */
 const PROBE_AFTER_MS = 1_500;
 const REPORT_AFTER_MS = 5_000;
-/** A longer time between two ticks was this node's own pause, and is not held against others. */
+/** A longer gap between ticks means that this node was paused, so the excess does not count against others. */
 const TICK_MS_MAX = 1_000;
-/** Members that are not known to be live are dialled in turn, so that separate groups of live members meet. */
+/**
+ * Members not known to be live are dialled round-robin, so that disconnected groups of live members find each other.
+ */
 const SOUGHT_PER_TICK = 2;
 
 export interface Routes {
@@ -39,11 +41,11 @@ export interface Routes {
 }
 
 export interface OverlayActions {
-  /** Called when the node first routes, so that a small ring pays nothing for it. */
+  /** Called when the node first starts routing, so that a small ring pays nothing for the feature. */
   makeRoutes(actions: LivenessActions & RouterActions): Routes;
-  /** The member can be reached now, without a link. */
+  /** Called when a member becomes reachable without a direct link. */
   routed(peer: NodeId): void;
-  /** The member had no link, and can no longer be reached. */
+  /** Called when a member without a direct link becomes unreachable. */
   down(peer: NodeId): void;
 }
 
@@ -57,13 +59,13 @@ export class Overlay {
   #routes: Routes | undefined;
   #isRouting = false;
   #ring: Ring | undefined;
-  /** The other members that have a part in the ring. */
+  /** The other members that currently participate in the ring. */
   #members: readonly NodeId[] = [];
-  /** These are undefined when they must be computed again. */
+  /** Caches, reset to undefined when they must be recomputed. */
   #coOwners: readonly NodeId[] | undefined;
   #graph: GraphNeighbours | undefined;
   #kept: ReadonlySet<NodeId> | undefined;
-  /** For how long each live graph neighbour has been without a link and silent. */
+  /** How long each live graph neighbour has been unlinked and silent. */
   #silences = new Map<NodeId, Millis>();
   #tickedAt: Millis = 0;
   #sought = 0;
@@ -84,29 +86,29 @@ export class Overlay {
     return this.#routes?.liveness.size ?? 0;
   }
 
-  /** The times of links are left out. They decide only when a link is closed, and would make every state unique. */
+  /** Link timestamps are omitted. They only determine when a link is closed, and would make every state unique. */
   get memory(): unknown {
     if (this.#routes === undefined) return undefined;
     const { memory } = this.#routes.liveness;
     return [memory, this.#spare.memory, this.#isRouting, this.#silences, this.#tickedAt, this.#sought, this.#isCrowded];
   }
 
-  /** The members that are live by gossip, linked or not. None unless the node is routing. */
+  /** The members that gossip reports as live, linked or not. Empty unless the node is routing. */
   live(): NodeId[] {
     return this.#routes?.liveness.live().map(({ node }) => node) ?? [];
   }
 
-  /** The epoch of a member's start if it is live by gossip, else 0. */
+  /** The epoch of the member's current run if gossip reports it as live, otherwise 0. */
   epochOf(peer: NodeId): Epoch {
     return this.#routes?.liveness.epochOf(peer) ?? 0;
   }
 
-  /** Whether messages to the peer go through others. */
+  /** Whether messages to the peer are routed through other members. */
   routes(peer: NodeId): boolean {
     return this.epochOf(peer) > 0 && !this.#isLinked(peer);
   }
 
-  /** Only while routing. */
+  /** Valid only while routing. */
   isCoOwner(node: NodeId): boolean {
     return this.#coOwnersNow().includes(node);
   }
@@ -123,7 +125,7 @@ export class Overlay {
     return this.#hasLimit() ? [...this.#keptNow()].filter((node) => !this.#spare.hasDeclined(node)) : this.#members;
   }
 
-  /** Sends a message to a peer that `routes`. */
+  /** Sends a message to a peer for which `routes` is true. */
   send(to: NodeId, message: Message, lane: Lane): boolean {
     return isRoutable(message) && this.#routes!.router.send(to, message, lane);
   }
@@ -155,22 +157,23 @@ export class Overlay {
     this.#spare.onLost(peer);
   }
 
-  /** The link to a member answers. */
+  /** Called when the link to a member becomes responsive. */
   onLinkUp(peer: NodeId): void {
     if (this.#isRouting && this.#env.reads(peer, "liveness")) this.#routes!.liveness.compareWith(peer);
   }
 
-  /** The link to a peer is lost or suspect. `tell` ends the work that waits for it. */
-  onLinkDown(peer: NodeId, tell: () => void): void {
-    if (!this.#isRouting) return tell();
+  /** Called when the link to a peer is lost or suspect. `notify` fails the work that is waiting for the peer. */
+  onLinkDown(peer: NodeId, notify: () => void): void {
+    if (!this.#isRouting) return notify();
     const { liveness } = this.#routes!;
     const wasLive = liveness.epochOf(peer) > 0;
-    // A node without links cannot tell who is absent. It would later spread reports about running members.
+    // A node with no links cannot know who is absent. Reporting now would later spread false reports about running
+    // members.
     if (this.#links().length === 0) liveness.clear();
     else if (!this.#spare.isClosing(peer)) liveness.report(peer);
-    // For a member that was live and is absent now, `down` has been called.
+    // If the member has just changed from live to absent, `down` was already called.
     if (wasLive && liveness.epochOf(peer) === 0) return;
-    tell();
+    notify();
     if (wasLive) this.#node.routed(peer);
   }
 
@@ -182,19 +185,20 @@ export class Overlay {
     this.#spare.onUnlink(from);
   }
 
-  /** Passes the message on, or returns true if it is for this node and valid. */
+  /** Forwards a routed message, or returns true if it is addressed to this node and valid. */
   onRouted(from: NodeId, routed: Routed): boolean {
     const { self, config } = this.#env;
     const { to, sender, message } = routed;
     if (this.#detector.isLight(from)) return false;
     if (to !== self) {
       if (this.#isRouting) this.#routes!.router.relay(routed);
-      // This node may have stopped routing before the sender. The proof of reaping assumes that it relays nothing.
+      // This node may have stopped routing before the sender did, so forward over a direct link. Skip that if reaping
+      // is on, because its proof assumes that a node that is not routing relays nothing.
       else if (config.reapAfterMs === Infinity && this.#env.reads(to, "routed"))
         this.#env.send(to, { ...routed, relays: [self] }, routed.lane);
       return false;
     }
-    // A link can know of the sender's restart before gossip does, and the answer would go over that link.
+    // The link may learn of the sender's restart before gossip does, and the reply would be sent over that link.
     const linkEpoch = this.#detector.epochOf(sender.node);
     const isOfThisStart = linkEpoch === undefined || ofOneStart(linkEpoch, sender.epoch);
     const isValid = this.#isRouting && isOfThisStart && this.#routes!.router.accepts(routed);
@@ -232,7 +236,7 @@ export class Overlay {
     }
   }
 
-  /** Finds members that ended while they had no link that could break, or whose neighbours ended with them. */
+  /** Detects members that stopped while they had no link that could break, or whose neighbours stopped with them. */
   #evaluate(liveness: Liveness): void {
     const { now } = this.#env;
     const awakeMs = Math.min(TICK_MS_MAX, now - this.#tickedAt);
@@ -252,7 +256,7 @@ export class Overlay {
     const members = this.#members;
     for (let looked = 0, dialled = 0; looked < members.length && dialled < SOUGHT_PER_TICK; looked++) {
       const peer = members[(this.#sought = (this.#sought + 1) % members.length)]!;
-      // A link to an older build is of no use for finding others.
+      // Skip older builds: a link to one does not help to find other members.
       if (liveness.epochOf(peer) > 0 || this.#detector.reachable(peer) || !this.#env.reads(peer, "routed")) continue;
       this.#env.emit({ kind: "connect", peer, ifPresent: true });
       dialled++;
@@ -260,10 +264,10 @@ export class Overlay {
   }
 
   #makeRoutes(): Routes {
-    const changed = (what: "member-live" | "member-absent", peer: NodeId, tell: "routed" | "down"): void => {
+    const changed = (what: "member-live" | "member-absent", peer: NodeId, notify: "routed" | "down"): void => {
       this.#graph = this.#kept = undefined;
       this.#env.note({ what, peer });
-      if (!this.#detector.reachable(peer)) this.#node[tell](peer);
+      if (!this.#detector.reachable(peer)) this.#node[notify](peer);
     };
     return this.#node.makeRoutes({
       links: () => this.#links(),
@@ -281,7 +285,7 @@ export class Overlay {
     return (this.#graph ??= graphNeighbours(placeOf(this.#env.self), this.#routes!.liveness.live()));
   }
 
-  /** The neighbours, the most important ones first, as far as the budget goes. */
+  /** The neighbours to stay linked to, most important first, truncated to the link budget. */
   #keptNow(): ReadonlySet<NodeId> {
     if (this.#kept !== undefined) return this.#kept;
     const { self, config } = this.#env;
@@ -293,10 +297,10 @@ export class Overlay {
     const needed = new Set([...servers, ...graph.nodes, ...this.#coOwnersNow()]);
     if (needed.size > budget && !this.#isCrowded) this.#env.note({ what: "too-many-neighbours", count: needed.size });
     this.#isCrowded ||= needed.size > budget;
-    // An older build takes no part in the graph, so only a link shows whether it is running.
+    // Older builds do not participate in the graph, so only a direct link shows whether they are running.
     for (const { node, protocolMax } of others)
       if (!reads(protocolMax, "routed") && graph.covers(placeOf(node))) needed.add(node);
-    // If most members are closed, the few that run can all be linked.
+    // If most members are offline, link to all of the few that are running.
     const live = this.live();
     if (3 * live.length <= budget) for (const node of live) needed.add(node);
     return (this.#kept = new Set([...needed].slice(0, budget)));
@@ -306,7 +310,7 @@ export class Overlay {
     return this.#members.length > linkBudget(this.#env.config.linksMax);
   }
 
-  /** Whether this node has to choose its links. A server has one to every tab. */
+  /** Whether this node has to ration its links. A server is linked to every tab. */
   #hasLimit(): boolean {
     return this.#isRouting && this.#isLarge() && !isServer(this.#env.config);
   }

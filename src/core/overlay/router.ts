@@ -1,10 +1,10 @@
 /**
- * Carries a message to a live member without a link, through members that have links. Each node passes it to the
- * linked member whose place in the skip graph is nearest to the receiver's (`neighbours.ts`). While links are missing,
- * that may be a detour; the message lists its relays and visits none twice.
+ * Routes a message to an unlinked live member through other members. Each node forwards it to the linked member whose
+ * position in the skip graph is closest to the recipient's (`neighbours.ts`). While links are missing this may be a
+ * detour, so the message lists its relays and never visits one twice.
  *
- * A relay keeps nothing. So a routed message may be lost or overtaken, which all mechanisms of a node allow for. Each
- * link on the way drops late messages by its own epoch, and the receiver drops those for an earlier start.
+ * Relays keep no state, so a routed message may be lost or reordered, which every part of the node tolerates. Each link
+ * on the path drops stale messages by its own epoch, and the recipient drops messages addressed to an earlier run.
  *
  * Limit: RELAYS_MAX relays.
  */
@@ -20,7 +20,7 @@ import { distance, placeOf } from "./neighbours.ts";
 export const RELAYS_MAX = 24;
 
 export interface RouterActions {
-  /** Linked members that read routed messages. */
+  /** Linked members whose build understands routed messages. */
   links(): readonly NodeId[];
   isServer(node: NodeId): boolean;
 }
@@ -36,7 +36,7 @@ export class Router {
     this.#node = actions;
   }
 
-  /** False if no link leads on. */
+  /** Returns false if there is no next hop. */
   send(to: NodeId, message: RoutableMessage, lane: Lane): boolean {
     const liveness = this.#liveness;
     const epoch = liveness.epochOf(to);
@@ -49,10 +49,12 @@ export class Router {
       this.#env.note({ what: "no-route", to, message: message.kind });
   }
 
-  /** Whether a message for this node is from the sender's present start, and for this node's. */
+  /**
+   * Whether a message for this node comes from the sender's current run and is addressed to this node's current run.
+   */
   accepts({ sender, epoch }: Routed): boolean {
     const liveness = this.#liveness;
-    // The message may be faster than the sender's announcement, and an answer needs that.
+    // The message may overtake the sender's announcement, which is needed to route the reply.
     liveness.merge([sender], undefined);
     return epoch === liveness.own.epoch && sender.epoch > 0 && sender.epoch === liveness.epochOf(sender.node);
   }

@@ -1,13 +1,13 @@
 /**
- * Links beyond those to a node's neighbours: to members that it often routes messages to, and those that newcomers and
- * other members have made. States of such a link:
+ * Manages links other than those to neighbours: links to members that this node often routes messages to, and links
+ * opened by joining nodes and other members. States of a spare link:
  *
- *   open     it is closed when it has been idle for IDLE_MS, or earlier if the node needs its place
- *   closing  the peer is asked to close it (`unlink`), so that neither end takes the other for absent
+ *   open     closed after being idle for IDLE_MS, or earlier if the node needs the slot
+ *   closing  the peer was asked to close it (`unlink`), so that neither end mistakes the other for absent
  *
- * The transport refuses links beyond its limit without a word, so a node closes links before it gets there.
+ * The transport silently refuses links beyond its limit, so a node closes links before it reaches that limit.
  *
- * Limits: a node dials while it has fewer than ON_DEMAND_MAX spare links.
+ * Limits: a node dials only while it has fewer than ON_DEMAND_MAX spare links.
  */
 
 import type { FailureDetector } from "../membership/failure-detector.ts";
@@ -17,17 +17,17 @@ import type { Message } from "../protocol/message.ts";
 import { linkBudget } from "./neighbours.ts";
 
 const ON_DEMAND_MAX = 16;
-/** A link costs far more than a routed message, so it is made only after this many within DEMAND_MS. */
+/** A link costs far more than a routed message, so one is opened only after this many messages within DEMAND_MS. */
 const DEMAND = 16;
 const DEMAND_MS = 5_000;
 const IDLE_MS = 60_000;
 const CLOSING_MS = 1_000;
-/** The time that a newcomer has to learn the view and to link to its own neighbours. */
+/** How long a joining node gets to learn the view and link to its own neighbours. */
 const NEWCOMER_MS = 5_000;
-/** The time that a surplus light client has to learn of other members. */
+/** How long a surplus light client gets to learn about other members. */
 const LIGHT_MS = 1_000;
 
-/** These go to whoever is linked, so they are no reason to have a link. */
+/** These messages go to whichever peers are linked, so they do not justify keeping a link. */
 const HOUSEKEEPING = /^(gossip|load|probe|channel|liveness|routed|unlink)/;
 
 interface Link {
@@ -41,12 +41,12 @@ type Detector = Pick<FailureDetector, "isLight" | "turnAway">;
 export class SpareLinks {
   readonly #env: Environment;
   readonly #detector: Detector;
-  /** All links that are connected, also those to neighbours and light clients. */
+  /** All connected links, including those to neighbours and light clients. */
   readonly #links = new Map<NodeId, Link>();
-  /** Routed messages to each member since `#countedSince`. */
+  /** The number of messages routed to each member since `#countedSince`. */
   readonly #demand = new Map<NodeId, number>();
   #countedSince: Millis = 0;
-  /** Until when each peer that has asked to unlink is not dialled. */
+  /** Peers that asked to unlink, with the time until which they are not dialled. */
   readonly #declined = new Map<NodeId, Millis>();
 
   constructor(env: Environment, detector: Detector) {
@@ -95,14 +95,14 @@ export class SpareLinks {
     this.#close(peer);
   }
 
-  /** Closes and dials spare links. `isSpare` is false for neighbours, `isLive` for newcomers. */
+  /** Closes and dials spare links. `isSpare` is false for neighbours, and `isLive` is false for joining nodes. */
   tend(isSpare: (peer: NodeId) => boolean, isLive: (peer: NodeId) => boolean): void {
     const { now, config } = this.#env;
     const open = this.#open();
     const spare = open.filter(([peer]) => !this.#detector.isLight(peer) && isSpare(peer));
     let surplus = open.length - linkBudget(config.linksMax);
     for (const [peer, link] of spare.sort(([, a], [, b]) => a.usedAt - b.usedAt)) {
-      // An older build would dial again at once.
+      // Do not close an idle link to an older build, which would redial immediately.
       const isIdle = now - link.usedAt >= IDLE_MS && this.#env.reads(peer, "unlink");
       const mustYield = surplus > 0 && (isLive(peer) || now - link.upAt >= NEWCOMER_MS);
       if (!isIdle && !mustYield) continue;
@@ -115,7 +115,7 @@ export class SpareLinks {
     this.#dial(Math.min(-surplus, ON_DEMAND_MAX - spare.length));
   }
 
-  /** Turns the latest light clients away if they leave too few places for members. Also for small rings. */
+  /** Disconnects the newest light clients if they leave too few link slots for members. Also applies to small rings. */
   shedLights(): void {
     const { now, config } = this.#env;
     const allowed = (config.linksMax + linkBudget(config.linksMax)) >> 1;
@@ -128,7 +128,7 @@ export class SpareLinks {
     }
   }
 
-  /** Ends what has had its time. */
+  /** Closes links whose `unlink` has timed out, and expires entries of `#declined`. */
   expire(): void {
     const { now } = this.#env;
     for (const [peer, { closingSince }] of this.#links)

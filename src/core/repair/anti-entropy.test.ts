@@ -1,4 +1,4 @@
-/** With which peer trees are compared, and when: each in turn, one at a time, and first the one that is back. */
+/** Anti-entropy scheduling: peers are compared round-robin, one at a time, with reconnected peers first. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -12,20 +12,20 @@ const AFTER_LINK_UP_MS = 2_000;
 const EVERYTHING: readonly Partition[] = [0, 1, 2, 3, 4, 5, 6, 7];
 
 interface Options {
-  /** Default: everybody holds everything. */
+  /** Defaults to every node holding every partition. */
   readonly holds?: NonNullable<ViewOptions["holds"]>;
-  /** Whether nodes keep logs of recent writes. Without them trees are compared at once. */
+  /** Whether nodes keep logs of recent writes. Without logs, trees are compared immediately. */
   readonly logs?: boolean;
   readonly everyMs?: number;
 }
 
-/** Node 1 among `nodes`. */
+/** Node 1 in a cluster of `nodes` nodes. */
 function world(nodes: number, { holds = () => true, logs = false, everyMs = EVERY_MS }: Options = {}) {
   const env = new StubEnvironment(nodeNamed(1), viewOf({ nodes, n: 3, r: 2, w: 2, holds }), { antiEntropyMs: everyMs });
   const begun: { readonly peer: NodeId; readonly partitions: readonly Partition[] }[] = [];
-  /** What was done since the test last took this list, with the node's number. */
+  /** The actions since the test last drained this array, each with the peer's number. */
   const steps: string[] = [];
-  /** Peers with which no exchange can begin. */
+  /** Peers for which starting an exchange fails. */
   const busy = new Set<NodeId>();
   const tried: NodeId[] = [];
   const recent = {
@@ -44,7 +44,7 @@ function world(nodes: number, { holds = () => true, logs = false, everyMs = EVER
     },
   };
   const antiEntropy = new AntiEntropy(env, recent, exchange);
-  /** Lets time pass and runs the timer when it is due. */
+  /** Advances time, firing the timer when it is due. */
   const pass = (spanMs: number): string[] => {
     const until = env.now + spanMs;
     for (let due = env.timers.earliest(); due !== undefined && due <= until; due = env.timers.earliest())
@@ -99,7 +99,7 @@ describe("the comparison of trees", () => {
     ]);
   });
 
-  test("waits until the last one has ended; the end of another does not count", () => {
+  test("waits until the previous comparison has ended, ignoring other exchanges", () => {
     const { antiEntropy, pass, peers } = world(4);
     antiEntropy.start();
     pass(3 * EVERY_MS);
@@ -112,7 +112,7 @@ describe("the comparison of trees", () => {
     expect(peers()).toEqual([2, 3].map(nodeNamed));
   });
 
-  test("takes the next peer when it cannot begin with one, and gives up the turn when it can begin with none", () => {
+  test("moves on to the next peer if an exchange cannot start, and skips the turn if none can", () => {
     const { antiEntropy, busy, pass, peers, tried } = world(3);
     busy.add(nodeNamed(2));
     antiEntropy.start();
@@ -122,13 +122,13 @@ describe("the comparison of trees", () => {
     busy.add(nodeNamed(3));
     pass(EVERY_MS);
     expect([peers().length, tried.length]).toEqual([1, 4]);
-    // It does not wait for a comparison that has not begun.
+    // A comparison that never started does not block the next turn.
     busy.clear();
     pass(EVERY_MS);
     expect(peers()).toHaveLength(2);
   });
 
-  test("pauses while no peer can be reached or the node has no ring, and then goes on by itself", () => {
+  test("pauses while no peer is reachable or the node has no ring, then resumes", () => {
     const { env, antiEntropy, pass, peers } = world(2);
     const { ring } = env;
     env.ring = undefined;
@@ -143,7 +143,7 @@ describe("the comparison of trees", () => {
     expect(peers()).toEqual([nodeNamed(2)]);
   });
 
-  test("does not begin while this node is no member", () => {
+  test("does not start while this node is not a member", () => {
     const { env, antiEntropy, pass, peers } = world(3);
     const { members, ...view } = env.ring!.view;
     env.ring = new Ring({ ...view, members: members.filter(({ node }) => node !== nodeNamed(1)) });
@@ -154,7 +154,7 @@ describe("the comparison of trees", () => {
 });
 
 describe("a peer whose link comes up", () => {
-  test("is next, two seconds later: its hints go first", () => {
+  test("is compared next, after two seconds that leave time for hints", () => {
     const { env, antiEntropy, pass, peers } = world(4);
     env.timers.set("anti-entropy", EVERY_MS);
     antiEntropy.onPeerUp(nodeNamed(4));
@@ -197,7 +197,7 @@ describe("with logs of recent writes", () => {
     expect(pass(everyMs)).toEqual(["ask 3"]);
   });
 
-  test("the next peer waits until the question and the comparison have ended", () => {
+  test("the next peer waits until both the log request and the comparison have ended", () => {
     const { antiEntropy, pass } = begin();
     pass(everyMs);
     expect(pass(3 * everyMs)).toEqual([]);
@@ -208,7 +208,7 @@ describe("with logs of recent writes", () => {
   });
 
   // Paper: E10.
-  test("this node first catches up with a peer that is back, and compares trees after a rest", () => {
+  test("this node first catches up from a reconnected peer, then compares trees after a pause", () => {
     const { antiEntropy, pass } = begin();
     antiEntropy.onPeerUp(third);
     expect(pass(2_000)).toEqual(["catch up 3"]);
@@ -217,7 +217,7 @@ describe("with logs of recent writes", () => {
     expect(pass(1)).toEqual(["compare 3"]);
   });
 
-  test("the next peer that is back follows at once if the log of the last one was enough", () => {
+  test("the next reconnected peer follows promptly if the previous peer's log was sufficient", () => {
     const { antiEntropy, pass } = begin();
     antiEntropy.onPeerUp(third);
     antiEntropy.onPeerUp(second);
@@ -241,13 +241,13 @@ describe("with logs of recent writes", () => {
     antiEntropy.onServed(third);
     expect(pass(1_000)).toEqual([]);
     expect(pass(everyMs)).toEqual(["ask 2"]);
-    // In its next turn it is like any other.
+    // After that, turns continue in the normal order.
     antiEntropy.onCaughtUp(second, false);
     antiEntropy.onEnded(second);
     expect(pass(everyMs)).toEqual(["compare 2", "ask 3"]);
   });
 
-  test("a peer that is lost during the rest is not compared with, and the next one does not wait for it", () => {
+  test("a peer that disconnects during the pause is skipped and does not delay the next peer", () => {
     const { env, antiEntropy, pass } = begin();
     antiEntropy.onPeerUp(third);
     pass(2_000);
@@ -258,7 +258,7 @@ describe("with logs of recent writes", () => {
   });
 });
 
-test("peers have their turns in the order of a queue, whatever their links do", () => {
+test("peers take turns in queue order, however their links go up and down", () => {
   type Step = readonly ["up" | "down", number] | readonly ["tick"] | readonly ["end"];
   const peer = fc.integer({ min: 2, max: 6 });
   const step: fc.Arbitrary<Step> = fc.oneof(
@@ -304,7 +304,7 @@ test("peers have their turns in the order of a queue, whatever their links do", 
               for (const one of [2, 3, 4, 5, 6])
                 if (!queue.includes(one) && env.reachable(nodeNamed(one))) queue.push(one);
               const first = queue.findIndex((one) => !empty.includes(one) && !busy.includes(one));
-              // Those before it have had their turn as well, in vain.
+              // The peers ahead of it also used up their turns, without starting an exchange.
               const passed = first < 0 ? queue.length : first + 1;
               queue = [...queue.slice(passed), ...queue.slice(0, passed)];
               comparing = first < 0 ? undefined : queue.at(-1);

@@ -1,13 +1,13 @@
 /**
- * Anti-entropy (paper, section 4.7): decides when this node compares Merkle trees, and with which peer, so
- * that a write arrives even if no hint and no read has carried it. `recent-writes.ts` first fetches what is
- * cheaper to get; `tree-exchange.ts` compares. States of a turn:
+ * Anti-entropy (paper, section 4.7): schedules when this node compares Merkle trees and with which peer, so that a
+ * write reaches every replica even if no hint or read repair delivers it. `recent-writes.ts` first fetches what can be
+ * had more cheaply, then `tree-exchange.ts` compares the trees. States of a peer's turn:
  *
- *   catching up  A peer that was away is asked for its changes, any other only for its log position.
- *   resting      Only after a peer was away: it is catching up, too, and the trees would still differ.
- *   comparing    One exchange covers all partitions that both hold. The next turn waits for its end.
+ *   catching up  A peer that has reconnected is asked for its changes; any other peer only for its log position.
+ *   resting      Only after a reconnect: the peer is catching up too, so the trees would still differ.
+ *   comparing    One exchange covers all partitions that both nodes hold. The next turn waits for it to finish.
  *
- * Limits: one turn at a time. If nothing differs, a turn costs two questions, whatever the number of keys.
+ * Limits: one turn at a time. If nothing differs, a turn costs two requests, regardless of the number of keys.
  */
 
 import type { Millis, NodeId, Partition } from "../protocol/identifiers.ts";
@@ -16,18 +16,18 @@ import type { Environment } from "../protocol/environment.ts";
 import type { RecentWrites } from "./recent-writes.ts";
 import type { TreeExchange } from "./tree-exchange.ts";
 
-/** A peer that is back is compared with after this time: its hints go first. */
+/** The delay before comparing with a reconnected peer, so that hints are delivered first. */
 const AFTER_LINK_UP_MS = 2_000;
-/** How long catching up usually takes. A comparison before its end would do the same work twice. */
+/** How long catching up usually takes. Comparing earlier would duplicate its work. */
 const REST_MS = 1_000;
-/** How soon the next peer that is back has its turn, if the log of the last one was enough. */
+/** The delay before the next reconnected peer's turn, if the previous peer's log was sufficient. */
 const NEXT_BACK_MS = 100;
-/** How long a peer that has caught up from this node's log is left to start the comparison. */
+/** How long this node leaves it to a peer that has caught up from this node's log to start the comparison. */
 const LEFT_TO_PEER_MS = 10_000;
 
 interface Turn {
   readonly peer: NodeId;
-  /** Whether its link came up since its last turn. */
+  /** Whether the peer's link has come up since its last turn. */
   readonly back: boolean;
   state: "catching up" | "resting" | "comparing";
   /** Whether the peer's log was enough to catch up. */
@@ -38,11 +38,11 @@ export class AntiEntropy {
   readonly #env: Environment;
   readonly #recent: Pick<RecentWrites, "start">;
   readonly #exchange: Pick<TreeExchange, "start">;
-  /** Peers in the order of their turns. Those that had no turn yet come last. */
+  /** Peers in round-robin order. Peers that have not had a turn yet come last. */
   readonly #turns = new Set<NodeId>();
   /** Peers whose link came up since their last turn. */
   readonly #back = new Set<NodeId>();
-  /** When each peer was last sent all that it had asked of this node's log. */
+  /** When each peer was last sent everything that it requested from this node's log. */
   readonly #servedAt = new Map<NodeId, Millis>();
   #turn: Turn | undefined;
   #dueAt: Millis = Infinity;
@@ -61,7 +61,7 @@ export class AntiEntropy {
     return this.#turns.size;
   }
 
-  /** Called when the node starts to answer. */
+  /** Called when the node starts serving requests. */
   start(): void {
     this.#arm(this.#env.now + this.#env.random.below(this.#env.config.antiEntropyMs));
   }
@@ -95,12 +95,12 @@ export class AntiEntropy {
       const turn: Turn = { peer, back: this.#back.delete(peer), state: "catching up", covered: false };
       this.#turn = turn;
       if (!this.#recent.start(peer, partitions, turn.back)) this.#compare(turn);
-      // If the turn has ended at once, the next peer has its turn now.
+      // If the turn ended synchronously, continue with the next peer.
       if (this.#turn !== undefined) return;
     }
   }
 
-  /** Catching up from the log of `peer` has ended. `covered`: its log was enough. */
+  /** Called when catching up from `peer` has ended. `covered` is true if its log was sufficient. */
   onCaughtUp(peer: NodeId, covered: boolean): void {
     const turn = this.#turn;
     if (turn?.peer !== peer || turn.state !== "catching up") return;
@@ -112,7 +112,9 @@ export class AntiEntropy {
     }
   }
 
-  /** The peer was sent all changes since it last asked. It will catch up and then compare trees with this node. */
+  /**
+   * Called when the peer was sent all changes that it requested. It will catch up, then compare trees with this node.
+   */
   onServed(peer: NodeId): void {
     this.#servedAt.set(peer, this.#env.now);
   }
@@ -143,7 +145,7 @@ export class AntiEntropy {
     this.#env.timers.set("anti-entropy", at);
   }
 
-  /** Other members that can be reached, in the order of their turns. Each moves to the end when it is taken. */
+  /** Yields the other reachable members in round-robin order, moving each to the back of the queue. */
   *#inTurn(): Generator<NodeId> {
     for (const { node } of this.#env.ring?.view.members ?? [])
       if (node !== this.#env.self && this.#env.reachable(node)) this.#turns.add(node);

@@ -1,4 +1,4 @@
-/** What is concluded after a whole leaf was read, alone and on both sides of an exchange. */
+/** Verifying a leaf's sum after reading all its records, in isolation and on both sides of an exchange. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -29,7 +29,7 @@ describe("the records that a scan has found", () => {
   const entry = (key: Key, record: ReadRecord) => ({ address: recordAddress(key, positionOf(key)), record });
   const stored = (set: DvvSet): ReadRecord => ({ set, minted: undefined });
 
-  test("are listed with their digests in the order of the disk; a damaged one has digest 0", () => {
+  test("are listed with their digests in disk order, and a corrupt record has digest 0", () => {
     const set = freshWrite();
     expect(listedRecords([entry(second, stored(set)), entry(first, "damaged")])).toEqual([
       { key: second, digest: recordDigest(second, set) },
@@ -38,7 +38,7 @@ describe("the records that a scan has found", () => {
     expect(listedRecords([])).toEqual([]);
   });
 
-  test("are not listed if one of them could not be read, because it is not missing", () => {
+  test("are not listed if one is unreadable, because unreadable does not mean missing", () => {
     expect(listedRecords([entry(first, stored(freshWrite())), entry(second, "failed")])).toBeUndefined();
   });
 });
@@ -68,7 +68,7 @@ test("a leaf's sum is corrected only if all its records were read and none was s
         const mended: Key[] = [];
         const mendDamaged = (key: Key): void => {
           mended.push(key);
-          // The damaged records are repaired before anything is concluded.
+          // Corrupt records are repaired before the sum is verified.
           expect([corrected, forest.digest(3, LEAF)]).toEqual([[], thought]);
           if (found[keys.indexOf(key)] === "damaged, sound in memory") forest.begin(LEAF);
         };
@@ -102,7 +102,7 @@ const expectCountedRight = (side: Side): void => {
   expect(side.disk.storedSums()).toEqual(side.sums());
 };
 
-describe("a record that is damaged on the disk and sound in memory", () => {
+describe("a record that is corrupt on disk but intact in memory", () => {
   test.each(["here", "there"] as const)("%s: it is stored again when its leaf is listed", (at) => {
     for (const direction of DIRECTIONS) {
       const { pair, one, other, sets } = pairWith(at);
@@ -121,7 +121,7 @@ describe("a record that is damaged on the disk and sound in memory", () => {
     }
   });
 
-  test.each(["here", "there"] as const)("%s: it counts as none if no sound copy is in memory either", (at) => {
+  test.each(["here", "there"] as const)("%s: it counts as absent if there is no intact copy in memory either", (at) => {
     const { pair, one } = pairWith(at);
     one.disk.replace(first, "damaged");
     pair.exchange();
@@ -157,7 +157,7 @@ describe("an exchange fails when this node cannot read one of its records", () =
   });
 
   test.each(["both", "push"] as const)(
-    "%s: because it was sound when it was listed and is damaged when it is sent",
+    "%s: because it became corrupt between being listed and being sent",
     (direction) => {
       const [here, there] = [new PairDisk(), new PairDisk()];
       here.fill([[first, freshWrite()]]);

@@ -1,9 +1,9 @@
 /**
- * Checks the sum of a Merkle leaf after all its records were read. The scrub does this, and both sides of a
- * tree exchange.
+ * Verifies a Merkle leaf's sum after all its records have been read. Used by the scrub and by both sides of a tree
+ * exchange.
  *
- * A damaged record counts as none. If a sound copy is in memory, it is stored again first. That store
- * disturbs the observation, so nothing is concluded and the present sum stays, which is right.
+ * A corrupt record counts as absent. If an intact copy is in memory, that copy is first written back. The write
+ * disturbs the observation, so the check is inconclusive and the current sum is kept, which is correct.
  */
 
 import { keyOfRecord } from "../ring/address.ts";
@@ -12,16 +12,16 @@ import type { Key } from "../protocol/identifiers.ts";
 import { addDigests, recordDigest } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 
-/** The leaf's records add up to `digest`, not to what was counted, so records in memory may differ from the disk's. */
+/** Called when a leaf's records sum to `digest` instead of the tracked sum, so cached records may differ from disk. */
 export type LeafCorrected = (leaf: Leaf, digest: Digest) => void;
 
-/** A record on the disk. Its digest is 0 if it is damaged. */
+/** A record on disk. Its digest is 0 if it is corrupt. */
 export interface ListedRecord {
   readonly key: Key;
   readonly digest: Digest;
 }
 
-/** The records that a scan has found, in its order. Undefined if one of them could not be read. */
+/** The records found by a scan, in scan order. Undefined if any of them could not be read. */
 export function listedRecords(entries: readonly ScannedRecord[]): ListedRecord[] | undefined {
   if (entries.some(({ record }) => record === "failed")) return undefined;
   return entries.map(({ address, record }) => {
@@ -30,7 +30,7 @@ export function listedRecords(entries: readonly ScannedRecord[]): ListedRecord[]
   });
 }
 
-/** Checks a leaf. `records` are all its records, and `observation` is open since before they were read. */
+/** Checks a leaf. `records` must be all of its records, and `observation` must have started before they were read. */
 export function checkLeaf(
   forest: MerkleForest,
   leaf: Leaf,

@@ -1,4 +1,4 @@
-/** The forest against a simple model that keeps every event and works out each answer anew. */
+/** Tests the forest against a simple model that records every event and recomputes each result from scratch. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -38,7 +38,7 @@ const digest = fc.oneof(
   fc.maxSafeNat().map((n) => n % 2 ** 52),
 );
 
-/** Neighbours with the same parent and with different ones, in three partitions; the first and the last leaf of all. */
+/** Adjacent leaves with the same and with different parents, in three partitions, including the very first and last. */
 const LEAVES: readonly Leaf[] = [0, 1, 7, 8, 63, 64, 511, 512, 513, 1_023, LEAVES_MAX - 1];
 const above = (leaf: Leaf, level: number): number => Math.floor(leaf / FANOUT ** (DEPTH - level));
 const ALL_NODES = LEAVES.flatMap((leaf) =>
@@ -47,7 +47,7 @@ const ALL_NODES = LEAVES.flatMap((leaf) =>
     { level, index: above(leaf, level) ^ 2 },
   ]),
 );
-/** These leaves, all nodes above them, and neighbours with nothing below them; each once. */
+/** These leaves, all their ancestors, and some empty neighbouring nodes, without duplicates. */
 const NODES = [...new Map(ALL_NODES.map((node) => [`${node.level} ${node.index}`, node])).values()];
 
 describe("digests", () => {
@@ -76,7 +76,7 @@ describe("digests", () => {
       });
       return all;
     });
-  /** An equal record that is another object, so that no digest is known for it. */
+  /** A deep copy of the record, which is equal but not identical. */
   const copyOf = (set: DvvSet): DvvSet => ({
     clock: set.clock.map((dot) => ({ ...dot })),
     siblings: set.siblings.map((sibling) => ({ ...sibling, dots: sibling.dots.map((dot) => ({ ...dot })) })),
@@ -123,8 +123,8 @@ describe("digests", () => {
     expect(new Set(variants.map((variant) => recordDigest(key(1), variant))).size).toBe(variants.length);
     for (const a of variants)
       for (const b of variants) expect(recordDigest(key(1), a) === recordDigest(key(1), b)).toBe(equal(a, b));
-    // An operation identifies its value and time, so a difference there is none: an exchange could not remove
-    // it.
+    // An operation id identifies its value and time, so a different time does not count as a difference. An exchange
+    // could not resolve it.
     const retold: DvvSet = { ...set, siblings: [{ ...sibling!, at: 2 }] };
     expect(recordDigest(key(1), retold)).toBe(recordDigest(key(1), set));
     expect(equal(retold, set)).toBe(true);
@@ -151,7 +151,7 @@ describe("leaves", () => {
 });
 
 describe("sums", () => {
-  /** Each change gives a key, which belongs to a fixed leaf, one of a few records or none. */
+  /** Each change sets a key, which belongs to a fixed leaf, to one of a few records, or deletes it. */
   const changes = fc.array(fc.record({ key: fc.nat(19), record: fc.option(fc.nat(4), { freq: 3 }) }), {
     maxLength: 60,
   });
@@ -244,7 +244,7 @@ describe("sums", () => {
   });
 });
 
-describe("stores, doubts and observations", () => {
+describe("writes, suspect leaves and observations", () => {
   type Command =
     | { readonly kind: "add" | "set" | "recount"; readonly leaf: Leaf; readonly digest: Digest }
     | { readonly kind: "begin" | "doubt"; readonly leaf: Leaf }
@@ -263,7 +263,7 @@ describe("stores, doubts and observations", () => {
     fc.record({ kind: fc.constant("verify"), which: fc.nat(9), leaf, off: fc.constantFrom(0, 0, 1, 2 ** 52 - 1) }),
   );
 
-  /** Everything that has happened, with its time. */
+  /** The history of all events, with their times. */
   interface Model {
     readonly sums: Map<Leaf, Digest>;
     readonly stores: { readonly leaf: Leaf; readonly begun: number; ended: number }[];
@@ -303,7 +303,7 @@ describe("stores, doubts and observations", () => {
         model.doubts.add(todo.leaf);
         return;
       case "end": {
-        // Any store: one under way, one that has ended, or one that never existed.
+        // Pick any write: one in flight, one that has finished, or one that never existed.
         const which = todo.which % (model.stores.length + 1);
         const store = model.stores[which];
         forest.end(which + 1, todo.outcome);
@@ -394,7 +394,7 @@ describe("stores, doubts and observations", () => {
     );
   });
 
-  test("an observation is disturbed only in leaves with a store under way when it began or since", () => {
+  test("an observation is disturbed only in leaves with a write that overlaps it", () => {
     const forest = new MerkleForest();
     const before = forest.begin(1);
     const look = forest.observe();
@@ -414,7 +414,7 @@ describe("stores, doubts and observations", () => {
     expect([1, 2, 3, 4].map((one) => forest.verify(one, 5, next))).toEqual(["wrong", "wrong", "right", "right"]);
   });
 
-  test("a leaf stays in doubt until it is checked, and is not offered for that while a store is under way", () => {
+  test("a leaf stays suspect until verified, and is not offered for that while a write is in flight", () => {
     const forest = new MerkleForest();
     forest.set(9, 100);
     const failing = forest.begin(9);
@@ -429,7 +429,7 @@ describe("stores, doubts and observations", () => {
     forest.end(later, "stored");
     expect(forest.doubtful).toBe(9);
     expect(forest.children(2, 1)[1]).toBeUndefined();
-    // The sum in memory happens to be right. The one on the disk may still be wrong and must be set.
+    // The sum in memory happens to be right, but the stored sum may still be wrong and must be rewritten.
     expect(forest.verify(9, 100, forest.observe())).toBe("wrong");
     expect([forest.doubts, forest.doubtful, forest.isDoubtful(0), forest.failuresIn(0)]).toEqual([
       0,

@@ -1,12 +1,12 @@
 /**
- * Merkle trees over this node's records, one for each partition that has any (paper, section 4.7). Each leaf
- * covers an equal part of the ring, so its records lie together on the disk.
+ * Merkle trees over this node's records, one per non-empty partition (paper, section 4.7). Each leaf covers an equal
+ * part of the ring, so its records are adjacent on disk.
  *
- * The digest of a tree node is the sum, modulo 2^52, of the digests of all records below it: a write changes one number
- * on each level, and a restart reads only the leaves. Unlike the paper's hash of hashes, sums do not resist forged
- * records, but members are trusted anyway. Two different trees look equal with a chance of 2^-52.
+ * A tree node's digest is the sum, modulo 2^52, of the digests of all records below it. A write therefore changes one
+ * number per level, and a restart only has to read the leaves. Unlike the paper's hash of hashes, sums are not
+ * resistant to forged records, but members are trusted anyway. Two different trees collide with probability 2^-52.
  *
- * Limits: 585 numbers for each partition that has records; a few observations at a time.
+ * Limits: 585 numbers per non-empty partition; a few concurrent observations.
  */
 
 import { HASH52_END, hash52 } from "../../base/hash52.ts";
@@ -28,7 +28,7 @@ export const DEPTH = 3;
 export const LEAVES_PER_PARTITION = FANOUT ** DEPTH;
 export const LEAVES_MAX = PARTITIONS_MAX * LEAVES_PER_PARTITION;
 
-/** The nodes on each level of a tree. A power in their place would be most of the cost of a change. */
+/** The number of nodes on each level. Precomputed, because exponentiation would dominate the cost of an update. */
 const WIDTHS = [1, FANOUT, FANOUT ** 2, FANOUT ** 3] as const;
 /** Where each level starts in the array of a tree. */
 const OFFSETS = [0, 1, 1 + FANOUT, 1 + FANOUT + FANOUT ** 2] as const;
@@ -44,8 +44,8 @@ export function subtractDigests(a: Digest, b: Digest): Digest {
 }
 
 /**
- * Two records of one key have equal digests exactly when they are equal for `dvvset.ts`: by their dots and
- * operations, which identify the values. Never 0.
+ * Two records of one key have equal digests exactly when `dvvset.ts` considers them equal. The digest covers their dots
+ * and operation ids, which identify the values. Never 0.
  */
 export function recordDigest(key: Key, set: DvvSet): Digest {
   let text: string = key;
@@ -66,24 +66,24 @@ export function partitionOfLeaf(leaf: Leaf): Partition {
   return Math.floor(leaf / LEAVES_PER_PARTITION);
 }
 
-/** Remembers which leaves have changed while somebody reads them from the disk. */
+/** Records which leaves change while a reader is scanning them from disk. */
 export interface Observation {
   readonly disturbed: Set<Leaf>;
 }
 
 export class MerkleForest {
   readonly #trees = new Map<Partition, Float64Array>();
-  /** Stores under way, oldest first. */
+  /** Writes in flight, oldest first. */
   readonly #stores = new Map<number, Leaf>();
   #begun = 0;
-  /** How many stores are under way in each leaf. */
+  /** The number of writes in flight in each leaf. */
   readonly #pending = new Map<Leaf, number>();
-  /** For each partition, how many times since the start something that was counted was not on the disk. */
+  /** For each partition, how often since startup the sums included something that turned out not to be on disk. */
   readonly #failures = new Map<Partition, number>();
   readonly #doubtful = new Set<Leaf>();
   readonly #observations = new Set<Observation>();
 
-  /** The number of trees, stores under way, leaves in doubt and observations. */
+  /** The total number of trees, writes in flight, suspect leaves and observations. */
   get size(): number {
     return this.#trees.size + this.#stores.size + this.#doubtful.size + this.#observations.size;
   }
@@ -116,7 +116,7 @@ export class MerkleForest {
     });
   }
 
-  /** Whether the node's digest is durable: no store is under way below it, and no leaf there is in doubt. */
+  /** Whether the node's digest is durable: no leaf below it has a write in flight or is suspect. */
   isSettled(level: number, index: number): boolean {
     const width = FANOUT ** (DEPTH - level);
     for (const leaf of this.#pending.keys()) if (Math.floor(leaf / width) === index) return false;
@@ -159,7 +159,7 @@ export class MerkleForest {
     this.add(leaf, subtractDigests(digest, this.digest(DEPTH, leaf)));
   }
 
-  /** A store of a record of this leaf begins. Returns its number for `end`. */
+  /** Called when a write of a record in this leaf starts. Returns the write's number, to pass to `end`. */
   begin(leaf: Leaf): number {
     this.#stores.set(++this.#begun, leaf);
     this.#pending.set(leaf, (this.#pending.get(leaf) ?? 0) + 1);
@@ -167,7 +167,7 @@ export class MerkleForest {
     return this.#begun;
   }
 
-  /** The store is durable, or it has failed and part of it may be on the disk. */
+  /** Called when the write is durable, or has failed and may be partly on disk. */
   end(store: number, outcome: "stored" | "failed"): void {
     const leaf = this.#stores.get(store);
     if (leaf === undefined) return;
@@ -180,7 +180,7 @@ export class MerkleForest {
     this.doubt(leaf);
   }
 
-  /** A record was read again and is not the one that was counted. */
+  /** Corrects the sum when a record that was reread differs from the one that was counted. */
   recount(leaf: Leaf, counted: Digest, actual: Digest): void {
     if (counted === actual) return;
     this.add(leaf, subtractDigests(actual, counted));
@@ -192,41 +192,41 @@ export class MerkleForest {
     this.#failures.set(partition, this.failuresIn(partition) + 1);
   }
 
-  /** The number of the store that began last. */
+  /** The number of the most recently started write. */
   get begun(): number {
     return this.#begun;
   }
 
-  /** Whether this store and all before it have ended. */
+  /** Whether this write and all earlier ones have finished. */
   settledUpTo(store: number): boolean {
     for (const oldest of this.#stores.keys()) return oldest > store;
     return true;
   }
 
   /**
-   * Changes whenever something that was counted in the partition was not on the disk. What was concluded from
-   * its digests before is then invalid.
+   * A counter that increases whenever the partition's sums included something that was not on disk. Any conclusion
+   * drawn from its earlier digests is then invalid.
    */
   failuresIn(partition: Partition): number {
     return this.#failures.get(partition) ?? 0;
   }
 
   /**
-   * Memory may differ here from the disk, or from the sums that the disk keeps in the transaction of each
-   * record. It does after a failed store, or when the disk has lost something.
+   * Marks a leaf as suspect ("in doubt"): its sum in memory may differ from the records on disk, or from the sum that
+   * is stored in each record's transaction. This happens after a failed write, or when the disk has lost data.
    */
   doubt(leaf: Leaf): void {
     this.#doubtful.delete(leaf);
     this.#doubtful.add(leaf);
   }
 
-  /** The leaf that has been in doubt the longest, without those that have a store under way. */
+  /** The leaf that has been suspect the longest, skipping leaves with a write in flight. */
   get doubtful(): Leaf | undefined {
     for (const leaf of this.#doubtful) if (!this.#pending.has(leaf)) return leaf;
     return undefined;
   }
 
-  /** Whether a leaf of the partition is in doubt. */
+  /** Whether any leaf of the partition is suspect. */
   isDoubtful(partition: Partition): boolean {
     for (const leaf of this.#doubtful) if (partitionOfLeaf(leaf) === partition) return true;
     return false;
@@ -236,7 +236,7 @@ export class MerkleForest {
     return this.#doubtful.size;
   }
 
-  /** Starts to record which leaves change. Call this before the disk is read, and `close` afterwards. */
+  /** Starts recording which leaves change. Call this before reading the disk, and `close` afterwards. */
   observe(): Observation {
     const observation = { disturbed: new Set(this.#pending.keys()) };
     this.#observations.add(observation);
@@ -248,11 +248,11 @@ export class MerkleForest {
   }
 
   /**
-   * Checks a leaf after all its records were read. `actual` is the sum of their digests.
+   * Verifies a leaf after all its records have been read. `actual` is the sum of their digests.
    *
-   *   right      The sum is as counted, and the leaf was not in doubt.
-   *   wrong      The sum is corrected here. The caller must correct the one on the disk.
-   *   disturbed  A store was under way in the leaf meanwhile: nothing is known.
+   *   right      The sum matches, and the leaf was not suspect.
+   *   wrong      The sum in memory has been corrected. The caller must correct the stored sum.
+   *   disturbed  A write to the leaf overlapped the read, so the result is inconclusive.
    */
   verify(leaf: Leaf, actual: Digest, observation: Observation): "right" | "wrong" | "disturbed" {
     if (observation.disturbed.has(leaf)) return "disturbed";

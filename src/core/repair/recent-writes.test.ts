@@ -60,7 +60,7 @@ const notesOf = (side: Side): Note[] => side.env.notes.filter(({ what }) => what
 
 describe("after a short absence a node", () => {
   // Paper: E10.
-  test("catches up from the log with one question for keys and one for records", () => {
+  test("catches up from the log with one request for keys and one for records", () => {
     const { pair, arrived } = world();
     for (let n = 0; n < 20; n++) write(pair.there, n);
     pair.run();
@@ -152,7 +152,7 @@ describe("after a short absence a node", () => {
 });
 
 describe("a remembered position", () => {
-  test("is dropped if the partition is no longer held, or its records were not as counted", () => {
+  test("is dropped if the partition is no longer held, or its records did not match their sums", () => {
     const { pair } = world();
     write(pair.there, 1);
     pair.run();
@@ -165,7 +165,7 @@ describe("a remembered position", () => {
     expect(pair.here.recent.caughtUp).toBeUndefined();
   });
 
-  test("does not advance after a comparison during which a store has failed", () => {
+  test("does not advance after a comparison during which a write failed", () => {
     const { pair } = world();
     write(pair.there, 1);
     pair.run();
@@ -229,19 +229,19 @@ test("catching up fails when the peer is lost, and no position advances", () => 
   expect([pair.here.caughtUp.at(-1), pair.here.recent.caughtUp]).toEqual(["failed", before]);
 });
 
-test("a node without a log does not ask for one", () => {
+test("a node that keeps no log does not request a peer's log", () => {
   const { pair } = world({ recentWritesMax: 0 });
   expect(pair.here.recent.start(pair.there.id, everything, true)).toBe(false);
 });
 
 /**
- * Compares positions with a simple model: when a position is remembered here, all that was durable at the
- * other side at that position must be durable here. The order of events, restarts, failing stores and the
- * size of the log are random. Returns how often the log was enough.
+ * Checks positions against a simple model: when this side records a position, everything that was durable on the other
+ * side at that position must be durable here. Event order, restarts, write failures and the log size are random.
+ * Returns how often the log was sufficient.
  */
 function live(seed: number): number {
   const prng = Prng.fromNumber(seed);
-  /** What was on the other side's disk when it first named each position. */
+  /** The other side's disk contents when its log first reached each position. */
   const told = new Map<string, ReadonlyMap<Key, DvvSet>>();
   const pair = new ExchangePair({
     partitions: PARTITIONS,
@@ -252,7 +252,7 @@ function live(seed: number): number {
     passes: () => true,
   });
   const fate = (): StoreFate => (prng.chance(0.1) ? prng.pick(["lost", "kept"] as const)! : "stored");
-  /** What was checked last. */
+  /** The state at the last check, to skip redundant checks. */
   const judged: { side: Side | undefined; advanced: number } = { side: undefined, advanced: 0 };
   const look = (): void => {
     const name = `${pair.there.log.id} ${pair.there.log.head}`;

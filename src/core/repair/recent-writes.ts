@@ -1,11 +1,11 @@
 /**
- * Catching up: a node that was away for a short time asks its peers what has changed on their disks, and
- * fetches that before trees are compared (as in DynamoDB: USENIX ATC 2022, section 5). States:
+ * Catch-up from a peer's log: a node that was briefly away asks its peers what has changed on their disks, and fetches
+ * those records before trees are compared (as in DynamoDB: USENIX ATC 2022, section 5). States:
  *
- *   asking    A page of the peer's log is requested, or only its position.
- *   judging   The digests of this node's records of those keys are looked up.
- *   fetching  Records that differ are exchanged.
- *   ended     covered: all partitions are up to date. uncovered: not all. failed: an answer did not come.
+ *   asking    A page of the peer's log, or only its position, has been requested.
+ *   judging   The digests of the local records for the listed keys are being looked up.
+ *   fetching  The records that differ are being exchanged.
+ *   ended     covered: all partitions are up to date. uncovered: some are not. failed: a reply did not arrive.
  *
  * Limits: one catch-up at a time; pages of PAGE_KEYS_MAX keys; positions for PEERS_MAX peers.
  */
@@ -23,7 +23,7 @@ import type { LogPosition, WriteLog } from "./write-log.ts";
 
 export const PAGE_KEYS_MAX = 512;
 export const PAGE_BYTES_MAX = 32_768;
-/** As many as there are links. The peer whose position is oldest is dropped first. */
+/** Equal to the link limit. The peer with the least recently updated position is evicted first. */
 const PEERS_MAX = 64;
 
 export type CatchUpOutcome = "covered" | "uncovered" | "failed";
@@ -31,7 +31,7 @@ export type CatchUpOutcome = "covered" | "uncovered" | "failed";
 export interface RecentWritesActions {
   /** A position has advanced and must be stored. */
   advanced(): void;
-  /** The peer was sent all changes that it had asked for, and will catch up now. */
+  /** Called when the peer was sent all changes that it requested, and will now catch up. */
   served(peer: NodeId): void;
   ended(peer: NodeId, outcome: CatchUpOutcome): void;
 }
@@ -44,12 +44,12 @@ interface Positions {
 interface CatchUp {
   readonly peer: NodeId;
   readonly partitions: readonly Partition[];
-  /** The log and the positions from which changes are requested. Undefined if only the peer's position is wanted. */
+  /** The log id and positions to request changes from. Undefined if only the peer's current position is needed. */
   readonly from: { readonly log: string; readonly at: Map<Partition, LogPosition> } | undefined;
   request: RequestId | undefined;
   /** The page in progress. */
   page: { readonly upTo: LogPosition; readonly more: boolean } | undefined;
-  /** Keys whose records are being looked up, with their digests at the peer. */
+  /** Keys whose local records are being looked up, with the peer's digest for each. */
   readonly judging: Map<Key, Digest>;
   readonly differing: Key[];
   fetching: boolean;
@@ -58,8 +58,8 @@ interface CatchUp {
   lastProgressAt: Millis;
 }
 
-/** The position of a peer's log before its trees are compared, and how many failures this node's trees had by then. */
-interface Told {
+/** A peer's log position before a tree comparison, and this node's failure count per partition at that time. */
+interface ReportedPosition {
   readonly log: string;
   readonly position: LogPosition;
   readonly failures: ReadonlyMap<Partition, number>;
@@ -73,15 +73,15 @@ export class RecentWrites {
   readonly #exchange: Pick<TreeExchange, "startWith">;
   readonly #node: RecentWritesActions;
   /**
-   * By peer, the oldest first. A position means: this node durably has all that was durable at the peer in
-   * that partition when its log was there.
+   * Log positions by peer, least recently updated first. A position means that this node has durably stored everything
+   * that was durable in that partition on the peer when the peer's log was at that position.
    *
-   * It is stored only after that is true, so it survives a restart. Correctness does not depend on it: trees
-   * are compared after each catch-up anyway, and would find what a wrong position has missed.
+   * A position is persisted only once that holds, so it stays valid across a restart. Correctness does not depend on
+   * it: trees are compared after every catch-up anyway, which finds anything that a wrong position skipped.
    */
   readonly #positions = new Map<NodeId, Positions>();
   #catchUp: CatchUp | undefined;
-  #told: { readonly peer: NodeId; readonly told: Told } | undefined;
+  #reported: { readonly peer: NodeId; readonly told: ReportedPosition } | undefined;
 
   constructor(
     env: Environment,
@@ -112,18 +112,18 @@ export class RecentWrites {
   }
 
   get memory(): unknown {
-    return { log: this.#log.memory, positions: this.#positions, catchUp: this.#catchUp, told: this.#told };
+    return { log: this.#log.memory, positions: this.#positions, catchUp: this.#catchUp, told: this.#reported };
   }
 
-  /** The positions to store for the next start. Undefined if there are none. */
+  /** The positions to persist for the next run. Undefined if there are none. */
   get caughtUp(): readonly CaughtUp[] | undefined {
     const peers = [...this.#positions].filter(([, { at }]) => at.size > 0).sort(([a], [b]) => (a < b ? -1 : 1));
     return peers.length === 0 ? undefined : peers.map(([peer, { log, at }]) => ({ peer, log, since: grouped(at) }));
   }
 
   /**
-   * Asks a peer for the position of its log. With `changes`, this node first catches up as far as the log
-   * goes; `ended` tells the outcome. Returns false if it cannot ask now, or if the peer's build has no log.
+   * Requests a peer's log position. If `changes` is set, this node first catches up as far as the log allows. `ended`
+   * reports the outcome. Returns false if the request cannot be made now, or if the peer's build has no log.
    */
   start(peer: NodeId, partitions: readonly Partition[], changes: boolean): boolean {
     if (!this.#log.isKept || this.#catchUp !== undefined) return false;
@@ -138,7 +138,7 @@ export class RecentWrites {
       if (position !== undefined) at.set(partition, position);
     }
     const from = known === undefined || at.size === 0 ? undefined : { log: known.log, at };
-    this.#told = undefined;
+    this.#reported = undefined;
     this.#catchUp = {
       peer,
       partitions,
@@ -152,7 +152,7 @@ export class RecentWrites {
       records: 0,
       lastProgressAt: this.#env.now,
     };
-    if (!this.#ask(this.#catchUp)) {
+    if (!this.#requestPage(this.#catchUp)) {
       this.#catchUp = undefined;
       return false;
     }
@@ -163,7 +163,7 @@ export class RecentWrites {
   onTimer(): void {
     const catchUp = this.#catchUp;
     if (catchUp === undefined) return;
-    // The disk and the exchange have time limits of their own.
+    // Only time out requests to the peer. The disk and the exchange have their own timeouts.
     const waits = catchUp.request !== undefined;
     if (waits && this.#env.now - catchUp.lastProgressAt >= this.#env.config.transferTimeoutMs)
       this.#end(catchUp, "failed");
@@ -171,7 +171,7 @@ export class RecentWrites {
   }
 
   onPeerDown(peer: NodeId): void {
-    if (this.#told?.peer === peer) this.#told = undefined;
+    if (this.#reported?.peer === peer) this.#reported = undefined;
     if (this.#catchUp?.peer === peer) this.#end(this.#catchUp, "failed");
   }
 
@@ -181,13 +181,14 @@ export class RecentWrites {
     if (ring === undefined) return;
     for (const [peer, { at }] of [...this.#positions]) {
       const member = memberOf(ring.view, peer);
-      // Positions are stored with every view, and a dormant member compares whole trees when it returns.
+      // Positions are persisted with every view, so drop those of dormant members, which compare whole trees on return
+      // anyway.
       if (member === undefined || isDormant(member)) this.#positions.delete(peer);
       else for (const partition of [...at.keys()]) if (!this.#holds(partition)) at.delete(partition);
     }
   }
 
-  /** This node's records of the partition were not as counted, so its positions are invalid. */
+  /** Invalidates the partition's positions, because its records on disk did not match the tracked sums. */
   forget(partition: Partition): void {
     for (const { at } of this.#positions.values()) at.delete(partition);
     this.#catchUp?.from?.at.delete(partition);
@@ -217,7 +218,7 @@ export class RecentWrites {
     if (catchUp?.peer !== from || catchUp.request !== request || ring === undefined) return;
     catchUp.request = undefined;
     catchUp.lastProgressAt = this.#env.now;
-    this.#told = { peer: from, told: { log, position: upTo, failures: this.#failures(catchUp.partitions) } };
+    this.#reported = { peer: from, told: { log, position: upTo, failures: this.#failures(catchUp.partitions) } };
     const { at } = catchUp.from ?? {};
     if (at === undefined) {
       this.#end(catchUp, "uncovered");
@@ -241,12 +242,12 @@ export class RecentWrites {
     if (catchUp === undefined || theirs === undefined || completion.kind !== "read") return;
     catchUp.judging.delete(key);
     const mine = completion.outcome === "found" ? recordDigest(key, completion.set) : 0;
-    // An equal record may still be on its way to the disk. The exchange waits until it is durable.
+    // An equal record may not have reached the disk yet. The exchange waits until it is durable.
     if (mine !== theirs || !this.#isDurable(key)) catchUp.differing.push(key);
     this.#advance(catchUp);
   }
 
-  /** The exchange of the records that differed has ended. */
+  /** Called when the exchange of the differing records has ended. */
   onExchanged(peer: NodeId, settled: boolean): void {
     const catchUp = this.#catchUp;
     if (catchUp?.peer !== peer || !catchUp.fetching) return;
@@ -260,14 +261,14 @@ export class RecentWrites {
   }
 
   /**
-   * A comparison of the trees of these partitions has ended. The position was requested before it, so the
-   * trees had all that the position covers.
+   * Called when a tree comparison of these partitions has ended. The peer's position was requested before the
+   * comparison, so the trees included everything up to that position.
    */
   onCompared(peer: NodeId, partitions: readonly Partition[], settled: boolean): void {
-    const told = this.#told?.peer === peer ? this.#told.told : undefined;
-    this.#told = undefined;
+    const told = this.#reported?.peer === peer ? this.#reported.told : undefined;
+    this.#reported = undefined;
     if (!settled || told === undefined) return;
-    // What made a tree equal may not be durable yet, or its store may have failed.
+    // A record that made the trees equal may not be durable yet, or its write may have failed.
     const sound = partitions.filter(
       (partition) =>
         told.failures.get(partition) === this.#forest.failuresIn(partition) && this.#forest.isSettled(0, partition),
@@ -275,7 +276,7 @@ export class RecentWrites {
     this.#remember(peer, told.log, sound, told.position);
   }
 
-  #ask(catchUp: CatchUp): boolean {
+  #requestPage(catchUp: CatchUp): boolean {
     const { peer, from } = catchUp;
     const request = this.#env.nextRequest();
     catchUp.request = request;
@@ -284,7 +285,7 @@ export class RecentWrites {
     return this.#env.send(peer, { kind: "recent-request", request, log: from?.log, since }, "background");
   }
 
-  /** Continues after the page's keys are looked up, and again after the records that differ are stored. */
+  /** Continues after the page's keys have been looked up, and again after the differing records have been stored. */
   #advance(catchUp: CatchUp): void {
     const { peer, from, page, judging, differing, fetching } = catchUp;
     if (this.#catchUp !== catchUp || page === undefined || from === undefined || judging.size > 0 || fetching) return;
@@ -298,7 +299,7 @@ export class RecentWrites {
     for (const [partition, position] of from.at) if (position < page.upTo) from.at.set(partition, page.upTo);
     this.#remember(peer, from.log, [...from.at.keys()], page.upTo);
     if (!page.more) this.#end(catchUp, from.at.size === catchUp.partitions.length ? "covered" : "uncovered");
-    else if (!this.#ask(catchUp)) this.#end(catchUp, "failed");
+    else if (!this.#requestPage(catchUp)) this.#end(catchUp, "failed");
   }
 
   #end(catchUp: CatchUp, outcome: CatchUpOutcome): void {
@@ -311,7 +312,7 @@ export class RecentWrites {
     this.#node.ended(peer, outcome);
   }
 
-  /** Positions in a log never decrease. */
+  /** Records a position for these partitions. Positions within one log never decrease. */
   #remember(peer: NodeId, log: string, partitions: readonly Partition[], position: LogPosition): void {
     const known = this.#positions.get(peer);
     const positions = known?.log === log ? known : { log, at: new Map<Partition, LogPosition>() };
@@ -349,7 +350,7 @@ export class RecentWrites {
   }
 }
 
-/** Ascending by position, and by partition for each position. */
+/** Groups partitions by position. Both the groups and their partitions are in ascending order. */
 function grouped(at: ReadonlyMap<Partition, LogPosition>): { position: LogPosition; partitions: Partition[] }[] {
   const groups = new Map<LogPosition, Partition[]>();
   for (const [partition, position] of [...at].sort(([a], [b]) => a - b))

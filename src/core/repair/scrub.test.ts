@@ -1,6 +1,6 @@
 /**
- * What the scrub finds on a disk that loses and damages records, and what it costs. With the real forest and
- * the real replica.
+ * What the scrub detects on a disk that loses and corrupts records, and what it costs. Uses the real forest and
+ * replica.
  */
 
 import fc from "fast-check";
@@ -57,12 +57,12 @@ class Fixture {
     this.env.timers.set("scrub", SCRUB_MS);
   }
 
-  /** What the sound records on the disk add up to. */
+  /** The leaf sums of the intact records on the disk. */
   sums(): LeafSum[] {
     return this.disk.sums(PARTITIONS);
   }
 
-  /** Lets time pass. Like the node after each step, it has a leaf in doubt read soon. */
+  /** Advances time. Like the node after each step, it schedules a read of any suspect leaf. */
   pass(spanMs: number): void {
     const { timers } = this.env;
     const until = this.env.now + spanMs;
@@ -79,17 +79,17 @@ class Fixture {
     this.env.now = until;
   }
 
-  /** Requests that the disk has not answered. */
+  /** Outstanding disk requests. */
   asked(): Ask[] {
     return this.env.effects.filter((effect): effect is Ask => effect.kind !== "send");
   }
 
-  /** The disk answers all requests in order. */
+  /** Completes all disk requests in order. */
   answer(): void {
     for (let ask = this.asked()[0]; ask !== undefined; ask = this.asked()[0]) this.answerOne();
   }
 
-  /** The disk answers the oldest request. */
+  /** Completes the oldest disk request. */
   answerOne(how: "well" | "failed" = "well"): void {
     const [ask] = this.asked();
     if (ask === undefined) throw new Error("nothing to answer");
@@ -113,7 +113,7 @@ class Fixture {
       );
   }
 
-  /** Lets a whole round pass and returns the leaves that were corrected. */
+  /** Runs a full round and returns the leaves that were corrected. */
   round(): Leaf[] {
     const { rounds } = this.scrub;
     for (let ticks = 0; this.scrub.rounds === rounds; ticks++) {
@@ -131,7 +131,7 @@ class Fixture {
       .sort((a, b) => a - b);
   }
 
-  /** The sums in memory and on the disk are those of the records, and nothing is in doubt. */
+  /** Asserts that the sums in memory and on disk match the records, and that no leaf is suspect. */
   expectRight(): void {
     const sums = this.sums();
     expect(this.forest.leavesOf(0)).toEqual(sums);
@@ -145,7 +145,7 @@ const all = keys.map((key) => [key, freshWrite()] as const);
 
 describe("a round of the scrub", () => {
   // Paper: E12.
-  test("reads every record once and corrects nothing if the disk is sound", () => {
+  test("reads every record once and corrects nothing if the disk is intact", () => {
     const fixture = new Fixture(all);
     expect(fixture.round()).toEqual([]);
     fixture.expectRight();
@@ -160,7 +160,7 @@ describe("a round of the scrub", () => {
   });
 
   // Paper: E12.
-  test("finds lost and damaged records, wrong sums, and leaves that are counted but empty", () => {
+  test("finds lost and corrupt records, wrong sums, and empty leaves with a nonzero sum", () => {
     const lie = fc.record({ what: fc.constantFrom("lost", "damaged", "memory", "disk", "empty"), at: fc.nat() });
     fc.assert(
       fc.property(fc.array(lie, { maxLength: 30 }), fc.integer({ min: 20, max: 1_000 }), (lies, count) => {
@@ -181,8 +181,8 @@ describe("a round of the scrub", () => {
         const failures = fixture.forest.failuresIn(0);
         expect(fixture.round()).toEqual([...inMemory].sort((a, b) => a - b));
         expect(fixture.forest.leavesOf(0)).toEqual(fixture.sums());
-        // The disk's sum is corrected together with the one in memory. If only the disk's is wrong, that
-        // shows at the next start.
+        // The stored sum is corrected together with the one in memory. If only the stored sum is wrong, that is
+        // detected after the next restart.
         for (const leaf of inMemory) expect(fixture.disk.leaves.get(leaf)).toBe(sums.get(leaf) ?? 0);
         expect(fixture.forest.failuresIn(0) - failures).toBe(inMemory.size);
         expect(fixture.round()).toEqual([]);
@@ -252,7 +252,7 @@ describe("a round of the scrub", () => {
     fixture.expectRight();
   });
 
-  test("repeats a page that the disk did not answer", () => {
+  test("retries a page whose read failed", () => {
     const fixture = new Fixture(all);
     fixture.forest.add(leafOfKey(keys[0]!), 3);
     for (let tick = 0; tick < 3; tick++) {
@@ -266,7 +266,7 @@ describe("a round of the scrub", () => {
   });
 });
 
-describe("a damaged record", () => {
+describe("a corrupt record", () => {
   const [key, set] = all[0]!;
   const readIntoMemory = (fixture: Fixture, one: Key): void => {
     fixture.replica.read(one, { kind: "nobody" });
@@ -274,7 +274,7 @@ describe("a damaged record", () => {
   };
 
   // Paper: E12.
-  test("is stored again if a sound copy is in memory, and the sums stay right", () => {
+  test("is rewritten if an intact copy is in memory, and the sums stay correct", () => {
     const fixture = new Fixture(all.slice(0, 50));
     readIntoMemory(fixture, key);
     fixture.disk.replace(key, "damaged");
@@ -285,7 +285,7 @@ describe("a damaged record", () => {
     expect(fixture.round()).toEqual([]);
   });
 
-  test("counts as none if there is no other copy, so that the tree differs from those of other replicas", () => {
+  test("counts as absent if there is no other copy, so that the tree differs from other replicas' trees", () => {
     const fixture = new Fixture(all.slice(0, 50));
     fixture.disk.replace(key, "damaged");
     expect(fixture.round()).toEqual([leafOfKey(key)]);
@@ -301,7 +301,7 @@ describe("a damaged record", () => {
     fixture.replica.merge(key, set, "repair", { kind: "nobody" });
     fixture.answer();
     expect(fixture.disk.get(key)).toMatchObject({ set });
-    // The replica cannot know what was counted for a record that it finds damaged.
+    // The replica cannot know which digest was counted for a corrupt record, so let the scrub recheck the leaf.
     fixture.pass(1_000);
     fixture.expectRight();
   });
@@ -317,7 +317,7 @@ describe("a damaged record", () => {
   });
 });
 
-describe("a leaf in doubt", () => {
+describe("a suspect leaf", () => {
   test("is read soon, and the round then continues where it was", () => {
     const fixture = new Fixture(all);
     fixture.pass(3 * SCRUB_MS);
@@ -335,7 +335,7 @@ describe("a leaf in doubt", () => {
     fixture.expectRight();
   });
 
-  test("is read after those that were in doubt before it", () => {
+  test("is read after the leaves that became suspect earlier", () => {
     const fixture = new Fixture(all);
     const leaves = [...new Set(keys.slice(0, 5).map(leafOfKey))].sort((a, b) => a - b);
     for (const leaf of leaves) {
@@ -347,7 +347,7 @@ describe("a leaf in doubt", () => {
     fixture.expectRight();
   });
 
-  test("gets the sum of what is on the disk after a failed store", () => {
+  test("gets the sum of its records on disk after a failed write", () => {
     for (const kept of [true, false]) {
       const fixture = new Fixture(all.slice(0, 20));
       const key = keys[0]!;
@@ -364,7 +364,7 @@ describe("a leaf in doubt", () => {
     }
   });
 
-  test("is not read before the stores under way there have ended", () => {
+  test("is not read until its writes in flight have finished", () => {
     const fixture = new Fixture(all.slice(0, 20));
     const key = keys[0]!;
     const store = fixture.forest.begin(leafOfKey(key));
@@ -378,7 +378,7 @@ describe("a leaf in doubt", () => {
     expect(fixture.forest.doubts).toBe(0);
   });
 
-  test("is in doubt again if its corrected sum could not be stored", () => {
+  test("becomes suspect again if its corrected sum cannot be stored", () => {
     const fixture = new Fixture(all.slice(0, 20));
     const leaf = leafOfKey(keys[0]!);
     fixture.forest.add(leaf, 11);
@@ -407,8 +407,8 @@ describe("a leaf in doubt", () => {
   });
 });
 
-describe("at the start", () => {
-  test("the scrub loads the sums of an earlier start and ignores other answers", () => {
+describe("at startup", () => {
+  test("the scrub loads the stored sums and ignores results for other tickets", () => {
     const fixture = new Fixture([]);
     fixture.disk.leaves.set(5, 50).set(6, 60);
     expect(fixture.scrub.started).toBe(true);

@@ -1,13 +1,13 @@
 /**
- * The scrub reads this node's records in the background, again and again, and finds what the disk has damaged or lost
- * before anybody asks for it. It also loads the leaf sums when the node starts, and stores corrected ones. States:
+ * The scrub continuously rereads this node's records in the background, to find corrupt or lost data before a client
+ * needs it. It also loads the leaf sums at startup and stores corrected sums. States:
  *
- *   waiting   The next page is due in `scrubMs`; a leaf in doubt is read sooner.
- *   reading   A page of records is read, or one whole leaf: one in doubt, or one larger than a page.
- *   judging   The sum of each leaf that was read whole is checked, and corrected if it is wrong. Then the tree differs
- *             from those of other replicas, and anti-entropy brings back what is missing.
+ *   waiting   The next page is due in `scrubMs`. A suspect leaf is read sooner.
+ *   reading   A page of records is being read, or one whole leaf if it is suspect or larger than a page.
+ *   checking  The sum of each completely read leaf is verified, and corrected if wrong. The tree then differs from
+ *             those of the other replicas, and anti-entropy restores the missing records.
  *
- * Limits: one page or leaf at a time. More keys make a round longer, not the load higher.
+ * Limits: one page or leaf at a time. More keys make a round longer but do not increase the load.
  */
 
 import { partitionRange } from "../ring/address.ts";
@@ -22,9 +22,9 @@ import type { Replica } from "../replica/replica.ts";
 const RECORDS_PER_PAGE = 256;
 const BYTES_PER_PAGE = 262_144;
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
-/** How soon a leaf in doubt is read. */
-const DOUBT_MS = 500;
-const LOAD_AGAIN_MS = 1_000;
+/** The delay before a suspect leaf is read. */
+const SUSPECT_DELAY_MS = 500;
+const LOAD_RETRY_MS = 1_000;
 
 interface Page {
   readonly ticket: Ticket;
@@ -32,7 +32,7 @@ interface Page {
   /** The first and the last leaf of the page. */
   readonly first: Leaf;
   readonly last: Leaf;
-  /** Whether it is part of the round, and not a leaf in doubt that is read in between. */
+  /** True if the page is part of the regular round, false if it is a suspect leaf read out of turn. */
   readonly inRound: boolean;
 }
 
@@ -47,7 +47,7 @@ export class Scrub {
   /** Whether the leaf at the cursor is larger than a page. */
   #large = false;
   #rounds = 0;
-  /** The request for the sums of an earlier start, while they are being loaded. */
+  /** The ticket for loading the stored leaf sums, while that load is in flight. */
   #loading: Ticket | undefined;
   /** Corrected sums that are being stored. */
   readonly #corrections = new Map<Ticket, Leaf>();
@@ -69,7 +69,7 @@ export class Scrub {
     return this.#corrections.size;
   }
 
-  /** Whether the sums of an earlier start are loaded. */
+  /** Whether the stored leaf sums have been loaded. */
   get started(): boolean {
     return this.#loading === undefined;
   }
@@ -97,7 +97,7 @@ export class Scrub {
     this.#corrections.delete(ticket);
   }
 
-  /** How many times all records were read since the start. */
+  /** The number of complete passes over all records since startup. */
   get rounds(): number {
     return this.#rounds;
   }
@@ -107,7 +107,7 @@ export class Scrub {
     this.#readPage();
   }
 
-  /** Background work may continue: with a leaf in doubt, if there is one. */
+  /** Called when background work may resume. Suspect leaves take priority. */
   onSlice(): void {
     if (this.#forest.doubts > 0) this.onDoubtTimer();
     else this.#readPage();
@@ -119,22 +119,22 @@ export class Scrub {
     this.#read(this.#cursor, this.#large ? this.#cursor : last, true);
   }
 
-  /** Reads a leaf in doubt. */
+  /** Reads a suspect leaf. */
   onDoubtTimer(): void {
     const leaf = this.#forest.doubtful;
     if (leaf === undefined || this.#page !== undefined || this.#leaves === 0 || !this.#env.mayWork("scrub")) return;
-    // It may stay in doubt, because it cannot be read or is being written. So it moves behind the others.
+    // Move the leaf to the back of the queue: it may stay suspect if it is unreadable or being written.
     this.#forest.doubt(leaf);
     this.#read(leaf, leaf, false);
   }
 
-  /** A leaf is in doubt: read it soon, without waiting for the round. */
+  /** Schedules a prompt read of a suspect leaf, ahead of the regular round. */
   arm(): void {
     const { timers, now } = this.#env;
-    if (!timers.has("scrub-doubt")) timers.set("scrub-doubt", now + DOUBT_MS);
+    if (!timers.has("scrub-doubt")) timers.set("scrub-doubt", now + SUSPECT_DELAY_MS);
   }
 
-  /** Returns whether the scan belongs to the scrub. */
+  /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const page = this.#page;
     if (page?.ticket !== ticket) return false;
@@ -146,7 +146,7 @@ export class Scrub {
 
   onFailed(ticket: Ticket): boolean {
     if (ticket === this.#loading) {
-      this.#env.timers.set("start", this.#env.now + LOAD_AGAIN_MS);
+      this.#env.timers.set("start", this.#env.now + LOAD_RETRY_MS);
       return true;
     }
     const corrected = this.#corrections.get(ticket);
@@ -193,7 +193,7 @@ export class Scrub {
     if (this.#cursor === 0) this.#rounds++;
   }
 
-  /** Leaves from `first` up to but not including `end` that have records, or are counted as if they had. */
+  /** The leaves from `first` up to but not including `end` that have records or a nonzero sum. */
   #between(first: Leaf, end: Leaf, read: Iterable<Leaf>): Leaf[] {
     const leaves = new Set(read);
     for (let p = Math.floor(first / LEAVES_PER_PARTITION); p * LEAVES_PER_PARTITION < end; p++)

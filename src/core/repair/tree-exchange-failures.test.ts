@@ -1,4 +1,6 @@
-/** What makes an exchange fail, and what does not: silent and lost peers, changed partitions, disks that fail. */
+/**
+ * What does and does not fail an exchange: unresponsive and disconnected peers, moved partitions, and disk failures.
+ */
 
 import { describe, expect, test } from "vitest";
 import type { Key } from "../protocol/identifiers.ts";
@@ -17,14 +19,14 @@ import {
 } from "../testing/exchange-contents.ts";
 import { freshWrite, nodeNamed } from "../testing/stub-environment.ts";
 
-describe("an exchange in trouble", () => {
+describe("an exchange under faults", () => {
   const some = (): { here: Map<Key, Had>; there: Map<Key, Had> } => ({
     here: new Map(keys.map((key) => [key, freshWrite()])),
     there: new Map(keys.map((key) => [key, freshWrite()])),
   });
   const REPLIES = ["tree-reply", "leaf-reply", "fetch-reply", "replica-put-reply"] as const;
 
-  /** Drops all answers of one kind, runs as far as possible, and returns those answers for later. */
+  /** Withholds all replies of one kind, runs as far as possible, and returns the withheld replies. */
   function withoutAnswer(kind: Message["kind"]) {
     const late: Message[] = [];
     const { here, there } = some();
@@ -39,28 +41,25 @@ describe("an exchange in trouble", () => {
     return { ...world, late };
   }
 
-  test.each(REPLIES)(
-    "fails when the peer is silent instead of sending a %s, and a late answer changes nothing",
-    (kind) => {
-      const { pair, here, there, late } = withoutAnswer(kind);
-      expect(here.ended).toEqual([]);
-      pair.pass(here.env.config.transferTimeoutMs / 2);
-      pair.run();
-      expect(here.ended).toEqual([]);
-      pair.pass(here.env.config.transferTimeoutMs / 2);
-      pair.run();
-      expect(here.ended).toMatchObject([{ outcome: "failed" }]);
-      const before = plain(contentsOf(here));
-      for (const message of late) here.receive(there.id, message);
-      pair.run();
-      expect(plain(contentsOf(here))).toEqual(before);
-      expect(here.ended).toHaveLength(1);
-      expect(leftoversOf(here)).toEqual([]);
-      expect(leftoversOf(there)).toEqual([]);
-    },
-  );
+  test.each(REPLIES)("times out when the peer sends no %s, and a late reply changes nothing", (kind) => {
+    const { pair, here, there, late } = withoutAnswer(kind);
+    expect(here.ended).toEqual([]);
+    pair.pass(here.env.config.transferTimeoutMs / 2);
+    pair.run();
+    expect(here.ended).toEqual([]);
+    pair.pass(here.env.config.transferTimeoutMs / 2);
+    pair.run();
+    expect(here.ended).toMatchObject([{ outcome: "failed" }]);
+    const before = plain(contentsOf(here));
+    for (const message of late) here.receive(there.id, message);
+    pair.run();
+    expect(plain(contentsOf(here))).toEqual(before);
+    expect(here.ended).toHaveLength(1);
+    expect(leftoversOf(here)).toEqual([]);
+    expect(leftoversOf(there)).toEqual([]);
+  });
 
-  test("does not fail because the peer is slow: each answer renews its time", () => {
+  test("does not fail with a slow peer, because each reply resets the timeout", () => {
     for (const direction of DIRECTIONS) {
       const { here, there } = some();
       const { pair, here: side } = pairWith(here, there);
@@ -71,7 +70,7 @@ describe("an exchange in trouble", () => {
     }
   });
 
-  test("does not fail while it waits for background work: the peer's time begins when it is asked", () => {
+  test("does not time out while it waits for a slice of background work", () => {
     const { here, there } = some();
     const { pair, here: side } = pairWith(here, there);
     const { config } = side.env;
@@ -98,7 +97,7 @@ describe("an exchange in trouble", () => {
     expect(leftoversOf(here)).toEqual([]);
   });
 
-  test("fails when the peer cannot be reached for the next question", () => {
+  test("fails when the peer is unreachable for the next request", () => {
     const { here, there } = some();
     const { pair, here: side, there: other } = pairWith(here, there);
     side.env.down.add(other.id);
@@ -152,7 +151,7 @@ describe("an exchange in trouble", () => {
     }
   });
 
-  test("fails when the peer no longer holds the partition at the fetch, and stays silent", () => {
+  test("times out when the peer ignores a fetch because it no longer holds the partition", () => {
     const world = pairWith(new Map(), new Map([[first, freshWrite()]]), {
       passes: (_, message) => {
         if (message.kind === "fetch-request") world.there.holdAll(false);
@@ -198,7 +197,7 @@ describe("an exchange in trouble", () => {
       }
   });
 
-  test("fails when a store fails, on either side", () => {
+  test("fails when a write fails, on either side", () => {
     for (const [where, direction] of [
       ["here", "pull"],
       ["there", "push"],

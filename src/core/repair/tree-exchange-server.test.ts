@@ -4,7 +4,7 @@ import type { Side } from "../testing/exchange-pair.ts";
 import { freshWrite, nodeNamed } from "../testing/stub-environment.ts";
 import { LEAVES_PER_PARTITION } from "./merkle-forest.ts";
 
-describe("the answering side", () => {
+describe("the exchange server", () => {
   test("answers only members, and only about partitions that it holds", () => {
     const { here, there } = pairWith(new Map([[first, freshWrite()]]), new Map([[first, freshWrite()]]));
     const stranger = nodeNamed(9);
@@ -42,7 +42,7 @@ describe("the answering side", () => {
     ]);
   });
 
-  test("refuses questions beyond its limits and continues when it has room", () => {
+  test("refuses requests beyond its limits, and resumes when it has room", () => {
     const { pair, here, there } = pairWith(new Map(), new Map([[first, freshWrite()]]));
     const leaf = there.leafOfKey(first);
     for (let request = 1; request <= 70; request++) {
@@ -60,7 +60,7 @@ describe("the answering side", () => {
     expect(here.ended).toMatchObject([{ outcome: "settled" }]);
   });
 
-  test("keeps nothing of a peer that is lost", () => {
+  test("keeps no state for a disconnected peer", () => {
     const { pair, here, there } = pairWith(new Map([[first, freshWrite()]]), new Map([[first, freshWrite()]]));
     here.exchange.start(there.id, EVERYTHING, "both", REPAIR);
     while (there.source.size === 0) pair.step();

@@ -1,14 +1,14 @@
 /**
- * Answers the questions of `tree-exchange.ts` at a peer: which digests differ, what a leaf contains, and the
- * records themselves (paper, section 4.7). Only members are answered, for partitions that this node holds.
- * States of a question:
+ * Serves the requests of a peer's `tree-exchange.ts`: which digests differ, what a leaf contains, and the records
+ * themselves (paper, section 4.7). Only members are served, and only for partitions that this node holds. States of a
+ * request:
  *
- *   waiting   It waits until background work is allowed.
- *   listing   The records of a leaf are being read for their digests, which also checks the leaf's sum.
- *   fetching  Requested records are being read.
+ *   waiting   Queued until background work is allowed.
+ *   listing   A leaf's records are being read to compute their digests, which also verifies the leaf's sum.
+ *   fetching  The requested records are being read.
  *
- * Limits: SCANS_MAX listings, FETCHES_MAX fetches and WAITING_MAX waiting questions. Beyond that, listings
- * are refused and fetches ignored; the peer asks again later.
+ * Limits: SCANS_MAX listings, FETCHES_MAX fetches and WAITING_MAX queued requests. Beyond that, listings are refused
+ * and fetches are ignored; the peer retries later.
  */
 
 import { partitionOf, partitionRange, positionOf, rangeFrom } from "../ring/address.ts";
@@ -36,7 +36,7 @@ interface Listing {
   readonly observation: Observation;
 }
 
-/** A listing or fetch that waits until background work is allowed. */
+/** A listing or fetch that is queued until background work is allowed. */
 interface Waiting {
   readonly to: NodeId;
   readonly epoch: Epoch;
@@ -98,7 +98,7 @@ export class TreeExchangeServer {
     this.#env.send(from, { kind: "tree-reply", request, level, refused: sorted, differing }, "background");
   }
 
-  /** Background work may continue. Fetches go first, because a listing is useless until its records are fetched. */
+  /** Resumes queued requests. Fetches go first, because a listing is useless until its records are fetched. */
   onSlice(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -126,7 +126,7 @@ export class TreeExchangeServer {
     this.#listings.set(scan(this.#env, "records", range, LISTED_MAX, LISTED_BYTES_MAX), listing);
   }
 
-  /** Returns whether the scan belongs to this mechanism. */
+  /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const listing = this.#listings.get(ticket);
     if (listing === undefined) return false;

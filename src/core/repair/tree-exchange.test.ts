@@ -1,6 +1,6 @@
 /**
- * Exchanges between two holders whose disks and links have random speeds: the result, the messages, and writes and
- * failures meanwhile.
+ * Exchanges between two holders whose disks and links have random speeds: the results, the messages sent, and
+ * concurrent writes and failures.
  */
 
 import fc from "fast-check";
@@ -33,7 +33,7 @@ import { freshWrite } from "../testing/stub-environment.ts";
 import { leafOf } from "./merkle-forest.ts";
 import { EXCHANGES_MAX } from "./tree-exchange.ts";
 
-/** What the two sides have of a key. In the "damaged" cases both had the same record. */
+/** How the two sides' records of a key relate. In the "damaged" cases, both originally had the same record. */
 const relations = [
   "nowhere",
   "here",
@@ -77,9 +77,7 @@ const join = (a: Had, b: Had): Had => {
   return b === undefined || b === "damaged" ? a : sync(a, b);
 };
 
-/**
- * When nothing is under way, the sums in memory and on the disk are those of the records, except in leaves in doubt.
- */
+/** Asserts that the sums in memory and on disk match the records, except in suspect leaves. Call it when idle. */
 function expectCountedRight(side: Side): void {
   const doubtful = (side.forest.memory as { readonly doubtful: ReadonlySet<number> }).doubtful;
   const certain = (sums: readonly LeafSum[]): unknown => sums.filter(({ leaf }) => !doubtful.has(leaf));
@@ -89,7 +87,7 @@ function expectCountedRight(side: Side): void {
   });
 }
 
-/** Checks the limits of an exchange by its messages. */
+/** Asserts from the message log that an exchange stayed within its limits. */
 function expectBounded(messages: readonly { readonly message: Message }[]): void {
   const open = new Map<string, Set<number>>();
   const asked = (kind: string, request: number): number =>
@@ -134,11 +132,11 @@ const scripts = fc.array(fc.constantFrom(...relations, "same", "nowhere", "nowhe
   minLength: keys.length,
   maxLength: keys.length,
 });
-/** Undefined: everything happens in order. */
+/** A seed for random scheduling, or undefined for arrival order. */
 const paces = fc.option(fc.integer(), { nil: undefined });
 const prngOf = (seed: number | undefined): Partial<PairOptions> =>
   seed === undefined ? {} : { prng: Prng.fromNumber(seed) };
-/** With records in memory, and without. */
+/** Configurations with and without a record cache. */
 const memories: fc.Arbitrary<Partial<Config>> = fc.constantFrom({}, { cachedRecordsMax: 0 });
 function contentsFor(script: readonly Relation[]): { here: Map<Key, Had>; there: Map<Key, Had> } {
   const here = new Map<Key, Had>();
@@ -153,7 +151,7 @@ function contentsFor(script: readonly Relation[]): { here: Map<Key, Had>; there:
 
 describe("an exchange", () => {
   // Paper: D29.
-  test("gives each side what its direction says and changes nothing else", () => {
+  test("transfers records in the requested direction and changes nothing else", () => {
     fc.assert(
       fc.property(
         scripts,
@@ -169,8 +167,7 @@ describe("an exchange", () => {
 
           const mine = new Map(before.here);
           const theirs = new Map(before.there);
-          // A leaf that is equal on both sides is not read. So a record that both cannot read is not noticed
-          // there.
+          // A leaf that is equal on both sides is not read, so a record that is corrupt on both goes unnoticed.
           const sound = (had: Had): DvvSet | undefined => (had === "damaged" ? undefined : had);
           const alike = (a?: DvvSet, b?: DvvSet): boolean =>
             a === b || (a !== undefined && b !== undefined && equal(a, b));
@@ -200,8 +197,8 @@ describe("an exchange", () => {
           expect(leftoversOf(here)).toEqual([]);
           expect(leftoversOf(there)).toEqual([]);
           expectBounded(messages);
-          // A record that differs is fetched once, and sent once if the peer then lacks something. Nothing
-          // else is carried.
+          // A differing record is fetched once, and sent once if the peer still lacks something. Nothing else is
+          // transferred.
           const carried = (kind: "fetch" | "put"): Key[] =>
             messages.flatMap(({ message }) => {
               if (kind === "fetch") return message.kind === "fetch-request" ? message.keys : [];
@@ -222,7 +219,7 @@ describe("an exchange", () => {
   });
 
   // Paper: D29.
-  test("between equal sides is one question with an empty answer", () => {
+  test("between equal sides is one request with an empty reply", () => {
     fc.assert(
       fc.property(scripts, fc.constantFrom(...DIRECTIONS), (script, direction) => {
         const sound = script.map((relation) => (relation.startsWith("damaged") ? "same" : relation));
@@ -259,14 +256,14 @@ describe("an exchange", () => {
     expect(pair.here.ended).toMatchObject([{ outcome: "settled" }]);
   });
 
-  test("of no partitions ends at once", () => {
+  test("of no partitions ends immediately", () => {
     const { here, there, messages } = pairWith(new Map(), new Map());
     expect(here.exchange.start(there.id, [], "both", REPAIR)).toBe(true);
     expect(here.ended).toMatchObject([{ outcome: "settled", partitions: [] }]);
     expect(messages).toEqual([]);
   });
 
-  test("runs beside others, but not beyond EXCHANGES_MAX", () => {
+  test("runs concurrently with others, up to EXCHANGES_MAX", () => {
     const here = new Map<Key, Had>(keys.map((key) => [key, freshWrite()]));
     const { pair, here: side, there } = pairWith(here, new Map(), prngOf(3));
     for (let i = 0; i < EXCHANGES_MAX; i++)
@@ -284,7 +281,7 @@ describe("an exchange", () => {
     expect(leftoversOf(there)).toEqual([]);
   });
 
-  test("of a leaf with many records uses its limits fully and keeps to them", () => {
+  test("of a leaf with many records reaches its limits but does not exceed them", () => {
     const crowd: Key[] = [];
     for (let i = 0; crowd.length < 100; i++)
       if (leafOf(positionOf(`crowd/${i}` as Key), 1) === 7) crowd.push(`crowd/${i}` as Key);
@@ -331,7 +328,7 @@ describe("an exchange", () => {
   });
 });
 
-describe("a damaged record", () => {
+describe("a corrupt record", () => {
   // Paper: E12.
   test("is repaired from the other side, on either side", () => {
     for (const [mine, theirs] of [
@@ -348,7 +345,7 @@ describe("a damaged record", () => {
   });
 
   test.each(["here", "there"] as const)(
-    "that was not noticed yet (%s) is repaired when its leaf is listed because of another one",
+    "that is still undetected (%s) is repaired when another record causes its leaf to be listed",
     (where) => {
       const record = freshWrite();
       const { pair, here, there } = pairWith(new Map([[first, record]]), new Map([[first, record]]));
@@ -367,7 +364,7 @@ describe("a damaged record", () => {
     },
   );
 
-  test("that is damaged on both sides stays so, and the exchange settles", () => {
+  test("that is corrupt on both sides stays corrupt, and the exchange settles", () => {
     const unreadable = new Map<Key, Had>([[first, "damaged"]]);
     const { pair, here } = pairWith(unreadable, new Map([...unreadable, [second, freshWrite()]]));
     pair.exchange();
@@ -405,7 +402,7 @@ describe("during an exchange", () => {
     });
 
   // Paper: D29.
-  test("a settled exchange has carried all that was durable when it began, whatever happens meanwhile", () => {
+  test("a settled exchange has transferred all that was durable at its start, despite writes and faults", () => {
     let settled = 0;
     let failed = 0;
     fc.assert(
@@ -444,8 +441,7 @@ describe("during an exchange", () => {
             settled++;
             // Records that were sent are durable at the other side.
             if (direction !== "pull") expect(covers(there, before.here, EVERYTHING)).toEqual([]);
-            // Records that were fetched are durable here, unless a store that was counted in the trees has
-            // failed since.
+            // Fetched records are durable here, unless a write that the trees had counted has failed since.
             const sound = EVERYTHING.filter(
               (p) => here.forest.failuresIn(p) === failures[p] && !here.forest.isDoubtful(p),
             );
@@ -470,7 +466,7 @@ describe("during an exchange", () => {
       there.fateOf = () => fate;
       there.merge(first, record);
       pair.held.add("there's disk");
-      // It has found that the disk has no record, and counts the one that is being stored.
+      // The peer finds no record on disk, and counts the one that is being written.
       pair.step();
       expect(there.forest.root(partitionOfKey(first))).toBe(here.forest.root(partitionOfKey(first)));
       pair.exchange("push");
@@ -490,7 +486,7 @@ describe("during an exchange", () => {
     }
   });
 
-  test("a leaf in doubt at the peer does not count as equal", () => {
+  test("a suspect leaf at the peer does not count as equal", () => {
     const record = freshWrite();
     const { pair, messages, here, there } = pairWith(new Map([[first, record]]), new Map([[first, record]]));
     there.forest.doubt(there.leafOfKey(first));
@@ -500,10 +496,10 @@ describe("during an exchange", () => {
     expect(here.ended).toMatchObject([{ outcome: "settled", differing: 0 }]);
   });
 
-  test("a write does not make a listing correct a sum wrongly", () => {
+  test("a write during a listing does not cause a wrong correction of the sum", () => {
     const { pair, here, there } = pairWith(new Map([[first, freshWrite()]]), new Map([[second, freshWrite()]]));
     here.exchange.start(there.id, EVERYTHING, "both", REPAIR);
-    // Both sides are listing the leaf. On each a store begins before the disk has answered.
+    // Both sides are listing the leaf. On each side, a write starts before the scan completes.
     while (!there.source.size) pair.step();
     for (const side of [here, there]) side.merge(third, freshWrite());
     pair.run();

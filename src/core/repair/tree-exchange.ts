@@ -1,14 +1,14 @@
 /**
- * Compares the Merkle trees of some partitions with those of a peer and exchanges the records that differ (paper,
- * section 4.7). This side decides everything; `tree-exchange-server.ts` answers. States:
+ * Compares the Merkle trees of some partitions with a peer's, and exchanges the records that differ (paper, section
+ * 4.7). This side drives the exchange; `tree-exchange-server.ts` only replies. States:
  *
- *   comparing   Digests are requested from the roots down, but only below nodes that differ.
- *   listing     For each leaf that differs, both sides list the digests of its records.
- *   exchanging  Records that differ are fetched and merged here, then sent back if the peer lacks something.
- *   ended       settled: all that differed is durable where it was needed. failed: refused, unreadable or silent.
+ *   comparing   Digests are requested from the roots down, descending only into nodes that differ.
+ *   listing     For each differing leaf, both sides list the digests of its records.
+ *   exchanging  Differing records are fetched and merged here, then sent back if the peer is missing something.
+ *   ended       settled: every difference is durably repaired. failed: a refusal, a read error or a timeout.
  *
- * Limits: EXCHANGES_MAX exchanges, each with LISTINGS_MAX leaves, one fetch and PUSHES_MAX records under way. An answer
- * that takes longer than `transferTimeoutMs` ends an exchange.
+ * Limits: EXCHANGES_MAX exchanges, each with LISTINGS_MAX leaves, one fetch and PUSHES_MAX records in flight. An
+ * exchange fails if a reply takes longer than `transferTimeoutMs`.
  */
 
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
@@ -23,14 +23,14 @@ import { type Completion, type Environment, scan } from "../protocol/environment
 import type { Replica } from "../replica/replica.ts";
 
 export const EXCHANGES_MAX = 32;
-const NODES_PER_QUESTION = 256;
+const NODES_PER_REQUEST = 256;
 const LISTINGS_MAX = 4;
 const PUSHES_MAX = 16;
-/** A refused record is sent again after this time. More than REFUSALS_MAX refusals in a row end the exchange. */
+/** A refused record is resent after this delay. More than REFUSALS_MAX consecutive refusals fail the exchange. */
 const PAUSE_MS = 250;
 const REFUSALS_MAX = 16;
 const KEYS_PER_FETCH = 64;
-/** The share of a slice of background work that sending one record costs. A slice pays for a page. */
+/** The cost of sending one record, in slices of background work. A whole page costs one slice. */
 const SLICES_PER_RECORD = 0.25;
 const RECORDS_PER_SCAN = 256;
 const BYTES_PER_SCAN = 1_048_576;
@@ -59,11 +59,11 @@ export interface ExchangeActions {
   ended(end: ExchangeEnd): void;
 }
 
-/** A leaf that differs, and what both sides have in it. */
+/** A leaf that differs, with each side's records in it. */
 interface Listing {
   readonly leaf: Leaf;
   readonly observation: Observation;
-  /** 0 for a damaged record. */
+  /** The digest is 0 for a corrupt record. */
   readonly mine: Map<Key, Digest>;
   readonly theirs: Map<Key, Digest>;
   scan: Ticket | undefined;
@@ -78,7 +78,7 @@ interface Exchange {
   readonly purpose: Purpose;
   readonly partitions: readonly Partition[];
   readonly puts: PutPurpose;
-  /** Tree nodes to ask about, in groups of one level; the deepest come last. */
+  /** Tree nodes still to be compared, grouped by level, deepest last. */
   readonly open: { readonly level: number; readonly indexes: number[] }[];
   question: { readonly request: RequestId; readonly level: number } | undefined;
   readonly leaves: Leaf[];
@@ -88,19 +88,19 @@ interface Exchange {
   fetch: { readonly request: RequestId; readonly keys: readonly Key[] } | undefined;
   /** Fetched records that are being merged here. */
   readonly merging: Map<Key, DvvSet>;
-  /** Keys whose records must be sent, with the record that the peer has. Nothing is sent if the two are equal. */
+  /** Keys whose records must be sent, each with the peer's record. Nothing is sent if the two are equal. */
   readonly toSend: Map<Key, DvvSet>;
-  /** Records that are being read so that they can be sent, also with what the peer has. */
+  /** Keys being read for sending, each with the peer's record. */
   readonly reading: Map<Key, DvvSet>;
   readonly sent: Map<RequestId, { readonly key: Key; readonly theirs: DvvSet }>;
-  /** How many records in a row were refused, and until when sending pauses. */
+  /** The number of consecutive refusals, and the time until which sending is paused. */
   refusals: number;
   pausedUntil: Millis;
   /** Whether a record that had to be sent could not be read. */
   unreadable: boolean;
   differing: number;
   lastAnswerAt: Millis;
-  /** Whether the next step waits until background work is allowed. The time limit is suspended meanwhile. */
+  /** True while the next step waits for a slice of background work. The timeout is suspended meanwhile. */
   waits: boolean;
 }
 
@@ -127,7 +127,7 @@ export class TreeExchange {
     this.#node = actions;
   }
 
-  /** The number of exchanges under way. */
+  /** The number of exchanges in progress. */
   get size(): number {
     return this.#exchanges.size;
   }
@@ -137,10 +137,11 @@ export class TreeExchange {
   }
 
   /**
-   * Starts an exchange of `partitions` with a peer that can be reached; `ended` tells the outcome. Returns
-   * false if there are too many already.
+   * Starts an exchange of `partitions` with a reachable peer. `ended` reports the outcome. Returns false if too many
+   * exchanges are already running.
    *
-   * "both" makes both sides equal. "pull" only fetches what this node lacks, "push" only sends what the peer lacks.
+   * "both" makes the two sides equal, "pull" only fetches what this node lacks, and "push" only sends what the peer
+   * lacks.
    */
   start(peer: NodeId, partitions: readonly Partition[], direction: Direction, purpose: Purpose): boolean {
     const exchange = this.#begin(peer, partitions, direction, purpose);
@@ -152,7 +153,7 @@ export class TreeExchange {
     return true;
   }
 
-  /** Exchanges the records of these keys without comparing trees: the peer's log says that they differ. See `start`. */
+  /** Like `start`, but skips the tree comparison and exchanges these keys, which the peer's log shows to differ. */
   startWith(peer: NodeId, keys: readonly Key[], purpose: Purpose): boolean {
     const exchange = this.#begin(peer, [], "both", purpose);
     if (exchange === undefined) return false;
@@ -193,14 +194,14 @@ export class TreeExchange {
     return exchange;
   }
 
-  /** Background work may continue. The exchange that has waited longest goes first. */
+  /** Called when background work may resume. The exchange that has waited longest goes first. */
   onSlice(): void {
     for (const exchange of [...this.#exchanges.values()]) {
       if (!exchange.waits) continue;
       exchange.waits = false;
-      // The peer was not silent: this node has not asked it anything.
-      if (!isAsking(exchange)) exchange.lastAnswerAt = this.#env.now;
-      // Moves behind the other exchanges, which are next.
+      // Restart the timeout: the peer was not unresponsive, because no request was outstanding.
+      if (!isAwaitingReply(exchange)) exchange.lastAnswerAt = this.#env.now;
+      // Move this exchange to the back, so that the others go first next time.
       this.#exchanges.delete(exchange.session);
       this.#exchanges.set(exchange.session, exchange);
       this.#advance(exchange);
@@ -209,7 +210,7 @@ export class TreeExchange {
 
   onTimer(): void {
     for (const exchange of [...this.#exchanges.values()]) {
-      if (exchange.waits && !isAsking(exchange)) continue;
+      if (exchange.waits && !isAwaitingReply(exchange)) continue;
       if (exchange.toSend.size > 0) this.#advance(exchange);
       const silent = this.#env.now - exchange.lastAnswerAt >= this.#env.config.transferTimeoutMs;
       if (silent && exchange.merging.size === 0 && exchange.reading.size === 0) this.#end(exchange, "failed");
@@ -254,7 +255,7 @@ export class TreeExchange {
       return;
     }
     for (const { key, digest } of records) listing.theirs.set(key, digest);
-    if (next !== undefined && !this.#askLeaf(exchange, listing, next)) this.#end(exchange, "failed");
+    if (next !== undefined && !this.#requestLeaf(exchange, listing, next)) this.#end(exchange, "failed");
     else this.#listed(exchange, listing);
   }
 
@@ -267,7 +268,7 @@ export class TreeExchange {
     const found = new Map(records.map(({ key, set }) => [key, set]));
     exchange.wanted.push(...fetch.keys.slice(asked.length));
     if (asked.length === 0 || asked.some((key) => !found.has(key))) {
-      // The peer has listed a record that is now gone or unreadable. The next exchange will deal with it.
+      // A record that the peer listed is now missing or unreadable. A later exchange will handle it.
       this.#end(exchange, "failed");
       return;
     }
@@ -277,7 +278,7 @@ export class TreeExchange {
     this.#advance(exchange);
   }
 
-  /** The peer has stored or refused a record that was sent. */
+  /** Handles the peer's acknowledgement or refusal of a record. */
   onReply(from: NodeId, request: RequestId, outcome: "stored" | "refused"): void {
     const exchange = this.#answered(from, request);
     const sent = exchange?.sent.get(request);
@@ -322,7 +323,7 @@ export class TreeExchange {
     }
   }
 
-  /** Returns whether the scan belongs to an exchange. */
+  /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const found = this.#byScan.get(ticket);
     if (found === undefined) return false;
@@ -338,7 +339,7 @@ export class TreeExchange {
     const last = entries.at(-1);
     if (!done && last !== undefined) this.#scan(exchange, listing, last.address);
     else {
-      // A leaf that was read in one piece can be checked.
+      // A leaf's sum can be verified only if the leaf was read in a single scan.
       if (listing.pages === 1)
         checkLeaf(this.#forest, listing.leaf, records, listing.observation, this.#replica, this.#node.corrected);
       this.#forest.close(listing.observation);
@@ -354,7 +355,7 @@ export class TreeExchange {
     return true;
   }
 
-  /** The exchange that the peer's answer belongs to. */
+  /** Returns the exchange that a reply belongs to, and marks the request as answered. */
   #answered(from: NodeId, request: RequestId): Exchange | undefined {
     const exchange = this.#byRequest.get(request);
     if (exchange?.peer !== from) return undefined;
@@ -365,18 +366,18 @@ export class TreeExchange {
 
   #open(exchange: Exchange, level: number, indexes: readonly number[]): void {
     const sorted = [...indexes].sort((a, b) => a - b);
-    for (let i = 0; i < sorted.length; i += NODES_PER_QUESTION)
-      exchange.open.push({ level, indexes: sorted.slice(i, i + NODES_PER_QUESTION) });
+    for (let i = 0; i < sorted.length; i += NODES_PER_REQUEST)
+      exchange.open.push({ level, indexes: sorted.slice(i, i + NODES_PER_REQUEST) });
   }
 
-  /** Does all that is possible now, the last state first, so that little is in memory at a time. */
+  /** Makes as much progress as possible. Later stages run first, which keeps memory use low. */
   #advance(exchange: Exchange): void {
     if (this.#exchanges.get(exchange.session) !== exchange) return;
     const going =
       this.#sendRecords(exchange) &&
       this.#fetchRecords(exchange) &&
       this.#listLeaves(exchange) &&
-      this.#askDigests(exchange);
+      this.#requestDigests(exchange);
     if (!going) {
       this.#end(exchange, "failed");
       return;
@@ -388,8 +389,8 @@ export class TreeExchange {
       this.#end(exchange, exchange.unreadable ? "failed" : "settled");
   }
 
-  /** This and the next three return false if the peer can no longer be reached. */
-  #askDigests(exchange: Exchange): boolean {
+  /** This method and the other three stages of `#advance` return false if the peer is no longer reachable. */
+  #requestDigests(exchange: Exchange): boolean {
     const full = exchange.leaves.length > 0 || exchange.wanted.length > 0 || exchange.toSend.size > 0;
     if (exchange.question !== undefined || full) return true;
     if (exchange.open.length === 0 || !this.#mayWork(exchange)) return true;
@@ -398,7 +399,7 @@ export class TreeExchange {
     const request = this.#env.nextRequest();
     const nodes = indexes.map((index) => ({ index, digest: this.#forest.digest(level, index) }));
     exchange.question = { request, level };
-    return this.#ask(exchange, request, { kind: "tree-request", request, level, nodes });
+    return this.#send(exchange, request, { kind: "tree-request", request, level, nodes });
   }
 
   #listLeaves(exchange: Exchange): boolean {
@@ -418,15 +419,15 @@ export class TreeExchange {
       };
       exchange.listings.set(leaf, listing);
       this.#scan(exchange, listing, "");
-      if (!this.#askLeaf(exchange, listing, "")) return false;
+      if (!this.#requestLeaf(exchange, listing, "")) return false;
     }
     return true;
   }
 
-  #askLeaf(exchange: Exchange, listing: Listing, after: string): boolean {
+  #requestLeaf(exchange: Exchange, listing: Listing, after: string): boolean {
     const request = this.#env.nextRequest();
     listing.request = request;
-    return this.#ask(exchange, request, { kind: "leaf-request", request, leaf: listing.leaf, after });
+    return this.#send(exchange, request, { kind: "leaf-request", request, leaf: listing.leaf, after });
   }
 
   #scan(exchange: Exchange, listing: Listing, from: string): void {
@@ -437,7 +438,7 @@ export class TreeExchange {
     this.#byScan.set(listing.scan, { exchange, listing });
   }
 
-  /** If both sides have listed the whole leaf, finds out which records differ. */
+  /** Once both sides have listed the whole leaf, determines which records differ. */
   #listed(exchange: Exchange, listing: Listing): void {
     if (listing.scan !== undefined || listing.request !== undefined) {
       this.#advance(exchange);
@@ -462,7 +463,7 @@ export class TreeExchange {
     const request = this.#env.nextRequest();
     const keys = exchange.wanted.splice(0, KEYS_PER_FETCH);
     exchange.fetch = { request, keys };
-    return this.#ask(exchange, request, { kind: "fetch-request", request, keys });
+    return this.#send(exchange, request, { kind: "fetch-request", request, keys });
   }
 
   #sendRecords(exchange: Exchange): boolean {
@@ -489,7 +490,7 @@ export class TreeExchange {
       const { puts: purpose } = exchange;
       const put = { kind: "replica-put", request, ring: ring.digest, ttlMs, purpose, key, set } as const;
       exchange.sent.set(request, { key, theirs });
-      if (!this.#ask(exchange, request, { ...put, hintFor: undefined, durability: "strict" })) {
+      if (!this.#send(exchange, request, { ...put, hintFor: undefined, durability: "strict" })) {
         this.#end(exchange, "failed");
         return;
       }
@@ -503,7 +504,7 @@ export class TreeExchange {
     return false;
   }
 
-  #ask(exchange: Exchange, request: RequestId, message: Parameters<Environment["send"]>[1]): boolean {
+  #send(exchange: Exchange, request: RequestId, message: Parameters<Environment["send"]>[1]): boolean {
     if (!this.#env.send(exchange.peer, message, "background")) return false;
     this.#byRequest.set(request, exchange);
     return true;
@@ -513,7 +514,7 @@ export class TreeExchange {
     if (this.#exchanges.get(exchange.session) !== exchange) return;
     this.#forget(exchange);
     const { peer, purpose, partitions, differing } = exchange;
-    // Catching up writes its own note.
+    // A catch-up emits its own trace event.
     if (differing > 0 && purpose.kind !== "recent-writes")
       this.#env.note({ what: "exchanged", peer, records: differing });
     this.#node.ended({ peer, purpose, partitions, outcome, differing });
@@ -532,8 +533,8 @@ export class TreeExchange {
   }
 }
 
-/** Whether an answer of the peer or of this node's disk is still missing. */
-function isAsking({ question, fetch, listings, sent, merging, reading }: Exchange): boolean {
+/** Whether a reply from the peer or from the local disk is outstanding. */
+function isAwaitingReply({ question, fetch, listings, sent, merging, reading }: Exchange): boolean {
   const owed = question !== undefined || fetch !== undefined || sent.size > 0 || merging.size > 0 || reading.size > 0;
   return owed || [...listings.values()].some(({ scan, request }) => scan !== undefined || request !== undefined);
 }

@@ -20,7 +20,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant("break off" as const), partition: fc.nat(PARTITIONS - 1) }) },
 );
 
-/** Keeps everything that has happened. */
+/** A reference model that keeps every event. */
 class Everything {
   readonly happened: { readonly step: Step; readonly digest: number }[] = [];
 
@@ -46,7 +46,7 @@ class Everything {
 
 function run(steps: readonly Step[], log: WriteLog) {
   const everything = new Everything();
-  /** How many events had happened at each position that was the head. */
+  /** Each head position, with the number of events that had happened by then. */
   const heads: { readonly position: LogPosition; readonly at: number }[] = [{ position: 0, at: 0 }];
   steps.forEach((one, i) => {
     everything.happened.push({ step: one, digest: i + 1 });
@@ -89,7 +89,7 @@ describe("after any changes", () => {
     );
   });
 
-  test("pages list the same changes as one answer", () => {
+  test("paged results list the same changes as a single result", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 5 }), (steps, changesMax) => {
         const log = new WriteLog(ID, 1_000, 1_000_000);
@@ -156,7 +156,7 @@ test("a position beyond the head is not covered", () => {
   expect(log.since(new Map([[0, 2]]), 10, 1_000).uncovered).toEqual([0]);
 });
 
-test("a log without room keeps and covers nothing", () => {
+test("a log of size 0 keeps and covers nothing", () => {
   const log = new WriteLog(ID, 0, 0);
   log.append(0, 1, "a" as Key, 1);
   expect([log.isKept, log.size, log.since(new Map([[0, 0]]), 10, 1_000).uncovered]).toEqual([false, 0, [0]]);

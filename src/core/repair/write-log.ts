@@ -1,18 +1,18 @@
 /**
- * The log of recent writes: which keys of each partition changed last on this node's disk, in order, with the digests
- * of their records. `recent-writes.ts` uses it to bring a replica up to date before trees are compared.
+ * The log of recent writes: for each partition, the keys most recently changed on this node's disk, in order, with
+ * their record digests. `recent-writes.ts` uses it to bring a replica up to date before trees are compared.
  *
- * A position covers every change that was durable when the position was the head. The log never hides a gap:
- * each partition has a floor, and positions below it are not covered.
+ * A position covers every change that was durable when that position was the head. The log never hides a gap: each
+ * partition has a floor, and positions below the floor are reported as not covered.
  *
- * Limits: `entriesMax` keys and `bytesMax` bytes of keys, divided equally among the partitions, with at least
- * one key each. It is kept in memory, because storing it would make each write more expensive.
+ * Limits: `entriesMax` keys and `bytesMax` bytes of keys, divided equally among the partitions, with at least one key
+ * each. The log is kept only in memory, because persisting it would make every write more expensive.
  */
 
 import type { Key, Partition } from "../protocol/identifiers.ts";
 import type { Digest } from "./merkle-forest.ts";
 
-/** Grows with each change, over all partitions. 0 before the first change. */
+/** Increases with each change in any partition. 0 before the first change. */
 export type LogPosition = number;
 
 export interface LoggedChange {
@@ -20,9 +20,9 @@ export interface LoggedChange {
   readonly digest: Digest;
 }
 
-/** The changes since some positions. */
+/** The changes since the requested positions. */
 export interface LogExcerpt {
-  /** Partitions for which the log no longer has all changes; ascending. */
+  /** Partitions for which the log no longer has all changes, in ascending order. */
   readonly uncovered: readonly Partition[];
   /** The changes of the other partitions, in order. */
   readonly changes: readonly Entry[];
@@ -37,13 +37,13 @@ interface Entry extends LoggedChange {
 }
 
 interface Stretch {
-  /** In the order of their positions. Each key occurs once, with its last change. */
+  /** Ordered by position. Each key appears once, with its latest change. */
   readonly entries: Map<Key, Entry>;
   bytes: number;
 }
 
 export class WriteLog {
-  /** 16 lower-case hexadecimal digits, drawn at each start, because a restart forgets the log. */
+  /** 16 lower-case hexadecimal digits, generated at each startup because the log does not survive a restart. */
   readonly id: string;
   readonly #entriesMax: number;
   readonly #bytesMax: number;
@@ -52,7 +52,7 @@ export class WriteLog {
   #head: LogPosition = 0;
   #size = 0;
 
-  /** If `entriesMax` is 0, nothing is kept or covered. The head still says whether anything has changed. */
+  /** If `entriesMax` is 0, nothing is kept or covered, but the head still shows whether anything has changed. */
   constructor(id: string, entriesMax: number, bytesMax: number) {
     this.id = id;
     this.#entriesMax = entriesMax;
@@ -77,7 +77,7 @@ export class WriteLog {
     return { id: this.id, head: this.#head, stretches: this.#stretches, floors: this.#floors };
   }
 
-  /** The record of the key is durable with this digest. `partitions` is the number of partitions. */
+  /** Logs that the key's record is durable with this digest. `partitions` is the total number of partitions. */
   append(partition: Partition, partitions: number, key: Key, digest: Digest): void {
     if (!this.isKept) return void this.#head++;
     const stretch = this.#stretches.get(partition) ?? { entries: new Map<Key, Entry>(), bytes: 0 };
@@ -96,7 +96,7 @@ export class WriteLog {
     }
   }
 
-  /** The record of the key was deleted on purpose: nobody needs to fetch it. */
+  /** Removes a key whose record was dropped deliberately, so that no peer tries to fetch it. */
   remove(partition: Partition, key: Key): void {
     const stretch = this.#stretches.get(partition);
     if (stretch === undefined) return;
@@ -104,7 +104,7 @@ export class WriteLog {
     if (stretch.entries.size === 0) this.#stretches.delete(partition);
   }
 
-  /** Unknown keys of the partition may have changed, because a store has failed. So no earlier position covers it. */
+  /** Marks a gap after a failed write: unknown keys may have changed, so no earlier position covers the partition. */
   breakOff(partition: Partition): void {
     if (!this.isKept) return void this.#head++;
     this.#size -= this.#stretches.get(partition)?.entries.size ?? 0;
@@ -112,7 +112,7 @@ export class WriteLog {
     this.#floors.set(partition, ++this.#head);
   }
 
-  /** The oldest `changesMax` changes since these positions, up to `bytesMax` bytes of keys, but at least one. */
+  /** The oldest changes since these positions: at most `changesMax`, and `bytesMax` bytes of keys, but at least one. */
   since(from: ReadonlyMap<Partition, LogPosition>, changesMax: number, bytesMax: number): LogExcerpt {
     const uncovered: Partition[] = [];
     const found: Entry[] = [];

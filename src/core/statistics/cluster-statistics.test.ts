@@ -1,4 +1,4 @@
-/** One node asks all others for their statistics and reports to its caller exactly once, whatever the others do. */
+/** A node collects statistics from all others and reports to its caller exactly once, whatever the others do. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -13,7 +13,7 @@ const OTHERS = [2, 3, 4].map(nodeNamed) as [NodeId, NodeId, NodeId];
 const TIMEOUT_MS = 1_000;
 const SURVEYS_MAX = 8;
 const view = viewOf({ nodes: 4, n: 3, r: 2, w: 2 });
-/** Node 4 has left for good. */
+/** Node 4 has left permanently. */
 const oneGone: View = {
   ...view,
   members: view.members.map((member) =>
@@ -52,7 +52,7 @@ class Asker {
     for (const name of this.env.pass(spanMs)) this.survey.onTimeout(Number(name.split(":")[1]));
   }
 
-  /** What callers were told since the last call. */
+  /** The reports delivered to callers since the last call. */
   told(): { readonly request: RequestId; readonly members: readonly NodeId[]; readonly silent: readonly NodeId[] }[] {
     return this.env.effects.splice(0).flatMap((effect) => {
       if (effect.kind !== "answer" || effect.what.kind !== "report-statistics") return [];
@@ -123,7 +123,7 @@ test("a reply counts once, for its own survey, and only from a member that was a
   expect(asker.told()).toEqual([{ request: 70, members: [SELF, ...OTHERS], silent: [] }]);
 });
 
-test("beyond the maximum number of surveys the caller is answered at once and no member is asked", () => {
+test("beyond the survey limit, the caller gets an immediate report and no member is queried", () => {
   const asker = new Asker();
   for (let i = 0; i < SURVEYS_MAX; i++) asker.survey.start(i, TIMEOUT_MS);
   expect(asker.asked()).toHaveLength(SURVEYS_MAX * OTHERS.length);
@@ -133,7 +133,7 @@ test("beyond the maximum number of surveys the caller is answered at once and no
   expect(asker.survey.size).toBe(SURVEYS_MAX);
 });
 
-test("a caller that has given up is told nothing", () => {
+test("a caller that has abandoned its survey gets no report", () => {
   const asker = new Asker();
   asker.survey.start(70, TIMEOUT_MS);
   asker.survey.start(71, TIMEOUT_MS);
@@ -154,7 +154,7 @@ test("whatever the others do, each caller gets one report in time, with every me
       const asker = new Asker();
       let asked: ReturnType<Asker["asked"]> = [];
       let requests = 0;
-      /** By the caller's request: its deadline, and the members that have answered. */
+      /** Keyed by the caller's request id: its deadline, and the members that have replied. */
       const open = new Map<RequestId, { readonly until: number; readonly answered: Set<NodeId> }>();
       const callers = new Map<RequestId, RequestId>();
       const look = (): void => {

@@ -1,13 +1,13 @@
 /**
- * Asks all members for their statistics. States of each survey:
+ * Collects statistics from all members. States of a survey:
  *
- *   asking     every reachable member was asked; replies arrive
- *   reported   all members have answered, or the time is over. The caller gets the replies and the names of
- *              silent members
+ *   asking     requests were sent to all reachable members, and replies are arriving
+ *   reported   all members have replied, or the timeout expired. The caller gets the replies and the ids of the members
+ *              that did not reply
  *
- * Nothing in the protocol depends on a reply, so members are asked only once, in the background lane. A wrong reply
- * spoils a figure, never data. Limits: SURVEYS_MAX surveys at once. Beyond it the caller gets only this node's
- * statistics, with all others as silent.
+ * Nothing in the protocol depends on the replies, so each member is asked only once, on the background lane. A wrong
+ * reply can distort a metric but never affects data. Limits: SURVEYS_MAX concurrent surveys. Beyond that, the caller
+ * gets only this node's statistics, with all other members listed as silent.
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -30,7 +30,7 @@ interface Open {
 export class StatisticsCollector {
   readonly #env: Environment;
   readonly #recorder: Pick<StatisticsRecorder, "snapshot">;
-  /** By the id of the request that the members were sent. */
+  /** Keyed by the id of the request sent to the members. */
   readonly #surveys = new Map<RequestId, Open>();
 
   constructor(env: Environment, recorder: Pick<StatisticsRecorder, "snapshot">) {
@@ -85,7 +85,7 @@ export class StatisticsCollector {
     this.#evaluate(own, survey);
   }
 
-  /** The caller is no longer interested. */
+  /** Called when the caller cancels the survey. */
   onAbandoned(request: RequestId): void {
     for (const [own, survey] of this.#surveys) if (survey.request === request) this.#end(own);
   }

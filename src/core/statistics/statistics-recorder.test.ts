@@ -1,6 +1,4 @@
-/**
- * What a node counts, on a test clock. In the simulator, a checker compares the counts with what clients saw.
- */
+/** A node's counters, on a test clock. In the simulator, a checker also compares them with what clients observed. */
 
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../base/histogram.ts";
@@ -37,7 +35,7 @@ function kept() {
 }
 
 // Paper: D44.
-test("answers, failures by code, and time-outs are kept apart", () => {
+test("successes, failures by code, and timeouts are counted separately", () => {
   const { recorder, ended } = kept();
   ended("get", 3, got(1));
   ended("get", 20, failed({ code: "quorum" }));
@@ -51,7 +49,7 @@ test("answers, failures by code, and time-outs are kept apart", () => {
   expect(minutes).toEqual([{ requests: 6, answered: 3, served: 0 }]);
 });
 
-test("latencies include failures, but not requests that were rejected at once", () => {
+test("latencies include failures, but not requests that were rejected immediately", () => {
   const { recorder, ended } = kept();
   ended("put", 2.5, put);
   ended("put", 5_000, failed({ code: "quorum" }));
@@ -72,7 +70,7 @@ test("gets are counted by versions seen: none, one, two, three, four or more", (
 describe("over time", () => {
   const recent = (recorder: StatisticsRecorder) => new Histogram().include(recorder.snapshot().gets.recentMicros).count;
 
-  test("requests leave the last minute after a minute, not sooner", () => {
+  test("requests stay in the last-minute histogram for at least a minute, then expire", () => {
     const { env, recorder, ended } = kept();
     env.now = 120_001;
     ended("get", 1, got(1));
@@ -89,7 +87,7 @@ describe("over time", () => {
   });
 
   // Paper: D10.
-  test("minutes are listed newest first, quiet ones too, for half an hour and the current one", () => {
+  test("the last 30 minutes and the current one are listed newest first, including idle ones", () => {
     const { env, recorder, ended } = kept();
     recorder.onServed();
     env.now += 3 * 60_000;
@@ -109,7 +107,7 @@ describe("over time", () => {
   });
 });
 
-test("only the listed notes are counted", () => {
+test("only the listed trace events are counted", () => {
   const { recorder } = kept();
   const key = "a" as Key;
   const target = nodeNamed(1);

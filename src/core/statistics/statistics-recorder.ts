@@ -1,12 +1,12 @@
 /**
- * Counts the requests of this node's clients and the work that this node does for others, for
- * `statistics.ts`. No mechanism depends on the counts, so they are not stored and start again with the node.
+ * Counts this node's client requests and the work that it does for other nodes, for `statistics.ts`. No protocol logic
+ * depends on the counts, so they are not persisted and reset when the node restarts.
  *
- * A request is counted when it ends, by the result that its client gets. If the client has given up, only
- * that is counted.
+ * A request is counted when it ends, under the result that its client gets. A request that its client abandoned is
+ * counted only as abandoned.
  *
- * Limits: for gets and for puts one histogram since the start and RECENT_SLICES for the last minute;
- * STATISTICS_MINUTES minutes.
+ * Limits: for gets and for puts, one histogram since startup and RECENT_SLICES for the last minute; STATISTICS_MINUTES
+ * per-minute entries.
  */
 
 import { Histogram } from "../../base/histogram.ts";
@@ -20,7 +20,7 @@ import type { Environment } from "../protocol/environment.ts";
 
 const MINUTE_MS = 60_000;
 const RECENT_SLICE_MS = 10_000;
-/** A minute, and the current slice. */
+/** One minute, plus the current time slice. */
 const RECENT_SLICES = 7;
 
 const COUNTED_NOTES: Partial<Record<Note["what"], Counted>> = {
@@ -56,7 +56,7 @@ class Operations {
   }
 }
 
-/** A request of a client, with the time until which the client was ready to wait. */
+/** A finished client request, with the client's deadline. */
 export interface EndedRequest {
   readonly kind: "get" | "put";
   readonly startedAt: Millis;
@@ -76,7 +76,7 @@ export class StatisticsRecorder {
     this.#env = env;
   }
 
-  /** The time since this call counts as uptime. */
+  /** Starts measuring uptime. */
   start(): void {
     this.#startedAt ??= this.#env.now;
   }
@@ -108,25 +108,25 @@ export class StatisticsRecorder {
     this.#counts[what]++;
   }
 
-  /** This node read or wrote its own record for a request. */
+  /** Called when this node reads or writes its own record for a request. */
   onServed(): void {
     this.count("served");
     this.#minutes.at(this.#env.now).served++;
   }
 
-  /** A client of this node got its answer, or was told that there will be none. */
+  /** Called when a client of this node gets its result, whether success or failure. */
   onEnded({ kind, startedAt, deadline }: EndedRequest, result: ClientResult): void {
     const { now } = this.#env;
     const micros = (now - startedAt) * 1_000;
-    const operations = this.#tell(kind, result);
+    const operations = this.#countResult(kind, result);
     if (result.outcome === "failed" && result.failure.code === "quorum" && now >= deadline) operations.timedOut++;
     operations.latencyMicros.add(micros);
     operations.recentMicros.at(now).add(micros);
   }
 
-  /** A client's request was rejected before it began. */
+  /** Called when a client request is rejected before it starts. */
   onTurnedAway(kind: "get" | "put", result: ClientResult): void {
-    this.#tell(kind, result);
+    this.#countResult(kind, result);
   }
 
   onNote({ what }: Note): void {
@@ -134,11 +134,11 @@ export class StatisticsRecorder {
     if (counted !== undefined) this.count(counted);
   }
 
-  #tell(kind: "get" | "put", result: ClientResult): Operations {
+  #countResult(kind: "get" | "put", result: ClientResult): Operations {
     const operations = kind === "get" ? this.#gets : this.#puts;
     const minute = this.#minutes.at(this.#env.now);
     minute.requests++;
-    // A reused operation id is the caller's mistake, to which the cluster has given its answer.
+    // A reused operation id is the caller's mistake, and the cluster did respond, so it counts as answered.
     if (result.outcome === "failed" && result.failure.code !== "operation-reused") {
       operations.failed[result.failure.code]++;
       if (result.failure.code === "too-many-siblings") minute.answered++;

@@ -1,4 +1,4 @@
-/** The figures compared with plain counting, and the laws of merging. */
+/** Checks the metrics against direct counting, and the algebraic laws of merging. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -70,7 +70,7 @@ test("merging is commutative and associative, with the empty statistics as neutr
   );
 });
 
-describe("figures", () => {
+describe("metrics", () => {
   const some = (change: Partial<OperationStatistics>): OperationStatistics => ({ ...NO_OPERATIONS, ...change });
   const failed = (change: Partial<OperationStatistics["failed"]>) => ({ ...NO_OPERATIONS.failed, ...change });
 
@@ -85,7 +85,7 @@ describe("figures", () => {
   });
 
   // Paper: D42.
-  test("gets have shares by the versions that they saw", () => {
+  test("version shares are the fractions of gets by number of versions seen", () => {
     expect(versionShares({ ...NO_STATISTICS, versionsSeen: [1, 97, 1, 1, 0] })).toEqual([0.01, 0.97, 0.01, 0.01, 0]);
     expect(versionShares(NO_STATISTICS)).toEqual([0, 0, 0, 0, 0]);
   });

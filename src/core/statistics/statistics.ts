@@ -1,24 +1,24 @@
 /**
- * What a node has counted, as plain data; how to merge the counts of several nodes; and the figures of the
- * paper: latency percentiles up to the 99.9th (section 6.1), reads by the number of versions they saw (6.3),
- * nodes out of balance (figure 6), and requests without a time-out (7). `statistics-recorder.ts` counts;
- * `cluster-statistics.ts` asks the other members.
+ * A node's counters as plain data, how to merge them across nodes, and the paper's metrics derived from them: latency
+ * percentiles up to the 99.9th (section 6.1), reads by number of versions seen (6.3), nodes out of balance (figure 6),
+ * and requests that did not time out (7). `statistics-recorder.ts` does the counting, and `cluster-statistics.ts`
+ * collects from the other members.
  *
- * Merging adds the counts and keeps the longest `upMs`; it is commutative and associative. Limits:
- * STATISTICS_MINUTES entries of minutes, and the size of the histograms.
+ * Merging adds the counts and keeps the largest `upMs`; it is commutative and associative. Limits: STATISTICS_MINUTES
+ * per-minute entries, and the size of the histograms.
  */
 
 import { EMPTY_HISTOGRAM, Histogram, type HistogramData } from "../../base/histogram.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 
-/** The 30 whole minutes of the figures over time (paper, figure 6), and the current one. */
+/** The 30 complete minutes used for metrics over time (paper, figure 6), plus the current minute. */
 export const STATISTICS_MINUTES = 31;
 /** A node is out of balance if its load differs from the mean by more than this (paper, section 6.2). */
 export const BALANCE_THRESHOLD = 0.15;
-/** Gets are counted by whether their answer had 0, 1, 2, 3, or at least 4 versions. */
+/** Gets are grouped by whether they returned 0, 1, 2, 3, or at least 4 versions. */
 export const VERSIONS_SEEN = 5;
 
-/** Other counts since the start of the node. */
+/** Other counters, all since the node started. */
 export const COUNTED = [
   /** Requests coordinated here, for this node's clients and for others. */
   "coordinated",
@@ -26,23 +26,23 @@ export const COUNTED = [
   "forwarded",
   /** Coordinated requests for keys for which this node is neither an owner nor a quorum member. */
   "stood-in",
-  /** Requests that their clients gave up; they appear in no other count. */
+  /** Requests that their clients abandoned. They appear in no other counter. */
   "abandoned",
-  /** Reads and writes of this node's own records for any client: its load, as the placement distributes it. */
+  /** Reads and writes of this node's own records for any client. This is the load that the placement distributes. */
   "served",
   "hints-kept",
   "hints-delivered",
   "hints-refused",
   "read-repairs",
   "damaged-records",
-  /** Writes: acknowledged from memory; delayed by a full buffer; possibly lost by a crash or failure. */
+  /** Writes that were acknowledged from memory, delayed by a full buffer, or possibly lost in a crash or failure. */
   "buffered",
   "buffer-full",
   "buffer-lost",
   "late-messages",
-  /** Records of only a tombstone that were dropped here after a proof; see `reaping.ts`. */
+  /** Tombstone-only records dropped from this node after that was proved safe; see `reaping.ts`. */
   "tombstones-reaped",
-  /** Messages of peers that asked for too much; see `peer-limits.ts`. */
+  /** Messages refused because a peer exceeded its rate limit; see `peer-limits.ts`. */
   "limited",
 ] as const;
 export type Counted = (typeof COUNTED)[number];
@@ -51,34 +51,36 @@ export type Counted = (typeof COUNTED)[number];
 export const FAILURE_CODES = ["quorum", "too-many-siblings", "not-ready", "overloaded", "storage"] as const;
 export type FailureCode = (typeof FAILURE_CODES)[number];
 
-/** The gets, or the puts, of this node's own clients. */
+/** Statistics for either the gets or the puts of this node's own clients. */
 export interface OperationStatistics {
   readonly answered: number;
-  /** By the reason. */
+  /** Failed requests, by failure code. */
   readonly failed: Readonly<Record<FailureCode, number>>;
-  /** Failed requests whose time was over. */
+  /** The failed requests that timed out. */
   readonly timedOut: number;
-  /** Microseconds from the request to its answer, including failures but not requests that were rejected at once. */
+  /** Request latency in microseconds. Includes failures, but not requests that were rejected immediately. */
   readonly latencyMicros: HistogramData;
-  /** The same for requests answered in the last 60 to 70 seconds. */
+  /** The same latency, for requests that ended in the last 60 to 70 seconds. */
   readonly recentMicros: HistogramData;
 }
 
 export interface MinuteStatistics {
-  /** Gets and puts of clients that ended in this minute. */
+  /** Client gets and puts that ended in this minute. */
   readonly requests: number;
-  /** Those that were answered; see `answeredShare`. */
+  /** How many of those requests were answered; see `answeredShare`. */
   readonly answered: number;
-  /** See COUNTED. */
+  /** Reads and writes of this node's own records in this minute. */
   readonly served: number;
 }
 
 export interface StatisticsSnapshot {
-  /** How long this start of the node has been counting. */
+  /** Time since the node last started. */
   readonly upMs: Millis;
   readonly gets: OperationStatistics;
   readonly puts: OperationStatistics;
-  /** Gets by the number of versions in their answer, tombstones included; the last of VERSIONS_SEEN is "or more". */
+  /**
+   * Gets by number of versions returned, including tombstones. The last of the VERSIONS_SEEN entries means "or more".
+   */
   readonly versionsSeen: readonly number[];
   readonly counts: Readonly<Record<Counted, number>>;
   /** Newest first, beginning with the current minute. At most STATISTICS_MINUTES. */
@@ -135,7 +137,7 @@ function mergedOperations(a: OperationStatistics, b: OperationStatistics): Opera
   };
 }
 
-/** Merges two nodes' counts. Minutes are matched by age, so they may be off by up to one. */
+/** Merges two nodes' counts. Minutes are matched by age, so they may be misaligned by up to a minute. */
 export function mergeStatistics(a: StatisticsSnapshot, b: StatisticsSnapshot): StatisticsSnapshot {
   const longer = Math.max(a.minutes.length, b.minutes.length);
   return {
@@ -156,9 +158,12 @@ export function mergeStatistics(a: StatisticsSnapshot, b: StatisticsSnapshot): S
   };
 }
 
-// Figures
+// Metrics
 
-/** In milliseconds, as exact as base/histogram.ts; mean and maximum are exact. All are 0 if `count` is. */
+/**
+ * Latencies in milliseconds. Percentiles have the precision of base/histogram.ts; the mean and maximum are exact. All
+ * values are 0 if `count` is 0.
+ */
 export interface LatencySummary {
   readonly count: number;
   readonly meanMs: Millis;
@@ -183,14 +188,14 @@ export function latencySummary(micros: HistogramData): LatencySummary {
   };
 }
 
-/** All requests that ended, answered or not. */
+/** The number of finished requests, whether answered or failed. */
 export function requestsOf({ answered, failed }: OperationStatistics): number {
   return FAILURE_CODES.reduce((sum, code) => sum + failed[code], answered);
 }
 
 /**
- * The share of requests that were answered, 0 to 1; undefined if there were none. A put that is refused
- * because its key has too many siblings counts as answered: the store works, and says what to do.
+ * The fraction of requests that were answered, from 0 to 1, or undefined if there were none. A put that is refused
+ * because its key has too many siblings counts as answered, since the store is working and tells the caller what to do.
  */
 export function answeredShare(...operations: readonly OperationStatistics[]): number | undefined {
   const requests = operations.reduce((sum, each) => sum + requestsOf(each), 0);
@@ -198,14 +203,14 @@ export function answeredShare(...operations: readonly OperationStatistics[]): nu
   return requests === 0 ? undefined : answered / requests;
 }
 
-/** The share of requests that did not time out, 0 to 1 (paper, section 7: 99.9995 percent); undefined for none. */
+/** The fraction of requests that did not time out (paper, section 7: 99.9995 percent). Undefined if there were none. */
 export function inTimeShare(...operations: readonly OperationStatistics[]): number | undefined {
   const requests = operations.reduce((sum, each) => sum + requestsOf(each), 0);
   const timedOut = operations.reduce((sum, each) => sum + each.timedOut, 0);
   return requests === 0 ? undefined : 1 - timedOut / requests;
 }
 
-/** The share of gets by the versions they saw (paper, section 6.3), as in `versionsSeen`; all 0 for no gets. */
+/** `versionsSeen` as fractions of all gets (paper, section 6.3). All 0 if there were no gets. */
 export function versionShares({ versionsSeen }: StatisticsSnapshot): readonly number[] {
   const gets = versionsSeen.reduce((sum, count) => sum + count, 0);
   return versionsSeen.map((count) => (gets === 0 ? 0 : count / gets));
@@ -219,26 +224,28 @@ export interface NodeLoad {
 
 export interface NodeBalance {
   readonly node: NodeId;
-  /** The whole minutes considered: 30, or as many as the node has run. */
+  /** The number of complete minutes considered: 30, or fewer if the node has not run that long. */
   readonly minutes: number;
-  /** Requests that it served per minute. */
+  /** Requests that the node served per minute. */
   readonly perMinute: number;
-  /** Its fair share by capacity, in the same minutes, of what all nodes served that ran for at least as long. */
+  /**
+   * The node's fair share, by capacity, of the requests served in those minutes by all nodes that ran at least as long.
+   */
   readonly sharePerMinute: number;
-  /** The relative difference between the two: 0.2 is a fifth above the fair share, -1 is no load at all. */
+  /** The relative deviation from the fair share: 0.2 is 20 percent above it, and -1 is no load at all. */
   readonly off: number;
 }
 
 export interface Balance {
   /** All nodes that have capacity and have run for at least a minute. */
   readonly nodes: readonly NodeBalance[];
-  /** Nodes that are off by more than BALANCE_THRESHOLD. */
+  /** Nodes that deviate from their fair share by more than BALANCE_THRESHOLD. */
   readonly outOfBalance: readonly NodeId[];
 }
 
 /**
- * Which nodes are out of balance over half an hour (paper, figure 6). Nodes without capacity are left out. So
- * is the current minute, because the nodes' minutes do not begin together.
+ * Finds the nodes that were out of balance over the last half hour (paper, figure 6). Nodes without capacity are
+ * excluded. So is the current minute, because minute boundaries differ between nodes.
  */
 export function balanceOf(loads: readonly NodeLoad[]): Balance {
   const minutesOf = ({ statistics }: NodeLoad) =>
@@ -269,20 +276,20 @@ export interface OperationFigures {
   readonly answered: number;
   readonly failed: Readonly<Record<FailureCode, number>>;
   readonly timedOut: number;
-  /** Since the start of the node. */
+  /** Latency since the node started. */
   readonly latency: LatencySummary;
-  /** For the last 60 to 70 seconds. */
+  /** Latency over the last 60 to 70 seconds. */
   readonly lastMinute: LatencySummary;
 }
 
-/** A snapshot as the figures of the paper. */
+/** The paper's metrics, computed from a snapshot. */
 export interface StatisticsFigures {
   readonly upMs: Millis;
   readonly gets: OperationFigures;
   readonly puts: OperationFigures;
   readonly answeredShare: number | undefined;
   readonly inTimeShare: number | undefined;
-  /** Gets that saw 0, 1, 2, 3, or at least 4 versions, and their shares. */
+  /** The number of gets that saw 0, 1, 2, 3, or at least 4 versions, and the same as fractions. */
   readonly versionsSeen: readonly number[];
   readonly versionShares: readonly number[];
   readonly counts: StatisticsSnapshot["counts"];

@@ -1,7 +1,6 @@
 /**
- * For the tests of requests: the coordinators and the forwarding of one node. The test answers for its disk
- * and for its peers, and lets time pass. Nodes are the numbers 1, 2, 3 and so on; node 1 coordinates unless
- * the test says otherwise.
+ * A fixture for request tests: one node's coordinators and forwarding. The test plays the node's disk and peers, and
+ * advances time. Nodes are numbered 1, 2, 3 and so on; node 1 coordinates by default.
  */
 
 import { partitionOf, positionOf } from "../ring/address.ts";
@@ -40,7 +39,7 @@ const TIMEOUT_MS: Millis = 5_000;
 /** The fixture has one request at a time. */
 export const REQUEST: RequestId = 1;
 
-/** A key of the partition; nodes follow it on the ring from node `partition + 1` on. */
+/** A key in the partition. Its preference list starts at node `partition + 1`. */
 export function keyIn(partition: number): Key {
   for (let i = 0; ; i++) {
     const key = `carts/${i}` as Key;
@@ -48,10 +47,10 @@ export function keyIn(partition: number): Key {
   }
 }
 
-/** Its owners are the nodes 1, 2 and 3; the nodes 4 and 5 can stand in. */
+/** A key whose owners are nodes 1, 2 and 3, with nodes 4 and 5 as fallbacks. */
 export const KEY = keyIn(0);
 
-/** Five nodes with N = 3, R = W = 2, of which these hold every partition. */
+/** Five nodes with N = 3 and R = W = 2, of which the given nodes hold every partition. */
 export const heldBy = (...nodes: readonly number[]): ViewOptions => ({
   nodes: 5,
   n: 3,
@@ -64,7 +63,7 @@ export const heldBy = (...nodes: readonly number[]): ViewOptions => ({
 export const nodesNamed = (...nodes: readonly number[]): NodeId[] => nodes.map(nodeNamed);
 
 const operationNamed = (n: number): OperationId => n.toString(16).padStart(32, "0") as OperationId;
-/** Record `n` has one write, by an actor of its own. */
+/** A record with a single write, by an actor unique to `n`. */
 export function recordOf(n: number): DvvSet {
   const version = { operation: operationNamed(n), at: n, value: new Uint8Array([n]), checksum: n };
   return update(EMPTY, [], n.toString(16).padStart(48, "0") as Actor, version).set;
@@ -93,7 +92,7 @@ export const getReply = (
   ...reply,
 });
 
-/** A message that waits for an answer. */
+/** A sent request. */
 export interface Sent {
   readonly to: number;
   readonly request: RequestId;
@@ -101,11 +100,11 @@ export interface Sent {
 }
 
 export interface FixtureOptions {
-  /** The node that coordinates; default 1. */
+  /** The coordinating node. Defaults to 1. */
   readonly self?: number;
-  /** Whether gets are hedged; default no. */
+  /** Whether gets are hedged. Defaults to false. */
   readonly hedges?: boolean;
-  /** Whether it is a light client, which only forwards. */
+  /** Whether the node is a light client, which only forwards. */
   readonly light?: boolean;
 }
 
@@ -115,16 +114,16 @@ export class CoordinatorFixture {
   readonly puts: PutCoordinator;
   readonly gets: GetCoordinator;
   readonly forwarding: Forwarding;
-  /** What the client was told. */
+  /** The results delivered to the client. */
   readonly answers: ClientResult[] = [];
-  /** Requests for which the forwarding found no coordinator. */
+  /** Requests for which forwarding found no coordinator. */
   readonly exhausted: RequestId[] = [];
-  /** What this node's own replica was asked to mint, and which hints it was given. */
+  /** The writes that the local replica was asked to mint, and the hints that it was given. */
   readonly minted: { readonly place: "record" | NodeId; readonly durability: AskedDurability | undefined }[] = [];
   readonly hints: { readonly target: NodeId; readonly durability: AskedDurability | undefined }[] = [];
-  /** Records that read repair has merged here. */
+  /** Records that read repair merged into the local replica. */
   readonly merged: DvvSet[] = [];
-  /** What its own replica has of the key without asking the disk. */
+  /** The version of the key that the local replica knows without reading the disk. */
   inMemory: KnownVersion | undefined;
   flushes = 0;
   readonly #sent: Sent[] = [];
@@ -155,13 +154,13 @@ export class CoordinatorFixture {
     return this.env.listOf(this.#key)!;
   }
 
-  /** The owners of the key, and the members of its quorums. */
+  /** The key's owners and quorum members. */
   get list(): { readonly owners: readonly number[]; readonly counted: readonly number[] } {
     const { owners, counted } = this.#list;
     return { owners: owners.map(numberOf), counted: counted.map(numberOf) };
   }
 
-  /** Starts a put, by default with W = 2; its dot is minted after `whileLoading`, unless it has failed at once. */
+  /** Starts a put, with W = 2 by default. Unless it fails immediately, its dot is minted after `whileLoading` runs. */
   put(quorum: Partial<Quorum> = {}, whileLoading?: () => void): this {
     this.puts.start(REQUEST, KEY, WRITE, this.#list, { n: 3, replicas: 2, owners: 0, ...quorum }, TIMEOUT_MS);
     if (this.answers.length > 0) return this;
@@ -171,7 +170,7 @@ export class CoordinatorFixture {
     return this;
   }
 
-  /** Starts further puts, which wait for this node's disk for an hour. */
+  /** Starts additional puts that stay blocked on the local disk for an hour. */
   waitingPuts(count: number): this {
     for (let i = 1; i <= count; i++)
       this.puts.start(REQUEST + 1_000 + i, KEY, WRITE, this.#list, { n: 3, replicas: 2, owners: 0 }, 3_600_000);
@@ -190,7 +189,7 @@ export class CoordinatorFixture {
     return this;
   }
 
-  // What the node's own disk says
+  // Results from the local disk
 
   ownStored(durability: Durability = "relaxed"): this {
     this.puts.onCompletion({ kind: "stored", origin: this.#putOrigin, key: KEY, durability });
@@ -213,23 +212,23 @@ export class CoordinatorFixture {
     return { kind: "put", request: REQUEST } as const;
   }
 
-  // What peers say
+  // Replies from peers
 
-  /** `from` answers the newest `replica-put` that it has; as an owner, if it owns and holds the key. */
+  /** Makes `from` reply to its latest `replica-put`, as an owner if it owns and holds the key. */
   replyPut(from: number, reply: Partial<ReplicaPutReply> = {}): this {
     const { request } = this.#take(from, "replica-put");
     this.puts.onReply(nodeNamed(from), putReply({ request, owner: this.#isOwner(from), ...reply }));
     return this;
   }
 
-  /** `from` answers the newest `replica-get` that it has, in the same way; it has no record if `reply` names none. */
+  /** Like `replyPut`, for the latest `replica-get`. Unless `reply` has a record, the key is reported as missing. */
   replyGet(from: number, reply: Partial<ReplicaGetReply> = {}): this {
     const { request } = this.#take(from, "replica-get");
     this.gets.onReply(nodeNamed(from), getReply({ request, owner: this.#isOwner(from), ...reply }));
     return this;
   }
 
-  /** `from` answers the newest request that was forwarded to it. */
+  /** Makes `from` reply to the latest request that was forwarded to it. */
   replyForwarded(from: number, result: ClientResult): this {
     const { request } = this.#take(from, "coordinate-get", "coordinate-put");
     this.forwarding.onReply(nodeNamed(from), request, result);
@@ -250,22 +249,22 @@ export class CoordinatorFixture {
     return sent;
   }
 
-  // What happens to the cluster
+  // Cluster events
 
-  /** These nodes cannot be reached; requests under way are not told. */
+  /** Makes these nodes unreachable without notifying requests in flight. */
   down(...nodes: readonly number[]): this {
     for (const node of nodes) this.env.down.add(nodeNamed(node));
     return this;
   }
 
-  /** The link to this node is lost. */
+  /** Drops the link to this node and notifies requests in flight. */
   lose(node: number): this {
     this.down(node);
     for (const mechanism of [this.puts, this.gets, this.forwarding]) mechanism.onPeerDown(nodeNamed(node));
     return this;
   }
 
-  /** The ring changes. */
+  /** Changes the ring. */
   see(view: ViewOptions): this {
     const ring = new Ring(viewOf(view));
     const partitionOfKey = (key: Key): number => partitionOf(positionOf(key), PARTITIONS);
@@ -275,7 +274,7 @@ export class CoordinatorFixture {
     return this;
   }
 
-  /** Lets time pass, and runs the timers that are due, each at its time. */
+  /** Advances time, firing each due timer at its scheduled time. */
   pass(spanMs: Millis): this {
     const until = this.env.now + spanMs;
     for (let due = this.env.timers.earliest(); due !== undefined && due <= until; due = this.env.timers.earliest())
@@ -294,7 +293,9 @@ export class CoordinatorFixture {
     else this.forwarding.onTimeout(REQUEST);
   }
 
-  /** As after some quiet minutes: 100 replies of each kind took so long, and so many gets have earned hedges. */
+  /**
+   * Warms up hedging: records 100 replies of each kind with this latency, and the hedge budget earned by `gets` gets.
+   */
   usedTo(replyMs: Millis, gets = 200): this {
     for (const kind of ["replica-get", "replica-put", "coordinate-get"] as const)
       for (let i = 0; i < 100; i++) this.hedging.record(kind, replyMs);
@@ -302,21 +303,21 @@ export class CoordinatorFixture {
     return this;
   }
 
-  // What the node has done
+  // Observations
 
-  /** All that it has sent, in order. */
+  /** All requests that the node has sent, in order. */
   get sent(): readonly Sent[] {
     for (const { to, message } of this.env.takeSent())
       if ("request" in message) this.#sent.push({ to: numberOf(to), request: message.request, message });
     return this.#sent;
   }
 
-  /** The last that it has sent to this node. */
+  /** The last request sent to `node`. */
   asked(node: number): Sent | undefined {
     return this.sent.filter(({ to }) => to === node).at(-1);
   }
 
-  /** Whom it has sent the write to, and for which owner each is to keep a hint. */
+  /** The nodes that the write was sent to, each with the owner that it should keep a hint for, if any. */
   get writes(): { readonly to: number; readonly hintFor: number | undefined }[] {
     return this.sent.flatMap(({ to, message }) =>
       message.kind === "replica-put" && message.purpose === "write"
@@ -325,7 +326,7 @@ export class CoordinatorFixture {
     );
   }
 
-  /** Whom it has asked for the record, and whether as a quorum member; its own replica comes first. */
+  /** The nodes asked for the record, and whether each counts as a quorum member. The local replica comes first. */
   get reads(): { readonly node: number; readonly counts: boolean }[] {
     const own = Array.from({ length: this.#ownReads }, () => ({ node: numberOf(this.env.self), counts: true }));
     const others = this.sent.flatMap(({ to, message }) =>
@@ -334,14 +335,14 @@ export class CoordinatorFixture {
     return [...own, ...others];
   }
 
-  /** Which peers it has sent the merged record to, by read repair. */
+  /** The peers that read repair sent the merged record to. */
   get repaired(): { readonly node: number; readonly set: DvvSet }[] {
     return this.sent.flatMap(({ to, message }) =>
       message.kind === "replica-put" && message.purpose === "repair" ? [{ node: to, set: message.set }] : [],
     );
   }
 
-  /** Whom it has asked as a hedge. */
+  /** The nodes that were sent a hedged request. */
   get hedged(): number[] {
     return this.env.notes.flatMap((note) => (note.what === "hedged" ? [numberOf(note.to)] : []));
   }

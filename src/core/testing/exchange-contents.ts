@@ -1,6 +1,4 @@
-/**
- * For tests of exchanges: keys, what the two sides of a pair have of them, and what an exchange has left behind.
- */
+/** Helpers for tree exchange tests: sample keys, the contents of each side, and checks for leftover state. */
 
 import { positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY } from "../replica/dvvset.ts";
@@ -14,7 +12,7 @@ export const EVERYTHING: readonly Partition[] = [0, 1, 2, 3];
 export const DIRECTIONS = ["both", "pull", "push"] as const;
 export const REPAIR = { kind: "anti-entropy" } as const;
 
-/** Six keys in each of three leaves, two of which are neighbours, and twenty in any leaf. */
+/** Six keys in each of three leaves, two of them adjacent, plus twenty keys in arbitrary leaves. */
 export const keys = ((): readonly Key[] => {
   const byLeaf = new Map<number, Key[]>();
   for (let i = 0; i < 24_000; i++) {
@@ -50,7 +48,7 @@ export function contentsOf(side: Side): Contents {
   );
 }
 
-/** As plain data, for readable differences. */
+/** Converts contents to plain data, for readable diffs. */
 export const plain = (contents: Contents): unknown =>
   Object.fromEntries(
     [...contents]
@@ -61,7 +59,7 @@ export const plain = (contents: Contents): unknown =>
       .sort(([a], [b]) => (a < b ? -1 : 1)),
   );
 
-/** Two sides with these contents, and all messages between them. */
+/** Creates two sides with these contents, and records all messages between them. */
 export function pairWith(here: Contents, there: Contents, options: Partial<PairOptions> = {}) {
   const messages: { readonly from: "here" | "there"; readonly message: Message }[] = [];
   const pair: ExchangePair = new ExchangePair({
@@ -77,7 +75,7 @@ export function pairWith(here: Contents, there: Contents, options: Partial<PairO
   return { pair, messages, here: pair.here, there: pair.there };
 }
 
-/** What exchanges have left behind here, and wrong sums. Must be empty when no exchange is under way. */
+/** Describes any leftover exchange state and wrong sums on this side. Must be empty when no exchange is running. */
 export function leftoversOf(side: Side): string[] {
   const { env, forest, exchange, source } = side;
   const memory = forest.memory as { readonly observations: ReadonlySet<unknown>; readonly stores: readonly unknown[] };

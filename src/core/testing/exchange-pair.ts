@@ -1,8 +1,8 @@
 /**
- * For tests of exchanges: two nodes with their trees, replicas and disks, and the messages between them.
- * Everything waits in a queue until the test lets it continue, in the order of arrival or, with a generator,
- * from a random queue. Each queue keeps its order, like a link or a disk. Single reads have a queue of their
- * own, because a disk may answer them before or after a scan.
+ * A fixture for tree exchange tests: two nodes with their trees, replicas and disks, and the messages between them.
+ * Every message and disk operation is queued until the test steps it, either in arrival order or, given a random
+ * generator, from a random queue. Each queue is FIFO, like a link or a disk. Point reads have their own queue, because
+ * a disk may complete them before or after a scan.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -32,10 +32,10 @@ type Store = Extract<Effect, { kind: "store" }>;
 
 const CLUSTER = { nodes: 2, n: 2, r: 1, w: 1 };
 
-/** "lost": the store failed, and nothing was written; "kept": it failed, but the data was written. */
+/** "lost": the write failed and nothing was stored. "kept": the write reported failure but the data was stored. */
 export type StoreFate = "stored" | "lost" | "kept";
 
-/** Records in the order of their addresses, and the sums of the leaves. */
+/** An in-memory disk: records in address order, and the leaf sums. */
 export class PairDisk {
   /** Undefined for a deleted record, whose address stays in the list. */
   readonly #records = new Map<string, StoredRecord | undefined>();
@@ -43,14 +43,14 @@ export class PairDisk {
   /** All addresses in the map, sorted. */
   #addresses: string[] = [];
   readonly leaves = new Map<Leaf, Digest>();
-  /** Whether a scan cannot read the record at this address. */
+  /** Returns true if a scan should fail to read the record at this address. */
   isUnreadable: (address: string) => boolean = () => false;
 
   get(key: Key): ReadRecord | undefined {
     return this.#read(recordAddress(key, positionOf(key)));
   }
 
-  /** All keys and what a read of each finds, in the order of the disk. */
+  /** All keys with their read results, in disk order. */
   all(): { readonly address: string; readonly key: Key; readonly record: ReadRecord }[] {
     return this.#addresses.flatMap((address) => {
       const record = this.#read(address);
@@ -58,7 +58,7 @@ export class PairDisk {
     });
   }
 
-  /** Puts many records on an empty disk at once. */
+  /** Bulk-loads records into an empty disk. */
   fill(records: Iterable<readonly [Key, DvvSet]>): void {
     assert(this.#records.size === 0, "only an empty disk is filled");
     for (const [key, set] of records)
@@ -66,7 +66,7 @@ export class PairDisk {
     this.#addresses = [...this.#records.keys()].sort();
   }
 
-  /** Changes a record behind the node's back: no sum changes. */
+  /** Changes a record without the node's knowledge and without updating any sum. */
   replace(key: Key, set: DvvSet | "damaged" | undefined): void {
     const address = recordAddress(key, positionOf(key));
     if (set === "damaged") this.#damaged.add(address);
@@ -106,7 +106,7 @@ export class PairDisk {
     return { entries, done: true };
   }
 
-  /** What the sound records add up to, leaf by leaf; those that are not 0, in order. */
+  /** The nonzero sums of the intact records, by leaf, in order. */
   sums(partitions: number): LeafSum[] {
     const sums = new Map<Leaf, Digest>();
     for (const { address, key, record } of this.all()) {
@@ -116,7 +116,7 @@ export class PairDisk {
     return inOrder(sums);
   }
 
-  /** The sums that are stored beside the records; those that are not 0, in order. */
+  /** The nonzero leaf sums stored on the disk, in order. */
   storedSums(): LeafSum[] {
     return inOrder(this.leaves);
   }
@@ -162,17 +162,17 @@ export class Side {
   readonly source: TreeExchangeServer;
   readonly log: WriteLog;
   readonly recent: RecentWrites;
-  /** How catching up from the other side's log ended. */
+  /** The outcome of each catch-up from the other side's log. */
   readonly caughtUp: CatchUpOutcome[] = [];
-  /** How often this side asked to store how far it has caught up. */
+  /** How often this side asked to persist its catch-up position. */
   advanced = 0;
-  /** Tree exchanges that this side started. */
+  /** The results of the tree exchanges that this side started. */
   readonly ended: ExchangeEnd[] = [];
   /** Decides the outcome of the next store. */
   fateOf: (store: Store) => StoreFate = () => "stored";
   /** Whether the next read fails. */
   failsRead: (read: Load | Scan) => boolean = () => false;
-  /** Keys that the test itself merged, by whether the write became durable or was refused. */
+  /** Keys that the test merged directly, grouped by whether the write became durable or was refused. */
   readonly done = { stored: [] as Key[], refused: [] as Key[] };
   readonly #corrections = new Map<Ticket, Leaf>();
 
@@ -247,7 +247,7 @@ export class Side {
     this.ended.push(end);
   }
 
-  /** Merges a record from outside; `done` tells the result. */
+  /** Merges an external record. The result appears in `done`. */
   merge(key: Key, set: DvvSet, purpose: PutPurpose = "write"): void {
     this.replica.merge(key, set, purpose, { kind: "handoff", target: this.id, key });
   }
@@ -325,7 +325,7 @@ export class Side {
     } else if (!this.exchange.onFailed(ticket) && !this.source.onFailed(ticket)) this.replica.onStorageFailed(ticket);
   }
 
-  /** Passes completions to the mechanisms that wait for them. */
+  /** Dispatches completions to the components that are waiting for them. */
   settle(): void {
     const { completions } = this.env;
     for (let next = completions.shift(); next !== undefined; next = completions.shift()) this.#carry(next);
@@ -362,21 +362,21 @@ export interface PairOptions {
   readonly partitions: number;
   readonly here: PairDisk;
   readonly there: PairDisk;
-  /** Chooses what continues next. Without it, the order of arrival decides. */
+  /** Picks the next queue to step. If omitted, steps run in arrival order. */
   readonly prng?: Prng;
   readonly config?: Partial<Config>;
-  /** Sees every message on arrival and may drop it. */
+  /** Called for every message on arrival. Return false to drop it. */
   readonly passes?: (from: Side, message: Message) => boolean;
 }
 
 const QUEUES = ["here's disk", "here's reads", "there's disk", "there's reads", "to here", "to there"] as const;
 type Queue = (typeof QUEUES)[number];
 
-/** `here` starts the exchanges, `there` answers. */
+/** `here` starts the exchanges, and `there` serves them. */
 export class ExchangePair {
   here: Side;
   there: Side;
-  /** Queues that are stopped for now. */
+  /** Queues that are paused. */
   readonly held = new Set<Queue>();
   readonly #queues = new Map<Queue, Waiting[]>(QUEUES.map((name) => [name, []]));
   readonly #prng: Prng | undefined;
@@ -393,14 +393,14 @@ export class ExchangePair {
     this.#passes = passes;
   }
 
-  /** `here` exchanges everything with `there`, until nothing can continue. */
+  /** Runs an exchange of all partitions from `here` until no further progress is possible. */
   exchange(direction: Direction = "both"): void {
     const partitions = Array.from({ length: this.#options.partitions }, (_, partition) => partition);
     this.here.exchange.start(this.there.id, partitions, direction, { kind: "anti-entropy" });
     this.run();
   }
 
-  /** Lets one thing continue; false if nothing can. */
+  /** Runs one queued step. Returns false if there is none. */
   step(): boolean {
     this.#gather();
     const ready = QUEUES.filter((name) => this.#queue(name).length > 0 && !this.held.has(name));
@@ -412,12 +412,12 @@ export class ExchangePair {
     return true;
   }
 
-  /** Runs until nothing can continue. */
+  /** Runs steps until none is left. */
   run(): void {
     while (this.step());
   }
 
-  /** Crashes the side and restarts it from its disk: everything under way is lost, and it begins a new log. */
+  /** Crashes the side and restarts it from its disk. Everything in flight is lost, and the side starts a new log. */
   restart(which: "here" | "there", caughtUp: readonly CaughtUp[] = []): void {
     for (const queue of this.#queues.values()) queue.length = 0;
     const { partitions, config } = this.#options;
@@ -425,7 +425,7 @@ export class ExchangePair {
     this[which] = new Side(id, disk, partitions, config, ++this.#starts, caughtUp);
   }
 
-  /** Lets time pass on both sides and runs the due timers of the exchanges. */
+  /** Advances time on both sides and fires the due exchange timers. */
   pass(spanMs: Millis): void {
     for (const side of [this.here, this.there]) {
       const due = side.env.pass(spanMs);

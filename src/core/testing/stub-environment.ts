@@ -1,6 +1,6 @@
 /**
- * For tests of one mechanism: an environment that records what the mechanism does and never answers by
- * itself; and views to put into it.
+ * For testing one component in isolation: an environment that records the component's effects and never responds on its
+ * own, and builders for views.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -33,7 +33,7 @@ export function nodeNamed(n: number): NodeId {
 }
 
 export interface ViewOptions {
-  /** The members are nodes 1 to `nodes`, which own the tokens in turn: node 1 that of partition 0, and so on. */
+  /** The members are nodes 1 to `nodes`. They own the tokens round-robin, starting with node 1 at partition 0. */
   readonly nodes: number;
   readonly n: number;
   readonly r: number;
@@ -56,7 +56,7 @@ export function viewOf({ nodes, n, r, w, partitions = 8, holds = () => true, ver
   return { parameters: parametersFrom({ n, r, w, partitions }), members, claims, buckets: [] };
 }
 
-/** The entry of node 1, 2, 3 and so on. It holds nothing of 8 partitions unless `changes` says otherwise. */
+/** The membership entry of node `n`. It holds none of 8 partitions unless `changes` says otherwise. */
 export function memberEntry(n: number, changes: Partial<Member> = {}): Member {
   const node = nodeNamed(n);
   return {
@@ -74,13 +74,13 @@ export function memberEntry(n: number, changes: Partial<Member> = {}): Member {
   };
 }
 
-/** Properties of a bucket that leave everything to the cluster, apart from `changes`. */
+/** Bucket properties that use the cluster's defaults, except for `changes`. */
 export function bucketProperties(changes: Partial<BucketProperties> = {}): BucketProperties {
   return { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined, policy: "siblings", ...changes };
 }
 
 let writes = 0;
-/** A record with one more write, by an actor of its own, that replaces the versions in `seen`. `at`: wall clock. */
+/** A record with a new write, by a fresh actor, that replaces the versions in `seen`. `at` is wall-clock time. */
 export function freshWrite(seen: DvvSet = EMPTY, at: Millis = 0, value = new Uint8Array(8)): DvvSet {
   const operation = (++writes).toString(16).padStart(32, "0") as OperationId;
   const actor = operation.padStart(48, "a") as Actor;
@@ -100,10 +100,10 @@ export class StubEnvironment implements Environment {
   readonly down = new Set<NodeId>();
   /** Peers that do not answer requests in time. */
   readonly slowPeers = new Set<NodeId>();
-  /** Peers with an older build, and the protocol version that they read. */
+  /** Peers that run an older build, with the protocol version that each reads. */
   readonly olderPeers = new Map<NodeId, number>();
   protocol: number = PROTOCOL_VERSION;
-  /** How many more slices background work gets. */
+  /** The remaining budget of background work slices. */
   slices = Number.POSITIVE_INFINITY;
   /** Everything that was emitted, stored and sent, in order. */
   readonly effects: Effect[] = [];
@@ -129,7 +129,7 @@ export class StubEnvironment implements Environment {
     return sent;
   }
 
-  /** Lets time pass; removes and returns the names of the timers that are then due, in order. */
+  /** Advances time, then removes and returns the names of the due timers, in order. */
   pass(spanMs: Millis): string[] {
     this.now += spanMs;
     const names: string[] = [];

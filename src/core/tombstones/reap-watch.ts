@@ -1,15 +1,17 @@
 /**
- * Answers a member that reaps tombstones (`reaping.ts` has the proof): this node watches some keys, and later says
- * which of them nothing has touched. States of a watch, in order:
+ * The participant side of tombstone reaping (`reaping.ts` has the proof). On request, this node watches some keys and
+ * later reports which of them were not touched. States of a watch, in order:
  *
- *   reading   the records are read from the disk; records that arrive from now on are noticed
- *   watching  the first answer names the quiet keys: exactly this record or none is here, no hint, and no work under
- *             way
+ *   reading   the records are being read from disk; from now on, any incoming record is noticed
+ *   watching  the first reply lists the quiet keys: those with exactly this record or none, no hint, and no work in
+ *             flight
  *   renewing  all members are watching, so this node renews the epochs of its links
- *   proved    all peers use them, so nothing sent earlier is accepted. The second answer names the untouched keys
+ *   proved    all peers use the new epochs, so nothing sent earlier is accepted. The second reply lists the untouched
+ *             keys
  *
- * Watches are kept in memory only: a node that has restarted does not know the name of a watch, and confirms nothing. A
- * watch ends with the link to the member that asked. Limits: WATCHES_MAX watches; after WATCH_MS one makes room.
+ * Watches are kept only in memory, so a node that has restarted does not recognize a watch and confirms nothing. A
+ * watch ends when the link to its requester goes down. Limits: WATCHES_MAX watches; those older than WATCH_MS are
+ * evicted.
  */
 
 import type { DvvSet } from "../replica/dvvset.ts";
@@ -39,23 +41,23 @@ const WATCHES_MAX = 64;
 const WATCH_MS = 30_000;
 
 export interface WatchActions {
-  /** True if no work under way here has a record of the key in hand, and no hint of it is kept. */
+  /** True if no work in flight on this node holds a record of the key, and no hint for it is stored. */
   isIdle(key: Key): boolean;
-  /** Answers a peer that asked by this epoch, unless it has restarted since. */
+  /** Replies to a peer that sent its request in epoch `asked`, unless the peer has restarted since. */
   answer(to: NodeId, message: ReapWatchReply | ReapProofReply, asked: Epoch): void;
 }
 
 interface Watch {
   readonly name: string;
   readonly asker: NodeId;
-  /** The epoch of the member that asked. */
+  /** The requester's epoch. */
   readonly epoch: Epoch;
   readonly request: RequestId;
   readonly since: Millis;
   readonly records: readonly ReapedRecord[];
   /** Keys that have not been read yet. */
   readonly unread: Set<Key>;
-  /** Keys that differ from what was asked about, or were touched since. */
+  /** Keys whose record differs from the one in the request, or that were touched since. */
   readonly touched: Set<Key>;
   renewing: boolean;
   proved: readonly number[] | undefined;
@@ -89,7 +91,7 @@ export class ReapWatch {
     return this.#watches;
   }
 
-  /** A record of the key arrives or is minted here, or a get begins to collect the records of others. */
+  /** Called when a record of the key arrives or is created here, or when a get starts collecting it from replicas. */
   touched(key: Key): void {
     for (const watch of this.#watches.values())
       if (watch.records.some((record) => record.key === key)) watch.touched.add(key);
@@ -98,12 +100,12 @@ export class ReapWatch {
   onWatchRequest(from: NodeId, { request, members, records }: ReapWatchRequest): void {
     for (const watch of this.#watches.values())
       if (watch.asker === from && watch.request === request) {
-        this.#tell(watch);
+        this.#replyIfRead(watch);
         return;
       }
     const { ring, config, now, isRouting } = this.#env;
-    // The member that asks must know all members that this node knows. This node may have given a record of the
-    // key to any of them.
+    // The requester must know every member that this node knows, because this node may have sent a record of the key to
+    // any of them.
     const isAllOfThem = ring !== undefined && membersDigest(ring.view) === members;
     if (config.reapAfterMs === Number.POSITIVE_INFINITY || !isAllOfThem || isRouting || !this.#hasRoom()) {
       const watch = config.reapAfterMs === Number.POSITIVE_INFINITY ? NOT_REAPING : "";
@@ -134,8 +136,8 @@ export class ReapWatch {
     const watch = this.#watches.get(origin.watch);
     const record = watch?.records.find(({ key }) => key === origin.key);
     if (watch === undefined || record === undefined || !watch.unread.delete(record.key)) return;
-    if (!isAsAsked(record, completion.outcome, completion.set)) watch.touched.add(record.key);
-    this.#tell(watch);
+    if (!matchesRequest(record, completion.outcome, completion.set)) watch.touched.add(record.key);
+    this.#replyIfRead(watch);
   }
 
   onProofRequest(from: NodeId, { request, watch: name }: ReapProofRequest): void {
@@ -152,7 +154,7 @@ export class ReapWatch {
     }
   }
 
-  /** All peers use epochs that are as new as the last call of `renewEpochs`, or newer. */
+  /** Called when all peers use epochs at least as new as those of the last `renewEpochs` call. */
   onRenewed(): void {
     for (const watch of this.#watches.values()) {
       if (!watch.renewing || watch.proved !== undefined) continue;
@@ -162,7 +164,7 @@ export class ReapWatch {
     }
   }
 
-  /** When the peer is back, it may have restarted. */
+  /** Drops the peer's watches, because it may have restarted by the time it reconnects. */
   onPeerDown(peer: NodeId): void {
     for (const [name, { asker }] of this.#watches) if (asker === peer) this.#watches.delete(name);
   }
@@ -172,8 +174,8 @@ export class ReapWatch {
     for (const { key, digest } of records) this.#replica.reap(key, digest);
   }
 
-  /** Answers once all keys are read. Only now is work under way checked: whatever arrived before was noticed. */
-  #tell(watch: Watch): void {
+  /** Replies once all keys are read. Work in flight is checked only now; anything that arrived earlier was noticed. */
+  #replyIfRead(watch: Watch): void {
     if (watch.unread.size > 0) return;
     for (const { key } of watch.records) if (!this.#node.isIdle(key)) watch.touched.add(key);
     const { asker, epoch, request, name } = watch;
@@ -189,7 +191,7 @@ export class ReapWatch {
   }
 }
 
-function isAsAsked({ key, digest }: ReapedRecord, outcome: string, set: DvvSet): boolean {
+function matchesRequest({ key, digest }: ReapedRecord, outcome: string, set: DvvSet): boolean {
   return outcome === "missing" || (outcome === "found" && recordDigest(key, set) === digest);
 }
 

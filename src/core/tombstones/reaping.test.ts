@@ -1,6 +1,6 @@
 /**
- * Reaping, from both sides. First the rules of one node; then several nodes against a simple model, in which
- * messages arrive late, twice, out of order or never, and old copies may come back.
+ * Both sides of reaping: first the rules for a single node, then several nodes against a simple model in which messages
+ * are delayed, duplicated, reordered or lost, and old copies may reappear.
  */
 
 import fc from "fast-check";
@@ -26,7 +26,7 @@ import { StubEnvironment, nodeNamed, viewOf } from "../testing/stub-environment.
 type ReapMessage = ReapWatchRequest | ReapWatchReply | ReapProofRequest | ReapProofReply | ReapDrop;
 
 const KEY = "carts/ada" as Key;
-/** An actor of the first node that counts. */
+/** An actor of the key's first quorum member. */
 const actor = (nodeNamed(1) + "a".repeat(16)) as Actor;
 const sibling = (counter: number, value: Uint8Array | null) => ({
   dots: [{ actor, counter }],
@@ -42,7 +42,7 @@ const entriesOf = (set: DvvSet) => [
   { address: recordAddress(KEY, positionOf(KEY)), record: { set, minted: undefined } },
 ];
 
-/** A node with this record and no work under way. What it asks for is recorded, or done at once. */
+/** A node that has this record and no work in flight. Its requests are recorded or completed synchronously. */
 class Node {
   readonly in: StubEnvironment;
   readonly watch: ReapWatch;
@@ -51,10 +51,10 @@ class Node {
   set: DvvSet;
   idle = true;
   renewals = 0;
-  /** Renewals are not finished until a test calls `onRenewed`. */
+  /** If true, epoch renewals complete only when the test calls `onRenewed`. */
   renewsLate = false;
   readonly dropped: Key[] = [];
-  /** The epochs of the peers when they asked what was answered. */
+  /** For each reply, the epoch of the request that it answers. */
   readonly askedBy: Epoch[] = [];
 
   constructor(self: NodeId, view: View, set: DvvSet, reapAfterMs = 0, more: Partial<Config> = {}) {
@@ -109,7 +109,7 @@ class Node {
     }
   }
 
-  /** Scrubs the records, and runs what is due. */
+  /** Scrubs the record and fires any due timer. */
   scrub(): void {
     this.reaping.onSeen(entriesOf(this.set));
     this.pass(0);
@@ -146,7 +146,7 @@ function deliver(all: ReadonlyMap<NodeId, Node>): void {
   }
 }
 
-describe("the member that asks", () => {
+describe("the member that starts a round", () => {
   test("reaps a tombstone that all members have and nothing touches", () => {
     const { asker, all } = clusterOf([]);
     asker.scrub();
@@ -215,7 +215,7 @@ describe("the member that asks", () => {
     expect(asker.dropped).toEqual([KEY]);
   });
 
-  test("asks a silent member three more times", () => {
+  test("retries an unresponsive member three times", () => {
     const { asker, others } = clusterOf([]);
     asker.scrub();
     for (let i = 0; i < 4; i++) asker.pass(1_000);
@@ -225,7 +225,7 @@ describe("the member that asks", () => {
 
   test.each([
     ["has the value", (node: Node) => (node.set = OLD)],
-    ["has work under way", (node: Node) => (node.idle = false)],
+    ["has work in flight", (node: Node) => (node.idle = false)],
   ])("is blocked by a member that %s", (_, spoil) => {
     const { asker, others, all } = clusterOf([]);
     spoil(others[0]!);
@@ -235,7 +235,7 @@ describe("the member that asks", () => {
     expect(asker.dropped).toEqual([]);
   });
 
-  test("is blocked by a member that knows another member, which was not asked", () => {
+  test("is blocked by a member that knows of another member that is not in the round", () => {
     const { asker, others, all } = clusterOf([]);
     const more = viewOf({ nodes: 4, n: 3, r: 2, w: 2 });
     const knowing = new Node(others[0]!.in.self, more, DELETED);
@@ -247,7 +247,7 @@ describe("the member that asks", () => {
 });
 
 describe("a record that has a value", () => {
-  /** A record after this many starts of the first node that counts, each of which replaced what was there. */
+  /** A record that the key's first quorum member overwrote once in each of `starts` runs. */
   const afterStarts = (starts: number): DvvSet => {
     const clock = Array.from({ length: starts }, (_, i) => ({
       actor: (first(view) + i.toString(16).padStart(16, "0")) as Actor,
@@ -287,7 +287,7 @@ describe("a record that has a value", () => {
   });
 });
 
-describe("the member that is asked", () => {
+describe("a member that is asked to watch", () => {
   const ask = (node: Node, request = 7): string => {
     const members = membersDigest(view);
     node.take(nodeNamed(2), { kind: "reap-watch-request", request, members, records: [record] });
@@ -332,7 +332,7 @@ describe("the member that is asked", () => {
     expect((node.sent.pop()!.message as ReapProofReply).quiet).toEqual([]);
   });
 
-  test("confirms nothing after a restart, and repeats its answer to a repeated question", () => {
+  test("confirms nothing after a restart, and gives the same reply to a duplicate request", () => {
     const node = new Node(nodeNamed(1), view, DELETED);
     const watch = ask(node);
     expect(ask(node)).toBe(watch);
@@ -341,7 +341,7 @@ describe("the member that is asked", () => {
     expect(prove(again, "")).toEqual([]);
   });
 
-  test("forgets the watch when the link to the asker is lost", () => {
+  test("drops the watch when the link to the requester is lost", () => {
     const node = new Node(nodeNamed(1), view, DELETED);
     node.renewsLate = true;
     const watch = ask(node);
@@ -389,7 +389,7 @@ test("whatever the network does, a tombstone is dropped only if nothing can brin
       if (spoiled < 3) nodes[spoiled]!.set = nodes[spoiled] === asker ? DELETED : OLD;
       const epochs = new Map(nodes.map((node) => [node, 0]));
       const flying: { from: NodeId; to: Node; message: ReapMessage }[] = [];
-      /** Copies of the value on their way, each addressed to the receiver's epoch at that time. */
+      /** Copies of the value in flight, each addressed to the recipient's epoch at the time of sending. */
       const values: { to: Node; epoch: number }[] = nodes.map((to) => ({ to, epoch: 0 }));
       for (const node of nodes) node.renewsLate = true;
       const post = (): void => {

@@ -1,14 +1,14 @@
 /**
- * Reaping: drops a record that consists only of tombstones, once it is proved that no older version of the key
- * exists anywhere. Without that proof, a node that was away would bring deleted values back. The first node
- * that counts for a key starts a round, for a few keys at a time. Its states, in order:
+ * Reaping drops a record that consists only of tombstones, once it is proved that no older version of the key exists
+ * anywhere. Without that proof, a node that was away could resurrect deleted values. A key's first quorum member starts
+ * a round, for a few keys at a time. States of a round, in order:
  *
  *   watching  every member is asked to watch the keys (`reap-watch.ts`)
  *   proving   all members are watching; each is asked whether anything has touched the keys since
- *   dropped   nothing has: every member that has the record drops it
+ *   dropped   nothing has, so every member that has the record drops it
  *
- * Limits: CANDIDATES_MAX records are remembered. There is one round at a time, of up to REAPED_RECORDS_MAX
- * records. The proof needs a link between every two members, so a ring that routes messages reaps nothing.
+ * Limits: CANDIDATES_MAX candidate records; one round at a time, of up to REAPED_RECORDS_MAX records. The proof needs a
+ * direct link between every two members, so a ring that routes messages reaps nothing.
  */
 
 import { keyOfRecord } from "../ring/address.ts";
@@ -45,11 +45,11 @@ export interface ReapingActions {
   ask(to: NodeId, message: ReapWatchRequest | ReapProofRequest | ReapDrop): void;
 }
 
-/** What `inspect` shows. */
+/** The reaping state that `inspect` shows. */
 export interface ReapingView {
-  /** Tombstones that the scrub has read and that this node is to reap. At most CANDIDATES_MAX. */
+  /** Tombstones found by the scrub that this node is responsible for reaping. At most CANDIDATES_MAX. */
   readonly tombstones: number;
-  /** The same for records whose clocks are to be shortened. */
+  /** The same count for records whose clocks are due to be shortened. */
   readonly longClocks: number;
   /** The members that blocked the last round, and why. */
   readonly blockedBy: readonly { readonly node: NodeId; readonly why: ReapObstacle }[];
@@ -58,9 +58,9 @@ export interface ReapingView {
 interface Candidate {
   readonly digest: Digest;
   readonly isTombstone: boolean;
-  /** The nodes whose writes are covered by what is to be dropped. */
+  /** The nodes whose writes are covered by the clock entries to be dropped. */
   readonly writers: readonly NodeId[];
-  /** At first `reapAfterMs` after the scrub has seen the record. That saves work, and is no part of the proof. */
+  /** Initially `reapAfterMs` after the scrub saw the record. The delay only saves work; the proof does not need it. */
   dueAt: Millis;
   /** The delay after a failed round. It doubles up to AGAIN_MS_MAX. */
   againMs: Millis;
@@ -69,7 +69,7 @@ interface Candidate {
 interface Round {
   readonly request: RequestId;
   readonly members: readonly NodeId[];
-  /** The digest of these members. Nodes that join later do not change it. */
+  /** The digest of `members`. Nodes that join later do not change it. */
   readonly membersDigest: number;
   readonly records: readonly ReapedRecord[];
   /** The indices of the records to which no member has objected. */
@@ -84,24 +84,24 @@ interface Round {
 /**
  * **The proof.** Call a copy old if it has a value that the tombstone covers.
  *
- * - When all members are watching, none has an old copy, on the disk or in memory: each has exactly this
- *   record, or none.
- * - A message with an old copy must have been sent earlier. Each member renews the epochs of its links before
- *   it gives its second answer. If the message arrives before that, the key is touched, and the round fails. If
- *   it arrives later, it is ignored.
- * - Whatever is sent afterwards comes from a node without an old copy.
+ * - Once all members are watching, none has an old copy on disk or in memory: each has exactly this record, or none.
+ * - Any message that carries an old copy must therefore have been sent earlier. Each member renews the epochs of its
+ *   links before its second reply. If the message arrives before the renewal, it touches the key and the round fails.
+ *   If it arrives afterwards, it is ignored.
+ * - Any message sent later comes from a node that has no old copy.
  *
- * So no old copy exists, and none can appear again. It does not matter when each member drops the record, or
- * whether some never hear of it: a tombstone that comes back is harmless, and is reaped again. The proof needs
- * no clock, no order of messages and no limit on delays.
+ * So no old copy exists, and none can reappear. It does not matter when each member drops the record, or whether some
+ * are never told to: a tombstone that comes back is harmless and is reaped again. The proof does not rely on clocks,
+ * message order or bounded delays.
  *
- * Dormant members are members in this proof, and they do not answer. So no tombstone is reaped while one exists, and
- * what it brings back meets the tombstones. Forgetting a dormant member leaves an entry that is dormant for good.
+ * Dormant members count as members in this proof, and they do not reply. No tombstone is therefore reaped while a
+ * member is dormant, and any data that it brings back is still covered by the tombstones. Forgetting a dormant member
+ * leaves an entry that is permanently dormant.
  *
- * **What it assumes.** No disk goes back in time: a browser profile that is restored from a backup has its old
- * records, and nobody is left to say that they were deleted. A removed member never returns under its old id.
- * Nodes that are not members neither keep nor send records. The first cannot be checked, so `reapAfterMs` is
- * Infinity by default, and tombstones are kept.
+ * **Assumptions.** No disk is rolled back: a browser profile restored from a backup has its old records, and nothing is
+ * left to show that they were deleted. A removed member never returns under its old id. Non-members neither store nor
+ * send records. The first assumption cannot be checked, so `reapAfterMs` defaults to Infinity, which keeps tombstones
+ * forever.
  */
 export class Reaping {
   readonly #env: Environment;
@@ -109,7 +109,7 @@ export class Reaping {
   readonly #candidates = new Map<Key, Candidate>();
   readonly #blockedBy = new Map<NodeId, ReapObstacle>();
   #round: Round | undefined;
-  /** The one candidate for which this node is not first; see `#isInCharge`. */
+  /** The only candidate for which this node is not the first quorum member; see `#isInCharge`. */
   #probe: Key | undefined;
 
   constructor(env: Environment, actions: ReapingActions) {
@@ -135,7 +135,7 @@ export class Reaping {
     return { candidates: this.#candidates, blockedBy: this.#blockedBy, round: this.#round, probe: this.#probe };
   }
 
-  /** The scrub has read these records from this node's disk. */
+  /** Updates the candidates from records that the scrub has read from disk. */
   onSeen(entries: readonly ScannedRecord[]): void {
     for (const { address, record } of entries) {
       const key = keyOfRecord(address);
@@ -167,7 +167,7 @@ export class Reaping {
     this.#arm();
   }
 
-  /** Another node's round has succeeded. A second round for the same records would disturb an idle cluster. */
+  /** Forgets candidates that another node's round has reaped. A second round for them would disturb an idle cluster. */
   onDrop({ records }: ReapDrop): void {
     for (const { key, digest } of records) {
       if (this.#candidates.get(key)?.digest !== digest) continue;
@@ -198,7 +198,7 @@ export class Reaping {
     this.#answered(round, from, quiet);
     if (this.#round !== round) return;
     const { self } = this.#env;
-    // This node renews its own epochs last, because the answers of the others are addressed to the present ones.
+    // This node renews its own epochs last, because the other members' replies are addressed to the current epochs.
     if (round.missing.size === 1 && round.missing.has(self)) this.#ask(round, self);
     if (round.missing.size > 0) return;
     const records = round.quiet.map((i) => round.records[i]!);
@@ -209,16 +209,17 @@ export class Reaping {
   }
 
   /**
-   * The clock entries that a round would drop; none if the record is to stay as it is.
+   * The clock entries that a round would drop. Empty if the record should stay as it is.
    *
-   * A record with values is shortened instead of dropped. Each actor that ever wrote a key has an entry in its clock.
-   * An entry without a dot among the siblings is spare: it only keeps overwritten versions from coming back. The proof
-   * says that no such version exists, so all members remove the spare entries and still have equal records. A member
-   * that misses this keeps the longer clock, and a merge or an old context may bring entries back. That is harmless,
-   * and they are removed another time. `spareClockEntriesMax` entries may stay, so that rounds come to an end.
+   * A record that has values is not dropped, but its clock can be shortened. Every actor that ever wrote a key has an
+   * entry in its clock. An entry with no dot among the siblings is spare: it only prevents overwritten versions from
+   * reappearing. The proof shows that no such version exists, so all members can remove the spare entries and still
+   * have equal records. A member that misses this keeps the longer clock, and a merge or an old context may restore
+   * entries. That is harmless, and a later round removes them again. Up to `spareClockEntriesMax` entries are
+   * tolerated, so that rounds eventually stop.
    *
-   * Where a bucket keeps a history, clocks stay as they are: a point-in-time read merges old records with the
-   * present one.
+   * Clocks are never shortened in a bucket that keeps history, because a point-in-time read merges old records with the
+   * current one.
    */
   #toGo(key: Key, set: DvvSet): Clock {
     if (isDeleted(set)) return set.clock;
@@ -238,7 +239,7 @@ export class Reaping {
     for (const [key, candidate] of this.#candidates) {
       const { digest, isTombstone, writers, dueAt } = candidate;
       if (dueAt > now) continue;
-      // A member with an older build would keep the longer clock, and give it back to the others.
+      // A member running an older build would keep the longer clock and spread it back to the others.
       if (!isTombstone && this.#env.protocol < CLOCKS_SINCE) {
         this.#again(candidate);
         continue;
@@ -247,9 +248,9 @@ export class Reaping {
         this.#candidates.delete(key);
         continue;
       }
-      // A client may have read a value that only an unknown node has, and deleted it elsewhere. That node would
-      // not be asked. A member that departed so long ago that it is forgotten counts as unknown, too, and its
-      // tombstones stay.
+      // A client may have read a value that only an unknown node has, and deleted it through another node. The unknown
+      // node would not take part in the round. A member that departed long enough ago to be forgotten also counts as
+      // unknown, so tombstones that cover its writes are kept.
       const stranger = writers.find((writer) => memberOf(ring.view, writer) === undefined);
       if (stranger !== undefined) {
         this.#blocked(stranger, "unknown");
@@ -302,13 +303,13 @@ export class Reaping {
     if (left.length === 0) this.#end(round);
   }
 
-  /** The round has failed because of this member. */
+  /** Fails the round, recording the member that blocked it. */
   #stop(by: NodeId, why: ReapObstacle): void {
     this.#blocked(by, why);
     if (this.#round !== undefined) this.#end(this.#round);
   }
 
-  /** The records that are left are tried again later. */
+  /** Ends the round. Records that were not reaped are retried later. */
   #end({ records }: Round): void {
     this.#round = undefined;
     for (const { key } of records) {
@@ -329,9 +330,9 @@ export class Reaping {
   }
 
   /**
-   * The first node that counts for a key reaps it. A server that keeps data is first for every key, so if it is down or
-   * has no `reapAfterMs`, nobody would begin a round and learn what stands in the way. The nodes that come right after
-   * such servers therefore take on one key each, as a probe.
+   * A key is reaped by its first quorum member. A server that keeps data is first for every key, so if it is down or
+   * has no `reapAfterMs`, no node would start a round and discover what blocks reaping. The nodes that come directly
+   * after such servers therefore take one key each, as a probe.
    */
   #isInCharge(key: Key): boolean {
     const { ring, self } = this.#env;
@@ -356,7 +357,7 @@ export class Reaping {
   }
 }
 
-/** An actor begins with the id of the node that drew it (`identifiers.ts`). */
+/** An actor starts with the id of the node that generated it (`identifiers.ts`). */
 function writersOf(clock: Clock): NodeId[] {
   return [...new Set(clock.map(({ actor }) => actor.slice(0, NODE_ID_CHARACTERS) as NodeId))];
 }

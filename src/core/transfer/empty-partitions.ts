@@ -1,9 +1,9 @@
 /**
- * Finds out with one request per source which of many owed partitions are empty there, so that a new owner asks for
- * pages only where there are records. In a young or small store that is a handful of 256 partitions.
+ * Uses one request per source to find which of many owed partitions are empty there, so that a new owner requests pages
+ * only for partitions that have records. In a new or small store, only a handful of the 256 partitions do.
  *
- * The request is the first question of a tree exchange, with the digest of an empty tree for each partition. Every
- * build answers it, and it reports a partition as different while a write to it is not durable yet.
+ * The request is the first message of a tree exchange, with the digest of an empty tree for each partition. Every build
+ * understands it, and the reply reports a partition as different while a write to it is not yet durable.
  *
  * Limits: one request per source at a time, for at most PARTITIONS_PER_REQUEST partitions.
  */
@@ -14,7 +14,7 @@ import type { TreeReply } from "../protocol/message.ts";
 
 const PARTITIONS_PER_REQUEST = 256;
 
-interface Question {
+interface Query {
   readonly request: RequestId;
   readonly partitions: readonly Partition[];
   readonly askedAt: Millis;
@@ -22,33 +22,33 @@ interface Question {
 
 export class EmptyPartitions {
   readonly #env: Environment;
-  readonly #questions = new Map<NodeId, Question>();
+  readonly #queries = new Map<NodeId, Query>();
   /** Sources that have refused since the last `askAgain`. */
   readonly #refusing = new Set<NodeId>();
-  /** Partitions that must be copied one by one: their source has records, or did not answer. */
+  /** Partitions that must be copied individually, because their source has records or did not reply. */
   readonly #toCopy = new Set<Partition>();
 
   constructor(env: Environment) {
     this.#env = env;
   }
 
-  /** True while a request is unanswered, or a source that refused has not been asked again. */
+  /** True while a request is outstanding, or a source that refused has not been retried. */
   get isWaiting(): boolean {
-    return this.#questions.size + this.#refusing.size > 0;
+    return this.#queries.size + this.#refusing.size > 0;
   }
 
   get memory(): unknown {
-    return [this.#questions, this.#refusing, this.#toCopy];
+    return [this.#queries, this.#refusing, this.#toCopy];
   }
 
   /**
-   * Asks about the partitions, which are owed and empty here. Returns those that need no copy for now, because an
-   * answer or a source is awaited.
+   * Queries the sources of `partitions`, which must be owed and locally empty. Returns the partitions that should not
+   * be copied yet, because they are waiting for a reply or a source.
    */
   ask(partitions: readonly Partition[], sourcesOf: (partition: Partition) => readonly NodeId[]): Set<Partition> {
-    const awaited = new Set([...this.#questions.values()].flatMap((question) => question.partitions));
+    const awaited = new Set([...this.#queries.values()].flatMap((query) => query.partitions));
     const unknown = partitions.filter((p) => !awaited.has(p) && !this.#toCopy.has(p) && sourcesOf(p).length > 0);
-    // So few partitions are all copied in one round trip, which a question before it would only delay.
+    // This few partitions can all be copied in one round trip, so querying first would only add delay.
     if (unknown.length <= this.#env.config.transfersInFlightMax) return awaited;
     const bySource = new Map<NodeId, Partition[]>();
     for (const partition of unknown) {
@@ -57,37 +57,37 @@ export class EmptyPartitions {
       if (source !== undefined) (bySource.get(source) ?? bySource.set(source, []).get(source)!).push(partition);
     }
     for (const [source, asked] of bySource)
-      if (!this.#questions.has(source)) this.#send(source, asked.slice(0, PARTITIONS_PER_REQUEST));
+      if (!this.#queries.has(source)) this.#send(source, asked.slice(0, PARTITIONS_PER_REQUEST));
     return awaited;
   }
 
-  /** Returns the partitions that are empty at the source, or undefined if the reply is to another request. */
+  /** Returns the partitions that are empty at the source, or undefined if the reply belongs to another request. */
   onReply(from: NodeId, { request, refused, differing }: TreeReply): Partition[] | undefined {
-    const question = this.#questions.get(from);
-    if (question?.request !== request) return undefined;
-    this.#questions.delete(from);
+    const query = this.#queries.get(from);
+    if (query?.request !== request) return undefined;
+    this.#queries.delete(from);
     if (refused.length > 0) this.#refusing.add(from);
     for (const { index } of differing) this.#toCopy.add(index);
-    return question.partitions.filter((partition) => !this.#toCopy.has(partition) && !refused.includes(partition));
+    return query.partitions.filter((partition) => !this.#toCopy.has(partition) && !refused.includes(partition));
   }
 
-  /** Sources that have refused may be asked again, and silent ones are given up. */
+  /** Allows sources that refused to be retried, and gives up on requests that have timed out. */
   askAgain(): void {
     this.#refusing.clear();
-    for (const [source, { partitions, askedAt }] of this.#questions) {
+    for (const [source, { partitions, askedAt }] of this.#queries) {
       if (this.#env.now - askedAt < this.#env.config.transferTimeoutMs) continue;
-      this.#questions.delete(source);
+      this.#queries.delete(source);
       for (const partition of partitions) this.#toCopy.add(partition);
     }
   }
 
   onPeerDown(peer: NodeId): void {
-    this.#questions.delete(peer);
+    this.#queries.delete(peer);
   }
 
-  /** Nothing is owed any more, so the answers are of no further use. */
+  /** Discards all state. Called when no partitions are owed any more. */
   clear(): void {
-    this.#questions.clear();
+    this.#queries.clear();
     this.#refusing.clear();
     this.#toCopy.clear();
   }
@@ -97,6 +97,6 @@ export class EmptyPartitions {
     const request = this.#env.nextRequest();
     const nodes = partitions.map((index) => ({ index, digest: 0 }));
     if (this.#env.send(source, { kind: "tree-request", request, level: 0, nodes }, "background"))
-      this.#questions.set(source, { request, partitions, askedAt: this.#env.now });
+      this.#queries.set(source, { request, partitions, askedAt: this.#env.now });
   }
 }

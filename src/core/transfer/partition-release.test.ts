@@ -1,4 +1,4 @@
-/** A former owner gives up a partition only when all owners agree, and only while both sides see the same claims. */
+/** A former owner releases a partition only when all owners agree, and only while both sides see the same claims. */
 
 import { expect, test } from "vitest";
 import { parametersFrom } from "../protocol/config.ts";
@@ -64,7 +64,7 @@ test("a former owner leaves the quorum only after all owners have agreed and hav
   expect(world.out).toEqual([]);
   mechanism.onReleaseReply(id(3), { kind: "release-reply", request: second!.request, partitions: [0, 5] });
   expect(world.out).toEqual([]);
-  // It no longer serves the partitions, and sends both owners all that it has.
+  // The node stops serving the partitions, and pushes its records to both owners.
   expect([0, 1, 5].map((partition) => mechanism.isClosing(partition))).toEqual([true, false, true]);
   const [one, other] = world.exchanges;
   expect(world.exchanges.map(({ owner, partitions }) => [owner, partitions])).toEqual([

@@ -1,16 +1,14 @@
 /**
- * PartitionRelease: how a former owner gives up a partition, after every owner has it. States of each
- * partition, in order:
+ * How a former owner releases a partition once all current owners have it. States of a partition, in order:
  *
- *   asking        the owners are asked whether they hold it and serve reads: until then they may need this copy
- *   closing       this node no longer serves it; trees are compared, and every owner is sent what it lacks
- *   left quorum   this node's entry says, durably, that it does not hold the partition
- *   clearing      trees are compared once more, because a transfer that was broken off may have left records here
- *   dropped       its records are removed, page by page
+ *   asking        the owners are asked whether they hold it and serve reads; until then they may need this copy
+ *   closing       this node stops serving it; trees are compared, and each owner is sent what it lacks
+ *   left quorum   this node's membership entry durably states that it no longer holds the partition
+ *   clearing      trees are compared once more, because an interrupted transfer may have left records here
+ *   dropped       the partition's records are deleted, page by page
  *
- * A removed node begins at `clearing` with everything that it has. A node that loses a partition before its copy is
- * complete also begins there. Limits: one round of questions, one round of exchanges and one page of RECORDS_PER_PAGE
- * at a time.
+ * A removed node starts at `clearing` for all its data, as does a node that loses a partition before its copy is
+ * complete. Limits: one round of requests, one round of exchanges and one page of RECORDS_PER_PAGE records at a time.
  */
 
 import { keyOfRecord, partitionRange } from "../ring/address.ts";
@@ -26,32 +24,32 @@ import type { TreeExchange } from "../repair/tree-exchange.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
 
 const RECORDS_PER_PAGE = 64;
-/** How long to wait before something that failed is tried again. */
+/** The retry delay after a failure. */
 const RETRY_MS = 2_000;
-/** A page that is still there is read again after this time, then after twice as long, up to RETRY_MS. */
+/** The initial delay before rereading a page whose records are not deleted yet. It doubles up to RETRY_MS. */
 const AGAIN_MS = 25;
-/** The view settles for this long before the owners are asked. */
+/** How long the view must be stable before the owners are asked. */
 const ASK_AFTER_MS = 300;
-/** Partitions in one round of exchanges. */
+/** The maximum number of partitions in one round of exchanges. */
 const ROUND_MAX = 64;
 
-interface Question {
+interface ReleaseQuery {
   /**
-   * `placementDigest` of the view. A reply counts only while both sides see the same claims; otherwise two former
-   * owners could let go in favour of each other.
+   * The `placementDigest` of the view. A reply is valid only while both sides see the same claims. Otherwise two former
+   * owners could each release the partition to the other.
    */
   readonly claims: number;
   readonly requests: Map<RequestId, NodeId>;
   readonly missing: Map<Partition, Set<NodeId>>;
 }
 
-/** Exchanges of some partitions with all of their owners. */
+/** One round of tree exchanges between this node and all owners of some partitions. */
 interface Round {
   readonly number: number;
   readonly what: "closing" | "clearing";
   /** The owners of each partition when the round began. */
   readonly owners: ReadonlyMap<Partition, readonly NodeId[]>;
-  /** Owners with which no exchange has settled yet. A closing partition without any waits for the round's end. */
+  /** Owners whose exchange has not settled yet. A closing partition with none left waits for the round to end. */
   readonly missing: Map<Partition, Set<NodeId>>;
 }
 
@@ -63,22 +61,22 @@ export class PartitionRelease {
   readonly #clusterMerge: Pick<ClusterMerge, "isApart">;
   /** Partitions that may still have records here. */
   readonly #toClear = new Set<Partition>();
-  /** Those of them that can be dropped, with the owners, which have everything that is here. */
+  /** The subset of `#toClear` that is safe to drop, with the owners that are known to have all of its local records. */
   readonly #clear = new Map<Partition, readonly NodeId[]>();
-  /** Partitions that were owned at the last change of the ring. A transfer that was broken off leaves records, too. */
+  /** The partitions owned as of the last ring change. Tracked because an interrupted transfer also leaves records. */
   #owned = new Set<Partition>();
-  #question: Question | undefined;
+  #query: ReleaseQuery | undefined;
   /** Partitions that all owners hold and serve. They are closed next. */
   readonly #released = new Set<Partition>();
-  /** Until this node is no longer a quorum member for them, or the round has failed. */
+  /** Partitions being closed, until this node has left their quorum or the round has failed. */
   readonly #closing = new Set<Partition>();
   #round: Round | undefined;
   #rounds = 0;
   #beginning = false;
-  /** This node was removed and has reacted to it. */
+  /** True once this node has handled its own removal. */
   #gone = false;
   #page: { readonly partition: Partition; readonly ticket: Ticket } | undefined;
-  /** The first record of the last page. If it comes first again, it is not removed yet. */
+  /** The first address of the previous page. If it comes first again, that record has not been deleted yet. */
   #lastFirst = "";
   #againMs = AGAIN_MS;
 
@@ -115,7 +113,7 @@ export class PartitionRelease {
       toClear: this.#toClear,
       clear: this.#clear,
       owned: this.#owned,
-      question: this.#question,
+      question: this.#query,
       released: this.#released,
       closing: this.#closing,
       round: this.#round,
@@ -128,9 +126,9 @@ export class PartitionRelease {
   }
 
   /**
-   * True while this node does not serve the partition although its entry still says that it holds it. Its
-   * records no longer change here, so nothing is acknowledged that the owners lack after the last exchange. A
-   * write that still arrives becomes a hint for the owners.
+   * True while this node has stopped serving the partition although its entry still says that it holds it. The local
+   * records no longer change, so this node acknowledges nothing that the owners would lack after the final exchange. A
+   * write that still arrives is stored as a hint for the owners.
    */
   isClosing(partition: Partition): boolean {
     return this.#closing.has(partition);
@@ -145,7 +143,7 @@ export class PartitionRelease {
     for (let p = 0; p < ring.view.claims.length; p++) {
       if (ring.owns(self, p)) owned.add(p);
       else if (holds(own, p)) {
-        // Its copy was completed after all, and others count on it: this node has to leave the quorum first.
+        // The copy was completed after all and other nodes count on it, so this node must leave the quorum first.
         if (this.#toClear.has(p)) this.#keep(p);
       } else if (this.#owned.has(p)) this.#toClear.add(p);
     }
@@ -156,7 +154,7 @@ export class PartitionRelease {
     this.#arm();
   }
 
-  /** A former owner asks which partitions it may give up because this node, among others, has them. */
+  /** Tells a former owner which of the requested partitions this node owns, holds and serves. */
   onRequest(from: NodeId, message: ReleaseRequest): void {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
@@ -171,11 +169,11 @@ export class PartitionRelease {
 
   onReleaseReply(from: NodeId, message: ReleaseReply): void {
     const { ring } = this.#env;
-    const question = this.#question;
+    const question = this.#query;
     if (ring === undefined || question?.requests.get(message.request) !== from) return;
     question.requests.delete(message.request);
     if (question.claims !== placementDigest(ring.view)) {
-      this.#question = undefined;
+      this.#query = undefined;
       return;
     }
     for (const partition of message.partitions) {
@@ -184,13 +182,13 @@ export class PartitionRelease {
       question.missing.delete(partition);
       this.#released.add(partition);
     }
-    // One round of exchanges for all replies. If one is lost, the timer begins the round.
+    // Wait for all replies, so that one round of exchanges covers them. If a reply is lost, the timer starts the round.
     if (question.requests.size > 0) return;
-    this.#question = undefined;
+    this.#query = undefined;
     this.#nextRound();
   }
 
-  /** The exchange has ended. If it settled, the owner has everything that was here. */
+  /** Called when an exchange ends. If it settled, the owner has everything that this node had. */
   onExchanged(owner: NodeId, partitions: readonly Partition[], number: number, settled: boolean): void {
     const round = this.#round;
     if (round?.number !== number) return;
@@ -214,7 +212,7 @@ export class PartitionRelease {
     if (advanced) this.#nextRound();
   }
 
-  /** It is durable that this node does not hold these partitions. */
+  /** Called once this node's entry durably states that it no longer holds these partitions. */
   onLeftQuorum(partitions: readonly Partition[]): void {
     const { ring, self } = this.#env;
     for (const p of partitions) {
@@ -225,7 +223,7 @@ export class PartitionRelease {
     this.#arm();
   }
 
-  /** At the start of the node: partitions that it does not hold may have records from before. */
+  /** Called at startup. Partitions that this node does not hold may still have records from an earlier run. */
   onStarted(): void {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
@@ -236,13 +234,13 @@ export class PartitionRelease {
   }
 
   onTimer(): void {
-    this.#ask();
+    this.#queryOwners();
     this.#nextRound();
     this.#nextPage();
     this.#arm();
   }
 
-  /** There is a slice of background work for a page. */
+  /** Called when a slice of background work is available for a page. */
   onSlice(): void {
     this.#nextPage();
   }
@@ -262,7 +260,7 @@ export class PartitionRelease {
     }
     for (const { address, record } of entries) {
       const key = keyOfRecord(address);
-      // A damaged record cannot be handed over. The owners have it, this node does not.
+      // A corrupt record cannot be handed over. The owners have their own copies, and this one is unusable.
       if (record === "damaged") this.#replica.dropDamaged(key);
       else if (typeof record !== "string") this.#replica.dropRecord(key, record.set);
     }
@@ -271,7 +269,7 @@ export class PartitionRelease {
       this.#againMs = AGAIN_MS;
       this.#nextPage();
     } else {
-      // The record is not removed yet, because it had to be read first, or because the disk refuses it.
+      // The record has not been deleted yet, either because it had to be read first or because the disk refuses.
       this.#env.timers.set("hand-over", this.#env.now + this.#againMs);
       this.#againMs = Math.min(2 * this.#againMs, RETRY_MS);
     }
@@ -302,14 +300,14 @@ export class PartitionRelease {
     return found;
   }
 
-  /** Asks the owners. A new round of questions replaces one that still lacks replies. */
-  #ask(): void {
+  /** Asks the owners whether they serve the releasable partitions. Supersedes any request that still lacks replies. */
+  #queryOwners(): void {
     const { ring } = this.#env;
-    this.#question = undefined;
+    this.#query = undefined;
     const partitions = ring === undefined ? [] : this.#releasable(ring).filter((p) => !this.#released.has(p));
     if (ring === undefined || partitions.length === 0) return;
     const claims = placementDigest(ring.view);
-    const question: Question = { claims, requests: new Map(), missing: new Map() };
+    const question: ReleaseQuery = { claims, requests: new Map(), missing: new Map() };
     const byOwner = new Map<NodeId, Partition[]>();
     for (const partition of partitions) {
       const { owners } = ring.preferenceList(partition);
@@ -322,7 +320,7 @@ export class PartitionRelease {
       if (this.#env.send(owner, { kind: "release-request", request, claims, partitions: asked }, "background"))
         question.requests.set(request, owner);
     }
-    if (question.requests.size > 0) this.#question = question;
+    if (question.requests.size > 0) this.#query = question;
   }
 
   /** Begins exchanges for the partitions that were released or, if there are none, for those to be cleared. */
@@ -346,7 +344,7 @@ export class PartitionRelease {
     const number = ++this.#rounds;
     this.#round = { number, what, owners, missing };
     if (what === "closing") for (const partition of owners.keys()) this.#closing.add(partition);
-    // An exchange with nothing to send ends at once, before `start` returns.
+    // An exchange with nothing to send ends synchronously, before `start` returns.
     this.#beginning = true;
     for (const [owner, partitions] of byOwner)
       if (!this.#exchange.start(owner, partitions, "push", { kind: "hand-over", round: number }))
@@ -363,8 +361,8 @@ export class PartitionRelease {
   }
 
   /**
-   * An owner is silent, or the ring has changed. If the partition was closing, this node serves it again, and has
-   * missed writes in the meantime like a node that was away.
+   * Removes a partition from the round because an owner is unresponsive or the ring changed. If it was closing, this
+   * node serves it again, having missed the writes in between like a node that was briefly away.
    */
   #leaveRound(partition: Partition): void {
     if (this.#round?.missing.delete(partition) === true && this.#round.what === "closing")
@@ -376,12 +374,12 @@ export class PartitionRelease {
     if (this.#beginning || round === undefined) return;
     for (const owners of round.missing.values()) if (owners.size > 0) return;
     this.#round = undefined;
-    // One change of the view for the whole round, because every member stores each change.
+    // Make one view change for the whole round, because every member has to store each change.
     if (round.missing.size > 0) this.#membership.leaveQuorum([...round.missing.keys()]);
     this.#arm();
   }
 
-  /** This node owns the partition again, or others count on it. */
+  /** Cancels the release, because this node owns the partition again or other nodes count on its copy. */
   #keep(partition: Partition): void {
     this.#toClear.delete(partition);
     this.#clear.delete(partition);
@@ -391,7 +389,7 @@ export class PartitionRelease {
     if (this.#page?.partition === partition) this.#page = undefined;
   }
 
-  /** Drops replies and exchanges that do not include all present owners. */
+  /** Discards replies and exchanges that do not cover all current owners. */
   #dropChanged(ring: Ring): void {
     for (const [partition, owners] of this.#round?.owners ?? [])
       if (ring.preferenceList(partition).owners.some((owner) => !owners.includes(owner))) this.#leaveRound(partition);
@@ -422,7 +420,7 @@ export class PartitionRelease {
   }
 }
 
-/** Checks the view, which may know the claim of a node before it knows the node. */
+/** Whether the view says that `node` holds the partition. The view may contain a node's claim before its entry. */
 function heldBy(ring: Ring, node: NodeId, partition: Partition): boolean {
   const member = memberOf(ring.view, node);
   return member !== undefined && holds(member, partition);

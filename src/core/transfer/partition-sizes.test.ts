@@ -1,6 +1,4 @@
-/**
- * How much data partitions have: one holder of each is asked, and partitions without an answer are left out.
- */
+/** Partition sizes: one holder of each partition is queried, and partitions without a reply are omitted. */
 
 import { expect, test } from "vitest";
 import { observed } from "../protocol/observed-effect.ts";
@@ -53,7 +51,7 @@ test("holders are asked, this node counts its own disk page by page, and the cal
   expect(scan().after).toBe(record("cd").address);
   sizes.onScanned(scan().ticket, [record("ef", null), { address: "00000000gh", record: "damaged" }], true);
   sizes.onReply(b, reply(requests.get(b)!.request, [1, 5, 50], [2, 6, 60]));
-  // No other node may answer for it, and none may answer twice.
+  // A node's second reply is ignored, even if it reports another node's partition.
   sizes.onReply(b, reply(requests.get(b)!.request, [3, 9, 90]));
   expect(told()).toEqual([]);
   sizes.onReply(c, reply(requests.get(c)!.request, [3, 1, 2]));
@@ -86,7 +84,7 @@ test("a holder that is silent, goes down or cannot read is left out", () => {
   expect(told().at(-1)).toMatchObject({ request: 8, sizes: [] });
 });
 
-test("requests of peers are counted one after the other, and each gets its answer", () => {
+test("peers' requests are processed one at a time, and each gets its reply", () => {
   const { env, sizes, scan } = world();
   sizes.onRequest(b, { kind: "sizes-request", request: 1, partitions: [0, 9] });
   sizes.onRequest(c, { kind: "sizes-request", request: 2, partitions: [0] });

@@ -1,14 +1,14 @@
 /**
- * Sizes of partitions, for the preview of a membership change: how many keys and bytes would move (paper,
- * section 4.9). One holder of each partition counts its own records, and adds how often they were asked for.
- * States of an inquiry, in order:
+ * Measures partition sizes for the preview of a membership change: how many keys and bytes would move (paper, section
+ * 4.9). One holder of each partition counts its own records and adds the partition's request rate. States of an
+ * inquiry, in order:
  *
- *   asking     each partition is assigned to a holder that can be reached, preferably this node; the holders count
- *   answered   all have replied, or the time is over: the caller gets what has arrived. The rest is left out
+ *   asking     each partition is assigned to a reachable holder, preferably this node, which counts it
+ *   answered   all holders have replied, or the timeout expired. The caller gets the sizes that have arrived
  *
- * Counting reads all records, so it happens only when an operator asks. Writes in the meantime may be missed: a preview
- * is an estimate. Limits: INQUIRIES_MAX inquiries, and COUNTS_MAX counts altogether for others; further ones get empty
- * answers. One page is read at a time.
+ * Counting reads every record, so it runs only at an operator's request. Concurrent writes may be missed, so a preview
+ * is an estimate. Limits: INQUIRIES_MAX inquiries, and COUNTS_MAX counts in total for other nodes; further requests get
+ * empty replies. One page is read at a time.
  */
 
 import { keyOfRecord, partitionRange, rangeFrom } from "../ring/address.ts";
@@ -31,11 +31,11 @@ interface Inquiry {
 }
 
 interface Count {
-  /** "own" is for an inquiry of this node. The reply to a peer goes to the epoch in which it asked. */
+  /** "own" means an inquiry by this node. A reply to a peer is addressed to the epoch of its request. */
   readonly to: "own" | { readonly node: NodeId; readonly epoch: Epoch };
   readonly request: RequestId;
   readonly partitions: readonly Partition[];
-  /** How many of the partitions are counted. */
+  /** The number of partitions counted so far. */
   done: number;
   after: string;
   keys: number;
@@ -46,9 +46,9 @@ interface Count {
 export class PartitionSizes {
   readonly #env: Environment;
   readonly #load: Pick<LoadGossip, "servedPerMinute">;
-  /** By the request id that the holders were sent. */
+  /** Keyed by the id of the request sent to the holders. */
   readonly #inquiries = new Map<RequestId, Inquiry>();
-  /** The first one is in progress. */
+  /** A queue, whose first count is in progress. */
   readonly #counts: Count[] = [];
   #page: Ticket | undefined;
 
@@ -65,7 +65,7 @@ export class PartitionSizes {
     return { inquiries: this.#inquiries, counts: this.#counts, page: this.#page };
   }
 
-  /** A caller asks for the sizes of these partitions. */
+  /** Starts an inquiry into the sizes of these partitions. */
   start(request: RequestId, partitions: readonly Partition[], timeoutMs: Millis): void {
     const own = this.#env.nextRequest();
     const inquiry: Inquiry = { request, waiting: new Set(), sizes: [] };
@@ -130,7 +130,7 @@ export class PartitionSizes {
     return true;
   }
 
-  /** True when the page was one of this mechanism's. A partition that cannot be read is left out. */
+  /** Returns false if the ticket belongs to another component. An unreadable partition is omitted from the result. */
   onFailed(ticket: Ticket): boolean {
     const [count] = this.#counts;
     if (ticket !== this.#page || count === undefined) return false;
@@ -167,7 +167,7 @@ export class PartitionSizes {
       const partition = count.partitions[count.done];
       if (partition === undefined || ring === undefined) {
         this.#counts.shift();
-        this.#tell(count);
+        this.#reply(count);
         continue;
       }
       const range = rangeFrom(count.after, partitionRange(partition, ring.view.claims.length));
@@ -175,7 +175,7 @@ export class PartitionSizes {
     }
   }
 
-  #tell({ to, request, sizes }: Count): void {
+  #reply({ to, request, sizes }: Count): void {
     if (to !== "own") {
       this.#env.send(to.node, { kind: "sizes-reply", request, sizes }, "background", to.epoch);
       return;
@@ -186,8 +186,8 @@ export class PartitionSizes {
   #evaluate(own: RequestId, { request, waiting, sizes }: Inquiry): void {
     if (waiting.size > 0 || !this.#inquiries.delete(own)) return;
     this.#env.timers.clear(`sizes-timeout:${own}`);
-    const told = sizes.slice().sort((a, b) => a.partition - b.partition);
-    this.#env.emit({ kind: "answer", request, what: { kind: "report-sizes", sizes: told } });
+    const sorted = sizes.slice().sort((a, b) => a.partition - b.partition);
+    this.#env.emit({ kind: "answer", request, what: { kind: "report-sizes", sizes: sorted } });
   }
 }
 

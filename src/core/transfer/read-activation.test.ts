@@ -1,6 +1,6 @@
 /**
- * A new holder serves reads only after enough others have stored that it is one and were compared with since,
- * and only while those comparisons are still valid.
+ * A new holder serves reads only after enough other holders have stored that it is a holder and have then been compared
+ * with, and only while those comparisons remain valid.
  */
 
 import fc from "fast-check";
@@ -14,7 +14,7 @@ import { Ring } from "../ring/ring.ts";
 import { StubEnvironment, type ViewOptions, nodeNamed, viewOf } from "../testing/stub-environment.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 
-/** How often the mechanism looks for work and asks. */
+/** The interval at which read activation polls its peers. */
 const TICK_MS = 150;
 
 type Cluster = Pick<ViewOptions, "n" | "r" | "w"> & { readonly others: number };
@@ -60,13 +60,13 @@ class Fixture {
     return Array.from({ length: this.#cluster.others }, (_, i) => nodeNamed(i + 1));
   }
 
-  /** How many others are needed so that every quorum among them contains one that was compared with. */
+  /** How many peers must be compared with so that every quorum includes one of them. */
   get needed(): number {
     const { n, r, w, others } = this.#cluster;
     return Math.min(others, n - Math.min(r, w, n) + 1);
   }
 
-  /** Announces the node's entry with this version, the first one to say that it holds `partitions`. */
+  /** Announces this version of the node's entry as the first to list `partitions` as held. */
   tell(version: number, partitions: readonly Partition[], change: Partial<Member> = {}): void {
     const { view } = this.env.ring!;
     const members = view.members.map((member) =>
@@ -81,12 +81,12 @@ class Fixture {
     this.activation.onRing();
   }
 
-  /** Lets time pass, and fires the timer if it is due. */
+  /** Advances time, firing the timer if it is due. */
   tick(spanMs = TICK_MS): void {
     if (this.env.pass(spanMs).includes("opening")) this.activation.onTimer();
   }
 
-  /** Questions that were asked since the last call. */
+  /** The requests sent since the last call. */
   questions(): { to: NodeId; request: RequestId; incarnation: number; version: number }[] {
     return this.env.takeSent().flatMap(({ to, message }) => {
       if (message.kind !== "known-request") return [];
@@ -99,7 +99,7 @@ class Fixture {
     this.activation.onReply(from, { kind: "known-reply", request, known, unopened });
   }
 
-  /** All members that were asked know of the holder, and the comparisons with them begin. */
+  /** Makes all queried members confirm that they know the new holder, which starts the comparisons. */
   allKnow(): void {
     this.tick();
     for (const { to, request } of this.questions()) this.answer(to, request);
@@ -204,7 +204,7 @@ describe("read activation", () => {
     fixture.tick();
     const before = new Map(fixture.questions().map((question) => [question.to, question]));
     fixture.answer(first!, before.get(first!)!.request, false);
-    // Neither a reply from another member nor one to another question counts.
+    // Neither a reply from the wrong member nor a reply to another request counts.
     fixture.answer(second!, before.get(third!)!.request);
     fixture.tick();
     const [again, ...more] = fixture.questions();
@@ -216,7 +216,7 @@ describe("read activation", () => {
         .map(({ to }) => to)
         .sort(),
     ).toEqual(fixture.others);
-    // A reply to the question before the last one: it does not say for which version it is true.
+    // A reply to a superseded request is ignored, because it does not say which version it confirms.
     fixture.answer(second!, before.get(second!)!.request);
     fixture.tick(0);
     expect(fixture.begun()).toEqual([]);
@@ -228,7 +228,7 @@ describe("read activation", () => {
     fixture.allKnow();
     const [first] = fixture.begun();
     expect(first?.partitions).toEqual([0]);
-    // While that exchange goes on, another partition is announced and known.
+    // While that exchange is running, another partition is announced and confirmed.
     fixture.tell(6, [1]);
     fixture.allKnow();
     expect(fixture.begun()).toEqual([]);
@@ -245,7 +245,7 @@ describe("read activation", () => {
     expect(fixture.opened).toEqual([0, 1]);
   });
 
-  test("does not accept a reply to an earlier question for a later announcement", () => {
+  test("does not accept a reply to an earlier request as confirming a later announcement", () => {
     const fixture = new Fixture({ n: 2, r: 1, w: 2, others: 1 });
     fixture.tell(5, [0]);
     fixture.tick();
@@ -257,14 +257,14 @@ describe("read activation", () => {
     expect(fixture.questions().map(({ version }) => version)).toEqual([6]);
   });
 
-  test("needs nobody on a single node, and the former owner when N is 1", () => {
+  test("needs no peer on a single node, and needs the former owner when N is 1", () => {
     const alone = new Fixture({ n: 3, r: 2, w: 2, others: 0 });
     alone.tell(1, [0, 3]);
     alone.tick();
     expect(alone.opened).toEqual([0, 3]);
     expect(alone.questions()).toEqual([]);
 
-    // With N = 1 the former owner has everything. It must know of the new holder before it is no longer asked.
+    // With N = 1 the former owner has all the data. It must know about the new holder before it stops getting requests.
     const single = new Fixture({ n: 1, r: 1, w: 1, others: 1 });
     single.tell(1, [0]);
     single.tick();
@@ -295,7 +295,7 @@ describe("read activation", () => {
     expect(fixture.opened).toEqual([0]);
   });
 
-  test("tries an exchange again that failed or could not begin", () => {
+  test("retries an exchange that failed or could not start", () => {
     const fixture = new Fixture({ n: 2, r: 1, w: 2, others: 1 });
     fixture.tell(5, [0]);
     fixture.room = false;
@@ -341,7 +341,7 @@ describe("read activation", () => {
     expect(fixture.opened).toEqual([0]);
   });
 
-  test("begins again with all peers under a new incarnation, because versions begin anew", () => {
+  test("starts over with all peers under a new incarnation, because versions restart", () => {
     const fixture = new Fixture({ n: 2, r: 1, w: 2, others: 1 });
     fixture.tell(500, [0]);
     fixture.allKnow();
@@ -361,7 +361,7 @@ describe("read activation", () => {
     expect(fixture.opened).toEqual([0]);
   });
 
-  test("begins again after a restart with the partitions that were stored as not open", () => {
+  test("starts over after a restart for the partitions stored as not serving reads", () => {
     const fixture = new Fixture(three);
     fixture.tell(5, [0, 2]);
     fixture.allKnow();
@@ -396,7 +396,7 @@ describe("read activation", () => {
 });
 
 describe("a comparison", () => {
-  /** All needed comparisons are about to end, one tick before the partition opens. */
+  /** A fixture whose required comparisons have started, so that the partition opens once they settle. */
   function ready(): Fixture {
     const fixture = new Fixture({ n: 2, r: 1, w: 2, others: 1 });
     fixture.tell(5, [0]);
@@ -415,7 +415,7 @@ describe("a comparison", () => {
     expect(fixture.opened).toEqual([0]);
   });
 
-  test("waits for stores that began before its end, not for later ones", () => {
+  test("waits for writes that started before it ended, but not for later ones", () => {
     const fixture = ready();
     const store = fixture.forest.begin(leaf);
     settle(fixture);
@@ -428,7 +428,7 @@ describe("a comparison", () => {
   });
 
   test.each(["before it ends", "after it"])(
-    "is repeated when a store fails %s, because the compared record was not on the disk",
+    "is repeated when a write fails %s, because the compared record was not on disk",
     (when) => {
       const fixture = ready();
       const store = fixture.forest.begin(leaf);
@@ -455,7 +455,7 @@ describe("a comparison", () => {
     expect(fixture.opened).toEqual([0]);
   });
 
-  test("waits while a leaf is in doubt", () => {
+  test("waits while a leaf is suspect", () => {
     const fixture = ready();
     fixture.forest.doubt(leaf);
     settle(fixture);
@@ -507,7 +507,7 @@ describe("with random events", () => {
   const PARTITIONS: readonly Partition[] = [0, 1, 2];
   const leafIn = (partition: Partition): number => partition * LEAVES_PER_PARTITION + 3;
 
-  /** What has happened, and when. */
+  /** The history of all events, with their times. */
   interface Story {
     readonly told: { readonly partition: Partition; readonly version: number }[];
     readonly known: { readonly node: NodeId; readonly version: number; readonly at: number }[];
@@ -521,7 +521,7 @@ describe("with random events", () => {
     readonly stores: { readonly number: number; readonly partition: Partition; readonly at: number; ended: boolean }[];
   }
 
-  /** How many others have a valid comparison of the partition now. */
+  /** The number of peers that currently have a valid comparison of the partition. */
   function through(fixture: Fixture, story: Story, partition: Partition): number {
     const version = story.told.findLast((told) => told.partition === partition)?.version ?? Infinity;
     if (fixture.forest.isDoubtful(partition)) return 0;
@@ -552,7 +552,7 @@ describe("with random events", () => {
             running.set(serial, { peer, partitions, from: ++now });
         };
         const tick = (spanMs?: number): void => {
-          // Judged by the state before the tick, because a tick opens partitions first.
+          // Evaluate readiness before the tick, because opening partitions is the first thing that a tick does.
           const ready = new Set(PARTITIONS.filter((p) => through(fixture, story, p) >= fixture.needed));
           const before = fixture.opened.length;
           fixture.tick(spanMs);
@@ -598,7 +598,7 @@ describe("with random events", () => {
             case "down":
               fixture.env.down.add(node);
               fixture.activation.onPeerDown(node);
-              // The questions to it are lost, and its exchanges fail or are ignored.
+              // Requests to the node are lost, and its exchanges fail or are ignored.
               questions.delete(node);
               for (const [serial, { peer }] of running) if (peer === node) running.delete(serial);
               break;
@@ -656,8 +656,8 @@ describe("with random events", () => {
   });
 });
 
-describe("among holders of which none serves reads", () => {
-  /** Returns how many questions were asked in this time. */
+describe("when no holder serves reads", () => {
+  /** Advances time and returns how many requests were sent. */
   function pass(fixture: Fixture, ms: number): number {
     let asked = 0;
     for (let passed = 0; passed < ms; passed += 10) {
@@ -670,14 +670,14 @@ describe("among holders of which none serves reads", () => {
     return asked;
   }
 
-  test("a node waits, and asks by the clock instead of after each reply", () => {
+  test("a node waits, and polls on a timer rather than after each reply", () => {
     const fixture = new Fixture(three);
     fixture.tell(5, [0]);
     expect(pass(fixture, 200 * TICK_MS)).toBeLessThan(210 * fixture.others.length);
     expect(fixture.opened).toEqual([]);
   });
 
-  test("a node goes on after a while if a member was removed, because that may have been the last one to serve", () => {
+  test("a node opens after a delay if a member was removed, which may have been the last serving holder", () => {
     const fixture = new Fixture(three);
     const { view } = fixture.env.ring!;
     const departure = { standing: "removed", by: nodeNamed(1), at: 1 } as const;
@@ -691,7 +691,7 @@ describe("among holders of which none serves reads", () => {
   });
 });
 
-test("in a cluster that was once two, holders that serve no reads are compared with as well", () => {
+test("after two clusters merge, holders that serve no reads are also compared with", () => {
   const fixture = new Fixture(three);
   fixture.see({ ...fixture.env.ring!.view, buckets: [nextMergeMark([], nodeNamed(1))] });
   fixture.tell(5, [0]);

@@ -1,14 +1,14 @@
 /**
- * ReadActivation: when a new holder of a partition starts to serve reads of it. Its copy is from one source, and some
- * writers may not know of the new holder yet, so it could lack acknowledged writes. States of each partition, in order:
+ * Decides when a new holder of a partition starts serving reads. Its copy came from a single source, and some writers
+ * may not know about the new holder yet, so the copy may lack acknowledged writes. States of a partition, in order:
  *
- *   telling     this node takes writes and counts for them, but not alone, and serves no reads. It asks the other
- *               quorum members whether they have stored that it holds the partition
- *   comparing   with each that has, trees are compared, and what is missing here is fetched
- *   open        enough serving holders have completed both steps that every quorum contains one of them
+ *   telling     this node accepts writes and counts towards their quorums, though never alone, but serves no reads. It
+ *               asks the other quorum members whether they have stored the fact that it holds the partition
+ *   comparing   it compares trees with each member that has, and fetches what is missing
+ *   open        both steps are complete with enough serving holders that every quorum includes one of them
  *
- * Until then a read here is answered with "moved", which counts for nothing. Limits: one question to each peer each
- * ASK_MS, and one exchange with each peer at a time.
+ * Until then, this node answers reads with "moved", which does not count towards a quorum. Limits: one request per peer
+ * every ASK_MS, and one exchange per peer at a time.
  */
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
@@ -21,21 +21,21 @@ import type { TreeExchange } from "../repair/tree-exchange.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 const ASK_MS = 150;
-/** Long enough for gossip to bring a serving holder that the others know and this node does not. */
+/** Long enough for gossip to reveal a serving holder that other nodes know about and this node does not. */
 const ORPHANED_MS = 20_000;
-/** Dormant holders were awaited already, and a wrong guess about them is corrected when they return. */
+/** Shorter, because dormant holders were already waited for, and a wrong guess is corrected when they return. */
 const ORPHANED_BY_DORMANCY_MS = 2_000;
 
 interface Peer {
-  /** The open question, and the version of this node's entry that it asks about. */
+  /** The outstanding request, and the version of this node's entry that it asks about. */
   asked: { readonly request: RequestId; readonly version: number; readonly at: Millis } | undefined;
-  /** Partitions that the peer held but did not serve reads of when it last replied. */
+  /** Partitions that the peer held but was not serving reads for, as of its last reply. */
   unopened: ReadonlySet<Partition>;
   /** The latest version of this node's entry that the peer has stored. */
   known: number;
-  /** The exchange in progress, with the failed stores of each partition when it began. */
+  /** The exchange in progress, with each partition's failure count at its start. */
   comparing: { readonly serial: number; readonly failures: ReadonlyMap<Partition, number> } | undefined;
-  /** Partitions that were compared. The comparison is valid once all stores up to `store` are durable. */
+  /** The partitions compared so far. A comparison is valid once all writes up to `store` are durable. */
   readonly compared: Map<Partition, { readonly store: number; readonly failures: number }>;
 }
 
@@ -48,9 +48,9 @@ export class ReadActivation {
   readonly #exchange: Exchange;
   readonly #membership: Membership;
   readonly #peers = new Map<NodeId, Peer>();
-  /** Since when none of the holders of a partition has served reads. */
+  /** For each partition that no holder serves reads for, the time since when. */
   readonly #orphaned = new Map<Partition, Millis>();
-  /** The incarnation of this node's entry, because versions begin anew with each. */
+  /** The incarnation of this node's entry. Entry versions restart with each incarnation. */
   #incarnation = 0;
   #serials = 0;
 
@@ -61,12 +61,12 @@ export class ReadActivation {
     this.#membership = membership;
   }
 
-  /** Peers that were asked or compared with. */
+  /** The number of peers that were queried or compared with. */
   get size(): number {
     return this.#peers.size;
   }
 
-  /** Partitions that cannot be opened now, with the silent members that are needed for it. */
+  /** Partitions that cannot start serving reads yet, each with the unreachable members that it needs. */
   get waitsFor(): ReadonlyMap<Partition, readonly NodeId[]> {
     const waits = new Map<Partition, readonly NodeId[]>();
     for (const partition of this.#membership.unopened.keys()) {
@@ -101,11 +101,11 @@ export class ReadActivation {
       if (!this.#env.reachable(node)) continue;
       const peer = this.#peer(node);
       this.#compare(node, peer, partitions);
-      // A peer that did not serve reads may do so by now.
+      // Ask again if the peer was not serving reads, since it may have started by now.
       const asks = [...partitions].some(
         ([partition, version]) => version <= own.version && (version > peer.known || peer.unopened.has(partition)),
       );
-      if (asks) this.#ask(node, peer, own);
+      if (asks) this.#query(node, peer, own);
     }
     this.#arm();
   }
@@ -115,11 +115,11 @@ export class ReadActivation {
     const asked = peer?.asked;
     if (peer === undefined || asked?.request !== request) return;
     peer.asked = undefined;
-    // Going on at once after every reply would ask as fast as the link allows.
-    const isNews = asked.version > peer.known || unopened.length !== peer.unopened.size;
+    // Continue immediately only if the reply changed something. Otherwise this would poll as fast as the link allows.
+    const hasChanged = asked.version > peer.known || unopened.length !== peer.unopened.size;
     peer.unopened = new Set(unopened);
     if (known) peer.known = Math.max(peer.known, asked.version);
-    if (known && isNews) this.#env.timers.set("opening", this.#env.now);
+    if (known && hasChanged) this.#env.timers.set("opening", this.#env.now);
   }
 
   onPeerDown(node: NodeId): void {
@@ -129,7 +129,7 @@ export class ReadActivation {
     peer.comparing = undefined;
   }
 
-  /** The exchange has ended. If it settled, what the peer had is merged and durable here. */
+  /** Called when an exchange ends. If it settled, the peer's records are merged and durable here. */
   onExchanged(node: NodeId, serial: number, settled: boolean): void {
     const peer = this.#peers.get(node);
     const { comparing } = peer ?? {};
@@ -141,7 +141,7 @@ export class ReadActivation {
     this.#env.timers.set("opening", this.#env.now);
   }
 
-  #ask(
+  #query(
     node: NodeId,
     peer: Peer,
     { incarnation, version }: { readonly incarnation: number; readonly version: number },
@@ -153,7 +153,7 @@ export class ReadActivation {
     this.#env.send(node, { kind: "known-request", request, incarnation, version }, "background");
   }
 
-  /** Compares the partitions that the peer knows to be held here and that were not compared with it yet. */
+  /** Compares the partitions that the peer knows this node holds and that have not been compared with it yet. */
   #compare(node: NodeId, peer: Peer, partitions: ReadonlyMap<Partition, number>): void {
     if (peer.comparing !== undefined) return;
     const due = [...partitions].flatMap(([partition, version]) => {
@@ -183,8 +183,8 @@ export class ReadActivation {
   }
 
   /**
-   * In a cluster that was once two, a holder that serves no reads may be an old one that has restarted
-   * (`cluster-merge.ts`). It may have acknowledged writes that those which serve reads lack.
+   * After two clusters have merged, a holder that serves no reads may be an old holder that has restarted
+   * (`cluster-merge.ts`). It may have acknowledged writes that the serving holders lack, so compare with it too.
    */
   #awaitsMerging(partition: Partition, others: readonly NodeId[]): boolean {
     if (bucketNamed(this.#env.ring?.view.buckets ?? [], MERGE_MARK) === undefined) return false;
@@ -193,8 +193,8 @@ export class ReadActivation {
   }
 
   /**
-   * Whether the last serving holder is removed or dormant, so that the others would wait for each other for ever. Once
-   * this node has compared with all of them, it has everything that is left.
+   * Whether the last serving holder was removed or is dormant, in which case the remaining holders would wait for each
+   * other forever. Once this node has compared with all of them, it has all the surviving data.
    */
   #isOrphaned(partition: Partition, others: readonly NodeId[], alreadyOpen: readonly NodeId[]): boolean {
     const { ring, now } = this.#env;
@@ -208,18 +208,18 @@ export class ReadActivation {
   }
 
   /**
-   * Which quorum members the copy can be compared with, and how many it needs.
+   * The quorum members that this copy can be compared with, and how many comparisons are needed.
    *
-   * Only members that serve reads themselves count: several that copied from each other could all lack the same write.
-   * At most N - W of the members lack an acknowledged write, so one more than that is enough, or all of them where
-   * there are fewer. Each such member had every write that was acknowledged through it before it knew of this node, and
-   * these are here now. About later writes its replies tell the writer, and every reader, of this node.
+   * Only members that serve reads count, because several new holders that copied from each other could all lack the
+   * same write. At most N - W members lack an acknowledged write, so N - W + 1 comparisons are enough, or all members
+   * if there are fewer. Each compared member had every write that it acknowledged before it knew about this node, and
+   * those writes are now here. For later writes, its replies inform the writer, and every reader, about this node.
    */
   #needs(partition: Partition): { others: readonly NodeId[]; alreadyOpen: readonly NodeId[]; needed: number } {
     const { ring, self } = this.#env;
     const others = (ring?.preferenceList(partition).counted ?? []).filter((node) => node !== self);
     const { n = 1, r = 1, w = 1 } = ring?.view.parameters ?? {};
-    // A member that has not replied yet is taken to serve reads.
+    // A member that has not replied yet is assumed to serve reads.
     const alreadyOpen = others.filter((node) => this.#peers.get(node)?.unopened.has(partition) !== true);
     const missed = n - Math.min(r, w, n);
     const needed = others.length === 0 ? 0 : Math.max(1, Math.min(missed + 1, alreadyOpen.length));
@@ -229,11 +229,11 @@ export class ReadActivation {
   #isCompared(node: NodeId, partition: Partition): boolean {
     const compared = this.#peers.get(node)?.compared.get(partition);
     if (compared === undefined || compared.failures !== this.#forest.failuresIn(partition)) return false;
-    // While a leaf is in doubt, its digest may include a record that never reached the disk.
+    // While a leaf is suspect, its digest may include a record that never reached the disk.
     return this.#forest.settledUpTo(compared.store) && !this.#forest.isDoubtful(partition);
   }
 
-  /** For each other quorum member the partitions that are not open here. */
+  /** For each other quorum member, its partitions that this node does not serve reads for yet. */
   #byPeer(unopened: ReadonlyMap<Partition, number>): Map<NodeId, Map<Partition, number>> {
     const byPeer = new Map<NodeId, Map<Partition, number>>();
     for (const [partition, version] of unopened)

@@ -76,7 +76,7 @@ test("a request is dropped when it is too old or its sender has restarted", () =
   expect(source.size).toBe(0);
 });
 
-test("a page is refused when the partition is not held or not owned, unreadable, or one too many", () => {
+test("a page is refused if the partition is not held, not owned or unreadable, or over the page limit", () => {
   const { source, scans, replies } = setUp();
   source.onRequest(nodeNamed(3), asked(1));
   source.onRequest(other, asked(2, 8));

@@ -1,12 +1,12 @@
 /**
- * The source of a transfer: a holder that reads pages of a partition for a new owner. States of a page, in
- * order: waiting (for a slice of background work), reading (from the disk).
+ * The source side of a transfer: a holder reads pages of a partition for a new owner. States of a page, in order:
+ * waiting (for a slice of background work), reading (from disk).
  *
- * It refuses unless it holds the partition and sees the requester among the owners. From then on every write
- * that passes here goes to the requester too, so that none is lost between a page and the writes after it. If
- * a record cannot be read, the whole page is refused. Damaged records are left out: other holders have them.
+ * The source refuses unless it holds the partition and sees the requester among the owners. From then on, every write
+ * that passes through this node also goes to the requester, so no write is lost after a page has been read. If a record
+ * cannot be read, the whole page is refused. Corrupt records are omitted, since other holders have them.
  *
- * Limits: PAGES_MAX pages, waiting or being read. Further requests are refused and come again.
+ * Limits: PAGES_MAX pages, waiting or being read. Further requests are refused, and the requester retries.
  */
 
 import { keyOfRecord, partitionRange, rangeFrom } from "../ring/address.ts";
@@ -21,7 +21,7 @@ const RECORDS_PER_PAGE_MAX = 256;
 
 interface Page {
   readonly to: NodeId;
-  /** The requester's epoch when it asked. */
+  /** The requester's epoch at the time of its request. */
   readonly epoch: Epoch;
   readonly asked: TransferRequest;
   readonly askedAt: Millis;
@@ -54,7 +54,7 @@ export class TransferServer {
     this.#begin({ to: from, epoch: this.#env.epochOf(from), asked, askedAt: this.#env.now });
   }
 
-  /** A slice for a page is free. Old requests are dropped: their senders have asked another source by now. */
+  /** Resumes queued requests. Expired ones are dropped, because their senders have moved on to another source. */
   onSlice(): void {
     const { now, config } = this.#env;
     const waiting = this.#waiting;
@@ -88,7 +88,7 @@ export class TransferServer {
     this.#pages.set(scan(this.#env, "records", range, RECORDS_PER_PAGE_MAX, bytesMax), page);
   }
 
-  /** True when the scan was one of this mechanism's. */
+  /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const page = this.#pages.get(ticket);
     if (page === undefined) return false;

@@ -1,7 +1,4 @@
-/**
- * How a new owner gets its data: from which source, page by page, what happens when a source fails, and when
- * the partition counts as held.
- */
+/** How a new owner obtains its data: source selection, paging, source failures, and when a partition counts as held. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -26,7 +23,7 @@ import type { TreeExchange } from "../repair/tree-exchange.ts";
 
 const PARTITIONS = 8;
 const SELF = nodeNamed(1);
-/** What node 1 owns in a ring of four nodes with n = 3. */
+/** The partitions that node 1 owns in a ring of four nodes with n = 3. */
 const OWNED: readonly Partition[] = [0, 2, 3, 4, 6, 7];
 const SOURCES = [2, 3, 4].map(nodeNamed);
 const TIMEOUT_MS = 4_000;
@@ -51,7 +48,7 @@ interface Asked extends TransferRequest {
   readonly to: NodeId;
 }
 
-/** A newcomer. The test plays its disk and its sources. */
+/** A joining node. The test plays its disk and its sources. */
 class Newcomer {
   readonly env: StubEnvironment;
   readonly forest = new MerkleForest();
@@ -82,28 +79,28 @@ class Newcomer {
     this.transfer = new Transfer(this.env, this.forest, replica, exchange, membership, new EmptyPartitions(this.env));
   }
 
-  /** Pages that were asked for since the last call. */
+  /** The page requests sent since the last call. */
   asked(): Asked[] {
     return this.env
       .takeSent()
       .flatMap(({ to, message }) => (message.kind === "transfer-request" ? [{ to, ...message }] : []));
   }
 
-  /** The one page that was asked for. */
+  /** Asserts that exactly one page was requested, and returns that request. */
   askedOne(): Asked {
     const asked = this.asked();
     expect(asked).toHaveLength(1);
     return asked[0]!;
   }
 
-  /** Questions about many partitions since the last call. Other messages are dropped. */
+  /** The bulk emptiness requests sent since the last call. Other messages are dropped. */
   questions(): (TreeRequest & { readonly to: NodeId })[] {
     return this.env
       .takeSent()
       .flatMap(({ to, message }) => (message.kind === "tree-request" ? [{ to, ...message }] : []));
   }
 
-  /** Every source that was asked answers that it has records in these partitions. */
+  /** Makes every queried source reply that it has records in these partitions. */
   answer(filled: readonly Partition[]): void {
     for (const { to, request, nodes } of this.questions()) {
       const differing = nodes.flatMap(({ index }) => (filled.includes(index) ? [{ index, children: [] }] : []));
@@ -120,7 +117,7 @@ class Newcomer {
     return { kind: "transfer-page", request, partition, outcome: "refused", records: [], next: undefined };
   }
 
-  /** The oldest merged records are now durable, or were refused. */
+  /** Completes the oldest pending merges as durable or refused. */
   complete(kind: "stored" | "refused", count = this.merged.length): void {
     for (const { key, request } of this.merged.splice(0, count)) {
       const origin = { kind: "transfer", request } as const;
@@ -156,7 +153,7 @@ describe("copying a partition", () => {
   });
 
   // Paper: D36.
-  test("goes page by page, each requested when the last one is durable, and is announced at the end", () => {
+  test("requests each page once the previous one is durable, and announces the partition at the end", () => {
     const newcomer = new Newcomer([0]);
     const [a, b, c] = keysIn(0, 3) as [Key, Key, Key];
     newcomer.transfer.onRing();
@@ -192,7 +189,7 @@ describe("copying a partition", () => {
     expect(newcomer.told).toEqual([[0]]);
   });
 
-  test("happens for a limited number at once, from different sources, and the next begins when one is done", () => {
+  test("runs for a limited number of partitions at a time, spread across sources", () => {
     const newcomer = new Newcomer(OWNED, { transfersInFlightMax: 4 });
     newcomer.transfer.onRing();
     newcomer.answer(OWNED);
@@ -242,7 +239,7 @@ describe("when many partitions are owed", () => {
     expect(newcomer.told).toEqual([OWNED]);
   });
 
-  test("a refused partition is not taken for empty, and is asked for again soon, then less and less often", () => {
+  test("a refused partition is not treated as empty, and is retried with exponential backoff", () => {
     const newcomer = begun();
     const askedAt = new Set<number>();
     for (let ms = 0; ms < 2_000; ms += 10) {
@@ -258,7 +255,7 @@ describe("when many partitions are owed", () => {
     expect(newcomer.told).toEqual([]);
   });
 
-  test("the partitions of a silent source are copied one by one", () => {
+  test("the partitions of an unresponsive source are copied individually", () => {
     const newcomer = begun();
     newcomer.questions();
     newcomer.pass(TIMEOUT_MS / 2);
@@ -310,7 +307,7 @@ describe("when a source fails, another one continues", () => {
     expect(newcomer.told).toEqual([[0]]);
   });
 
-  test("a source is asked again only after all others, by the timer", () => {
+  test("a failed source is retried by the timer, only after all other sources", () => {
     const newcomer = new Newcomer([0]);
     newcomer.transfer.onRing();
     const refusing: NodeId[] = [];
@@ -323,7 +320,7 @@ describe("when a source fails, another one continues", () => {
     expect(newcomer.askedOne().to).toBe(refusing[0]);
   });
 
-  test("a source that returns is asked again at once, even if it had failed", () => {
+  test("a source that reconnects is retried immediately, even if it had failed", () => {
     const newcomer = new Newcomer([0]);
     newcomer.env.down.add(nodeNamed(2)).add(nodeNamed(3));
     newcomer.transfer.onRing();
@@ -362,7 +359,7 @@ describe("a page is ignored", () => {
   });
 });
 
-describe("data that is here already", () => {
+describe("data that is already stored locally", () => {
   /** An earlier attempt has brought some records of the partition. */
   function begun(): Newcomer {
     const newcomer = new Newcomer([0]);
@@ -412,7 +409,7 @@ describe("data that is here already", () => {
     expect(newcomer.exchanges).toHaveLength(1);
   });
 
-  test("is compared after a page was broken off", () => {
+  test("is compared after a paged copy was interrupted", () => {
     const newcomer = new Newcomer([0]);
     newcomer.transfer.onRing();
     const asked = newcomer.askedOne();
@@ -428,7 +425,7 @@ describe("announcing held partitions", () => {
     for (const asked of newcomer.asked()) newcomer.transfer.onPage(asked.to, newcomer.page(asked, []));
   };
 
-  test("happens for several at once, and once for each", () => {
+  test("is batched, and happens once per partition", () => {
     const newcomer = new Newcomer(OWNED, { transfersInFlightMax: 4 });
     newcomer.transfer.onRing();
     newcomer.answer([6, 7]);
@@ -567,7 +564,7 @@ test("despite random failures only complete and durable partitions are announced
           else if (effect.kind === "send" && effect.message.kind === "tree-reply" && !fails())
             transfer.onTreeReply(node, effect.message);
         };
-        /** Does what an exchange of trees would do: all of it, or a part. */
+        /** Simulates a complete or partial tree exchange. */
         const exchanged = ({ peer, partition }: { readonly peer: NodeId; readonly partition: Partition }): void => {
           const settles = !fails();
           const lacking = missing(partition);

@@ -1,16 +1,16 @@
 /**
- * Transfer: how a new owner of a partition gets its data (paper, sections 4.9 and 6.2). States of each partition, in
- * order:
+ * How a new owner of a partition obtains its data (paper, sections 4.9 and 6.2). States of a partition, in order:
  *
- *   owed      the ring names this node an owner, but its entry does not say yet that it holds the partition
+ *   owed      the ring lists this node as an owner, but its membership entry does not yet say that it holds the
+ *             partition
  *   asked     if many are owed, one request finds those that are empty at the source (`empty-partitions.ts`)
- *   copying   from one quorum member: page by page while nothing is here, otherwise by comparing trees, so that nothing
- *             is copied twice. If the source is silent or refuses, another one continues
- *   held      that is stored, then gossiped, together with other partitions that were ready at the same time
+ *   copying   from one quorum member: page by page if the partition is empty here, otherwise by comparing trees, so
+ *             that nothing is copied twice. If the source times out or refuses, another takes over
+ *   held      the updated entry is stored and then gossiped, batched with other partitions that are ready
  *
- * A copy from one source may lack writes that only others have: `read-activation.ts` compares it with more of them.
- * Limits: `transfersInFlightMax` partitions at once; one page of `transferPageBytesMax` from each source, which is
- * given up after `transferTimeoutMs`.
+ * A copy from one source may lack writes that only other holders have, so `read-activation.ts` then compares it with
+ * more of them. Limits: `transfersInFlightMax` concurrent partitions; one page of `transferPageBytesMax` per source,
+ * with a timeout of `transferTimeoutMs`.
  */
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
@@ -24,27 +24,27 @@ import type { Completion, Environment } from "../protocol/environment.ts";
 import type { EmptyPartitions } from "./empty-partitions.ts";
 
 /**
- * Each announcement is a new view that every member stores. So ready partitions wait for the others that are owed,
- * but at most this long.
+ * Each announcement creates a new view that every member must store, so ready partitions wait up to this long to be
+ * batched with the other owed partitions.
  */
 const ANNOUNCE_MS = 500;
 /**
- * A source refuses a newcomer until it has stored the newcomer's entry, which takes a moment. After a refusal it is
- * asked again after this time, then after twice as long each time.
+ * The initial retry delay after a refusal; it doubles each time. A source refuses a new member until it has stored that
+ * member's entry, which takes a moment.
  */
-const ASK_AGAIN_MS = 50;
+const RETRY_MS = 50;
 
 interface Copy {
   readonly partition: Partition;
-  /** Sources that were tried. The timer clears it when all of them were. */
+  /** Sources already tried. The timer clears the set once all have been tried. */
   readonly tried: Set<NodeId>;
   source: NodeId | undefined;
-  /** "idle": no source answers now. "waiting": for a slice of background work, to ask for the page after `next`. */
+  /** "idle": no source is available. "waiting": needs a slice of background work to request the page after `next`. */
   state: "idle" | "comparing" | "waiting" | "reading" | "merging";
   /** The request for a page that has not arrived, or whose records are not all durable yet. */
   request: RequestId | undefined;
   askedAt: Millis;
-  /** Records of the page that are not durable yet. */
+  /** The number of records in the page that are not durable yet. */
   pending: number;
   next: string | undefined;
   records: number;
@@ -58,10 +58,10 @@ export class Transfer {
   readonly #membership: Pick<LocalMembership, "hold">;
   readonly #copies = new Map<Partition, Copy>();
   readonly #bySent = new Map<RequestId, Copy>();
-  /** Copied partitions, until this node's entry says that it holds them. "told" ones were passed to `hold`. */
+  /** Copied partitions that this node's entry does not list as held yet. "told" means already passed to `hold`. */
   readonly #ready = new Map<Partition, "ready" | "told">();
   readonly #empty: EmptyPartitions;
-  #askAgainMs = ASK_AGAIN_MS;
+  #retryMs = RETRY_MS;
   #dueAt: Millis = Infinity;
 
   constructor(
@@ -90,10 +90,10 @@ export class Transfer {
   }
 
   get memory(): unknown {
-    return [this.#copies, this.#ready, this.#empty.memory, this.#askAgainMs, this.#dueAt];
+    return [this.#copies, this.#ready, this.#empty.memory, this.#retryMs, this.#dueAt];
   }
 
-  /** Partitions that cannot be copied now, with their possible sources: none of those can be reached. */
+  /** Partitions that cannot be copied because all their sources are unreachable, with those sources. */
   get waitsFor(): ReadonlyMap<Partition, readonly NodeId[]> {
     const waits = new Map<Partition, readonly NodeId[]>();
     for (const partition of this.owed()) {
@@ -113,7 +113,7 @@ export class Transfer {
     return owed;
   }
 
-  /** The ring has changed: gives up partitions that are no longer owed, and begins with those that are newly owed. */
+  /** Handles a ring change: abandons partitions that are no longer owed, and starts on newly owed ones. */
   onRing(): void {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
@@ -122,10 +122,10 @@ export class Transfer {
     for (const partition of [...this.#ready.keys()])
       if (!ring.owns(self, partition) || holds(own, partition)) this.#ready.delete(partition);
     for (const copy of this.#copies.values()) {
-      // A source refuses until it sees this node among the owners. Now it may.
+      // A source refuses until it sees this node among the owners, which it may do now.
       copy.tried.clear();
       if (copy.source !== undefined && !this.#sources(copy.partition).includes(copy.source)) this.#failed(copy);
-      if (copy.state === "idle") this.#ask(copy);
+      if (copy.state === "idle") this.#tryNextSource(copy);
     }
     this.#empty.askAgain();
     this.#begin();
@@ -134,7 +134,7 @@ export class Transfer {
   onTimer(): void {
     const { now, config } = this.#env;
     this.#dueAt = Infinity;
-    this.#askAgainMs = Math.min(2 * this.#askAgainMs, config.transferTimeoutMs);
+    this.#retryMs = Math.min(2 * this.#retryMs, config.transferTimeoutMs);
     this.#empty.askAgain();
     const givenUp = this.#missing().filter((partition) => this.#isGivenUp(partition));
     if (givenUp.length > 0) this.#finish(givenUp);
@@ -143,7 +143,7 @@ export class Transfer {
       if (copy.state !== "idle") continue;
       // All sources were tried, so start again with the first one.
       if (this.#sources(copy.partition).every((node) => copy.tried.has(node))) copy.tried.clear();
-      this.#ask(copy);
+      this.#tryNextSource(copy);
     }
     this.#begin();
   }
@@ -152,7 +152,7 @@ export class Transfer {
     for (const copy of this.#copies.values()) {
       if (copy.source !== peer || copy.state !== "reading") continue;
       this.#failed(copy);
-      this.#ask(copy);
+      this.#tryNextSource(copy);
     }
     this.#empty.onPeerDown(peer);
     this.#begin();
@@ -161,17 +161,17 @@ export class Transfer {
   onPeerUp(peer: NodeId): void {
     for (const copy of this.#copies.values()) {
       copy.tried.delete(peer);
-      if (copy.state === "idle") this.#ask(copy);
+      if (copy.state === "idle") this.#tryNextSource(copy);
     }
     this.#begin();
   }
 
-  /** There is a slice of background work for a page. */
+  /** Called when a slice of background work is available for a page. */
   onSlice(): void {
     for (const copy of this.#copies.values()) {
-      if (copy.state !== "waiting" || this.#askPage(copy, copy.next ?? "")) continue;
+      if (copy.state !== "waiting" || this.#requestPage(copy, copy.next ?? "")) continue;
       this.#failed(copy);
-      this.#ask(copy);
+      this.#tryNextSource(copy);
     }
     this.#begin();
   }
@@ -179,8 +179,8 @@ export class Transfer {
   onTreeReply(from: NodeId, reply: TreeReply): void {
     const empty = this.#empty.onReply(from, reply);
     if (empty === undefined) return;
-    if (reply.refused.length > 0) this.#arm(this.#askAgainMs);
-    // The ring may have changed since the question.
+    if (reply.refused.length > 0) this.#arm(this.#retryMs);
+    // The ring may have changed since the request was sent.
     const owed = new Set(this.owed());
     this.#finish(empty.filter((partition) => owed.has(partition)));
   }
@@ -190,8 +190,8 @@ export class Transfer {
     if (copy?.source !== from || copy.state !== "reading" || copy.partition !== page.partition) return;
     if (page.outcome === "refused") {
       this.#failed(copy);
-      this.#ask(copy);
-      if (copy.source === undefined) this.#arm(this.#askAgainMs);
+      this.#tryNextSource(copy);
+      if (copy.source === undefined) this.#arm(this.#retryMs);
       return;
     }
     copy.state = "merging";
@@ -211,7 +211,7 @@ export class Transfer {
     else if (completion.kind === "stored" && --copy.pending === 0) this.#pageDone(copy);
   }
 
-  /** The exchange has ended. If it settled, everything that the source had is here. */
+  /** Called when an exchange ends. If it settled, this node has everything that the source had. */
   onExchanged(peer: NodeId, partition: Partition, settled: boolean, records: number): void {
     const copy = this.#copies.get(partition);
     if (copy?.source !== peer || copy.state !== "comparing") return;
@@ -219,7 +219,7 @@ export class Transfer {
     if (settled) this.#copied(copy);
     else {
       this.#failed(copy);
-      this.#ask(copy);
+      this.#tryNextSource(copy);
     }
   }
 
@@ -235,7 +235,7 @@ export class Transfer {
     const missing = this.#missing();
     if (missing.length === 0) {
       this.#empty.clear();
-      this.#askAgainMs = ASK_AGAIN_MS;
+      this.#retryMs = RETRY_MS;
       return;
     }
     const awaited = this.#empty.ask(
@@ -257,7 +257,7 @@ export class Transfer {
         records: 0,
       };
       this.#copies.set(partition, copy);
-      this.#ask(copy);
+      this.#tryNextSource(copy);
     }
     const isOrphaned = missing.some((partition) => this.#isGivenUp(partition));
     if (this.#copies.size > 0 || this.#empty.isWaiting || isOrphaned) this.#arm(Infinity);
@@ -268,7 +268,7 @@ export class Transfer {
     return this.owed().filter((partition) => !this.#ready.has(partition));
   }
 
-  /** The timer fires within this time, and always often enough to notice a silent source. */
+  /** Makes the timer fire within `withinMs`, and always soon enough to detect an unresponsive source. */
   #arm(withinMs: Millis): void {
     const at = this.#env.now + Math.min(withinMs, this.#env.config.transferTimeoutMs / 2);
     if (at >= this.#dueAt) return;
@@ -276,7 +276,7 @@ export class Transfer {
     this.#env.timers.set("transfer", at);
   }
 
-  /** The other quorum members. A newcomer begins with a different one for each partition. */
+  /** The other quorum members, rotated so that different partitions start with different sources. */
   #sources(partition: Partition): NodeId[] {
     const { ring, self } = this.#env;
     const nodes = (ring?.preferenceList(partition).counted ?? []).filter((node) => node !== self);
@@ -284,14 +284,14 @@ export class Transfer {
     return [...nodes.slice(first), ...nodes.slice(0, first)];
   }
 
-  /** True when all holders of the partition are removed or dormant: what is here is then all that can be had. */
+  /** True if all holders of the partition are removed or dormant, so the local data is all that is available. */
   #isGivenUp(partition: Partition): boolean {
     const view = this.#env.ring?.view;
     return view !== undefined && lacksAMember(view) && !view.members.some((member) => holds(member, partition));
   }
 
-  /** Begins with the next source that can be reached. */
-  #ask(copy: Copy): void {
+  /** Starts copying from the next reachable source. */
+  #tryNextSource(copy: Copy): void {
     const { partition, tried } = copy;
     const sources = this.#sources(partition);
     for (const source of sources) {
@@ -299,7 +299,7 @@ export class Transfer {
       tried.add(source);
       copy.source = source;
       if (this.#forest.root(partition) === 0) {
-        if (this.#askPage(copy, "")) return;
+        if (this.#requestPage(copy, "")) return;
       } else {
         copy.state = "comparing";
         if (this.#exchange.start(source, [partition], "pull", { kind: "transfer" })) return;
@@ -309,7 +309,7 @@ export class Transfer {
     copy.source = undefined;
   }
 
-  #askPage(copy: Copy, after: string): boolean {
+  #requestPage(copy: Copy, after: string): boolean {
     const { partition, source } = copy;
     if (source === undefined || !this.#env.reachable(source)) return false;
     // Each page needs a slice of background work here, and another one at the source.
@@ -329,19 +329,19 @@ export class Transfer {
     return true;
   }
 
-  /** All records of the page are durable here, so the next one may come. */
+  /** Called when all records of the page are durable. Requests the next page, if any. */
   #pageDone(copy: Copy): void {
     const { next } = copy;
     this.#forget(copy);
     if (next === undefined) this.#copied(copy);
-    else if (!this.#askPage(copy, next)) this.#failed(copy);
+    else if (!this.#requestPage(copy, next)) this.#failed(copy);
   }
 
   #copied({ partition }: Copy): void {
     this.#finish([partition]);
   }
 
-  /** These partitions have everything that their source had. */
+  /** Marks partitions as ready, because they have everything that their source had. */
   #finish(partitions: readonly Partition[]): void {
     const { now, timers } = this.#env;
     for (const partition of partitions) {
