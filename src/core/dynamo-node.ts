@@ -1,4 +1,4 @@
-/** Nodes with all the parts that a page loads on demand, for the simulator and for tests. */
+/** Nodes that already include the parts that a page loads lazily. Used by the simulator and by tests. */
 
 import { PartitionReader } from "./backup/partition-reader.ts";
 import { LightClient } from "./light-client.ts";

@@ -1,6 +1,6 @@
 /**
- * The claims of the Dynamo paper (SOSP 2007) that the core alone can show, by section. Scenarios and the simulator
- * show the others.
+ * Tests the claims of the Dynamo paper (SOSP 2007) that need only the core, by section. Scenarios and the simulator
+ * test the others.
  */
 
 import { describe, expect, test } from "vitest";
@@ -58,7 +58,7 @@ function grown(size: number, members: (n: number) => Member = (n) => member(n)):
   return view;
 }
 
-/** The same, but each node holds only what it owns. */
+/** Returns the view with each node holding only the partitions that it owns. */
 function settled(view: View): View {
   const ring = new Ring(view);
   const members = view.members.map((entry) => {
@@ -71,7 +71,7 @@ function settled(view: View): View {
 
 describe("section 4.2, partitioning", () => {
   // Paper: D3.
-  test("the MD5 of a key is its position of 128 bits, and the top bits are its partition of Q equal ones", () => {
+  test("a key's MD5 is its 128-bit position, and the top bits select one of Q equal partitions", () => {
     expect(toHex(md5Of(utf8Encode("abc")))).toBe("900150983cd24fb0d6963f7d28e17f72");
     expect(positionOf("abc" as Key)).toBe("900150983cd24fb0d6963f7d28e17f72");
     expect(partitionOf("900150983cd24fb0d6963f7d28e17f72", 256)).toBe(0x90);
@@ -104,7 +104,7 @@ describe("section 4.3, replication", () => {
     }
   });
 
-  test("it is spread over zones, the paper's data centres", () => {
+  test("a preference list is spread over zones, the paper's data centres", () => {
     const ring = new Ring(grown(9, (n) => member(n, { zone: `zone ${n % 3}` })));
     for (let p = 0; p < 256; p++) {
       const zones = ring.preferenceList(p).owners.map((owner) => Number.parseInt(owner, 16) % 3);
@@ -204,7 +204,7 @@ describe("section 4.5, quorums", () => {
 
 // Paper: D27.
 describe("section 6, usage patterns", () => {
-  test("are three buckets: carts that merge, sessions where the last write wins, and a fast catalogue", () => {
+  test("carts that merge, last-write-wins sessions and a read-optimized catalogue are three buckets", () => {
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
     const set = (name: string, properties: Partial<BucketProperties>): BucketEntry => ({
       name,

@@ -1,17 +1,18 @@
 /**
- * A light client sends each request straight to an owner of its key (client-driven coordination: paper, section 6.4).
- * It is no member: it has no token and no records, keeps no hints, is not gossiped about, and writes nothing to disk.
- * So it creates no versions either, because that needs an unbroken memory of the key (`replica/mint.ts`): a member
- * coordinates each get and put. If the client chose the wrong one, that member forwards the request, and its reply
- * shows that the client's view is outdated.
+ * A light client sends each request directly to an owner of the key (client-driven coordination: paper, section 6.4).
+ * It is not a member: it has no tokens, records or hints, does not appear in gossip, and writes nothing to disk. It
+ * cannot create versions either, because that requires an unbroken memory of the key (`replica/mint.ts`), so a member
+ * coordinates each get and put. If the client picks the wrong member, that member forwards the request, and the reply
+ * shows the client that its view is outdated.
  *
- * Its host calls it like a member (`node.ts`), but gets no storage effects. Each opening has an id of its own.
+ * The host calls a light client like a member (`node.ts`), but gets no storage effects. The client has a new id each
+ * time it is opened.
  *
- * Phases: starting; waiting, while it knows no member; light, when it knows the members, though it may reach none.
+ * Phases: `starting`; `waiting`, while it knows no member; `light`, once it knows the members, reachable or not.
  *
- * It keeps links to at most `linksMax` members, in an order drawn from its id, so that many light clients spread over
- * the members. It gives up links to other light clients, to nodes without a cluster, and to members whose build does
- * not know light clients.
+ * The client keeps links to at most `linksMax` members. Their order is derived from its id, so that many light clients
+ * spread over the members. It closes links to other light clients, to nodes without a cluster, and to members whose
+ * build does not support light clients.
  */
 
 import { AssertionError } from "../base/assert.ts";
@@ -46,8 +47,8 @@ import type { SavedTables, Tables } from "./tables/tables.ts";
 import { ViewRefresh } from "./membership/view-refresh.ts";
 
 const REQUESTS_FROM = 2 ** 32;
-/** The wait before it tries a member again whose build does not know light clients. */
-const OLDER_AGAIN_MS = 2_000;
+/** The delay before redialling a member whose build does not support light clients. */
+const OLDER_REDIAL_MS = 2_000;
 
 function coordinatesNothing(): never {
   throw new AssertionError("a light client does not coordinate");
@@ -78,16 +79,16 @@ export class LightClient {
   readonly #channels: ChannelRouter;
   readonly #absent = new AbsentMembers();
   readonly #env: Environment;
-  /** Undefined until the host has added them. */
+  /** Undefined until the host calls `addTables`. */
   tables: Tables | undefined;
   #now: Millis = 0;
   #phase: NodePhase = "starting";
   #effects: Effect[] = [];
   #requests: RequestId;
-  /** Members, in the order in which it wants links to them. */
+  /** The members, in the order in which this client prefers links to them. */
   #wanted: readonly NodeId[] = [];
 
-  /** Ignores `meta`: nothing is kept from one opening to the next. */
+  /** Ignores `options.meta`, because a light client keeps no state between runs. */
   constructor(options: NodeOptions) {
     this.#id = options.id;
     this.#config = options.config;
@@ -131,8 +132,8 @@ export class LightClient {
     this.#forwarding = new Forwarding(env, this.#hedging, this.#clients, { exhausted: coordinatesNothing }, true);
   }
 
-  /** Until this call, it refuses requests to tables. It only passes them on, so it needs no wall clock. */
-  addTables(Door: typeof Tables, _saved?: SavedTables): void {
+  /** Table requests are rejected until this is called. A light client only forwards them, so it needs no wall clock. */
+  addTables(TablesClass: typeof Tables, _saved?: SavedTables): void {
     const node = {
       isLight: true,
       incarnation: Infinity,
@@ -140,7 +141,7 @@ export class LightClient {
       isStarted: () => this.#phase !== "starting",
       versionWith: (peer: NodeId) => this.#sender.versionWith(peer),
     };
-    this.tables ??= new Door(this.#env, node, new Map());
+    this.tables ??= new TablesClass(this.#env, node, new Map());
   }
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
@@ -156,23 +157,23 @@ export class LightClient {
     return effects;
   }
 
-  /** The latest time for the next `step`; undefined before `started`. */
+  /** The time by which the host must call `step` again; undefined before `started`. */
   wakeAt(): Millis | undefined {
     return this.#timers.earliest();
   }
 
-  /** The members as it knows them; undefined until it has met the cluster. */
+  /** This client's view of the members; undefined until it has contacted the cluster. */
   get view(): View | undefined {
     return this.#refresh.ring?.view;
   }
 
-  /** The statistics of this opening; a new object at each call. */
+  /** The statistics since this client was opened. Each call returns a new object. */
   get statistics(): StatisticsSnapshot {
     return this.#recorder.snapshot();
   }
 
   inspect(): NodeView {
-    const { ring, figures } = this.#refresh;
+    const { ring, metrics } = this.#refresh;
     return {
       id: this.#id,
       phase: this.#phase,
@@ -195,7 +196,7 @@ export class LightClient {
       reaping: { tombstones: 0, longClocks: 0, blockedBy: [] },
       loads: [],
       slowByMost: [],
-      light: figures,
+      light: metrics,
       sizes: {
         peers: this.#detector.size,
         forwarded: this.#forwarding.size,
@@ -207,7 +208,7 @@ export class LightClient {
     };
   }
 
-  /** Everything that it remembers, as plain data: equal if and only if the states are equal. */
+  /** The client's complete state as plain data. Two results are equal if and only if the states are equal. */
   get memory(): unknown {
     return {
       now: this.#now,
@@ -311,7 +312,7 @@ export class LightClient {
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
     visibility: () => undefined,
-    // It founds no cluster and has no disk.
+    // A light client never bootstraps a cluster and has no disk.
     "found-cluster": () => undefined,
     closing: () => undefined,
     loaded: () => undefined,
@@ -350,7 +351,7 @@ export class LightClient {
       case "follow":
         return this.#follower.onTimer();
       default:
-      // Only members set the others.
+      // Only members set the other timers.
     }
   }
 
@@ -393,7 +394,8 @@ export class LightClient {
         this.#detector.turnAway(from);
         break;
       case "gossip-digest":
-        // A node without a cluster can learn nothing here. A member does not know yet that this is a light client.
+        // A peer without a cluster can learn nothing from a light client. A peer with a cluster is a member that does
+        // not yet know that this node is a light client.
         if (message.ring === undefined) this.#detector.turnAway(from);
         else this.#hello(from);
         break;
@@ -402,7 +404,7 @@ export class LightClient {
         this.#hello(from);
         break;
       default:
-        // For members only.
+        // All other messages are for members only.
         break;
     }
   }
@@ -414,7 +416,7 @@ export class LightClient {
   #peerUp(peer: NodeId): void {
     if (!reads(this.#sender.versionWith(peer), "light-hello")) {
       this.#note({ what: "older-peer", peer, message: "light-hello" });
-      this.#detector.turnAway(peer, OLDER_AGAIN_MS);
+      this.#detector.turnAway(peer, OLDER_REDIAL_MS);
       return;
     }
     this.#hello(peer);
@@ -440,12 +442,12 @@ export class LightClient {
 
   #onView(): void {
     const members = this.#refresh.ring?.view.members ?? [];
-    const draw = ({ node }: { readonly node: NodeId }): number => crc32(utf8Encode(`${this.#id} ${node}`));
+    const rank = ({ node }: { readonly node: NodeId }): number => crc32(utf8Encode(`${this.#id} ${node}`));
     const isOlder = (member: Member): number => (reads(member.protocolMax, "light-hello") ? 0 : 1);
-    // A member that had an older build may have a newer one by now, so it only goes last.
+    // A member that ran an older build may have been upgraded since, so it is sorted last rather than excluded.
     this.#wanted = members
       .filter((member) => !isGone(member))
-      .sort((a, b) => isOlder(a) - isOlder(b) || draw(a) - draw(b))
+      .sort((a, b) => isOlder(a) - isOlder(b) || rank(a) - rank(b))
       .map(({ node }) => node);
     this.#follower.onRing();
     this.#note({ what: "view", members: members.length });

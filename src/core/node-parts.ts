@@ -1,6 +1,6 @@
 /**
- * The parts of a member, and how they are connected. Each part gets the parts that it calls, and reports by callbacks
- * to those that are made after it. `node.ts` gives them events, timers and messages.
+ * Creates the parts of a member and connects them. Each part receives the parts that it calls, and uses callbacks to
+ * reach parts that are created after it. `node.ts` dispatches events, timers and messages to them.
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -66,33 +66,33 @@ import { ReadActivation } from "./transfer/read-activation.ts";
 import { TransferServer } from "./transfer/transfer-server.ts";
 import { Transfer } from "./transfer/transfer.ts";
 
-/** After this time without buffered writes, the node records on its disk that there are none. */
+/** After this long without buffered writes, the node records on disk that its write buffer is empty. */
 const BUFFER_ENDED_AFTER_MS = 10_000;
 
 export interface NodeOptions {
   readonly id: NodeId;
   readonly config: Config;
-  /** What the last start left on the disk; undefined at the first start. */
+  /** The metadata that the previous run stored; undefined at the first start. */
   readonly meta: NodeMeta | undefined;
-  /** For random numbers. Each start needs a seed of its own. */
+  /** Seeds the random number generator. Each start needs a different seed. */
   readonly seed: Seed;
-  /** Seeds that were configured, and not learned by gossip. */
+  /** Seed nodes from the configuration, as opposed to those learned by gossip. */
   readonly seeds: readonly NodeId[];
-  /** Its disk has rows of tables, so it does not depart before `addTables`. */
+  /** True if the disk contains table rows. The node then does not depart before `addTables` has been called. */
   readonly hasTables?: boolean | undefined;
-  /** Those rows, for a `DynamoNode`, which adds tables itself. */
+  /** The stored table rows. Only for a `DynamoNode`, which calls `addTables` itself. */
   readonly savedTables?: SavedTables | undefined;
 }
 
 export interface NodeHost {
   phase(): NodePhase;
-  /** The wall clock. */
+  /** The current wall-clock time. */
   wall(): Millis;
   ringChanged(): void;
-  /** A page of records that this node has read for itself. */
+  /** Delivers a page of records that this node requested from its own disk. */
   ownPage(page: ArchivePage): void;
-  /** The tables need this node's disk. */
-  isSeated(): boolean;
+  /** Whether the tables' Raft group still needs this node's disk. */
+  isVoter(): boolean;
 }
 
 export class NodeParts {
@@ -217,7 +217,8 @@ export class NodeParts {
         if (!this.merge.delays(request, what, undefined, timeoutMs)) this.#coordinate(request, what, timeoutMs);
       },
       forward: (request, what, plan, timeoutMs) => {
-        // A put that was forwarded before a watch on its key began is sent on while the watch lasts.
+        // A put that was first forwarded before the reaper began to watch its key may be forwarded again during the
+        // watch.
         if (what.kind === "put") touched(what.key);
         if (!this.merge.delays(request, what, plan, timeoutMs)) this.forwarding.start(request, what, plan, timeoutMs);
       },
@@ -324,7 +325,7 @@ export class NodeParts {
     });
     this.release = new PartitionRelease(env, this.replica, this.exchange, this.membership, this.merge);
     this.departure = new Departure(env, this.membership, this.release, this.hints, {
-      isSeated: () => host.isSeated(),
+      isVoter: () => host.isVoter(),
       left: () => this.membership.left(Math.max(1, Math.round(host.wall()))),
       departed: (standing, by) => env.emit({ kind: "departed", standing, by }),
     });
@@ -349,7 +350,7 @@ export class NodeParts {
     });
   }
 
-  /** Coordinates a get or a put at this node, as an owner or as a stand-in. */
+  /** Coordinates a get or a put at this node, as an owner or as a fallback. */
   #coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void {
     const list = this.#env.listOf(what.key);
     const view = this.membership.ring?.view;
@@ -369,7 +370,7 @@ export class NodeParts {
     }
   }
 
-  /** Continues background work that had to yield. */
+  /** Resumes background work that admission control had paused. */
   #resume(work: BackgroundWork): void {
     const parts: Readonly<Record<BackgroundWork, { onSlice(): void }>> = {
       hints: this.handoff,
@@ -383,7 +384,7 @@ export class NodeParts {
     parts[work].onSlice();
   }
 
-  /** True if no request or background work here can still bring a record of the key, and there is no hint for it. */
+  /** True if the key has no hint here, and no request or background work here can still deliver a record of it. */
   #isIdle(key: Key): boolean {
     return (
       this.replica.isIdle(key) &&
@@ -404,13 +405,13 @@ export class NodeParts {
     this.#peerReached(peer);
   }
 
-  /** By a link, or through other members. */
+  /** Called when a peer becomes reachable, over a direct link or through other members. */
   #peerReached(peer: NodeId, mayShareData = true): void {
     this.merge.onPeerUp();
     this.autoRemoval.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
     this.handoff.onPeerUp(peer);
-    // A start in a large ring reaches all members at once, and these two take time for each.
+    // A node that starts in a large ring reaches all members at once, and these two calls are expensive per peer.
     if (mayShareData) {
       this.transfer.onPeerUp(peer);
       this.antiEntropy.onPeerUp(peer);
@@ -494,7 +495,7 @@ export class NodeParts {
   }
 }
 
-/** Whether the message gives records to its receiver. */
+/** Whether the message carries records. */
 function bringsRecords(message: Message): boolean {
   switch (message.kind) {
     case "replica-put":

@@ -1,5 +1,6 @@
 /**
- * What tools see of a node: the inspector, the lab and the simulator's checkers. Plain data, made anew at each call.
+ * The state of a node as the inspector, the lab and the simulator's checkers see it. Each call builds a new snapshot of
+ * plain data.
  */
 
 import type { AdmissionStatus } from "./load/admission.ts";
@@ -23,34 +24,34 @@ export interface NodeView {
   readonly peers: readonly {
     readonly node: NodeId;
     readonly reachability: Reachability;
-    /** False for a peer that is up: it is reached through other members. */
+    /** Whether there is a direct link. A peer that is up without a link is reached through other members. */
     readonly linked: boolean;
-    /** Answers pings, but not requests. */
+    /** The peer answers pings, but not requests. */
     readonly slow: boolean;
-    /** The protocol version in which this node talks to it. */
+    /** The protocol version that this node uses with the peer. */
     readonly protocol: number;
-    /** How long ago this node last heard it; undefined if it has not since its start. */
+    /** The time since the last message from the peer; undefined if none has arrived since this node started. */
     readonly heardMsAgo?: Millis | undefined;
   }[];
-  /** How many times longer than configured this node waits before it suspects others: 1 to 3. */
+  /** The factor, from 1 to 3, by which this node extends its configured timeouts before it suspects a peer. */
   readonly patience: number;
   readonly hints: readonly { readonly target: NodeId; readonly count: number }[];
   readonly hintsOwed: number;
-  /** Partitions that are being copied here. */
+  /** Partitions that are being copied to this node. */
   readonly transfers: Transfer["progress"];
-  /** Partitions owned here whose copy is not complete yet. */
+  /** The number of partitions that this node owns but has not finished copying. */
   readonly owed: number;
-  /** Partitions held here whose reads this node does not answer yet. */
+  /** The number of partitions that this node holds but is not serving reads for yet. */
   readonly unopened: number;
-  /** Silent members that this node waits for, and for how many partitions it needs each of them. */
+  /** Unresponsive members that this node is waiting for, each with the number of partitions that it blocks. */
   readonly waitsFor: readonly { readonly node: NodeId; readonly silentMs: Millis; readonly partitions: number }[];
-  /** The progress of leaving; undefined at a node that stays. */
+  /** The progress of this node's departure; undefined unless it is leaving or has departed. */
   readonly departure: DepartureProgress | undefined;
-  /** Tombstones, and what keeps them from being reaped. */
+  /** The number of tombstones, and what prevents them from being reaped. */
   readonly reaping: ReapingView;
-  /** How busy the members say they are. A member that is not listed has hardly anything to do. */
+  /** The load that each member reports. Members that are nearly idle are not listed. */
   readonly loads: readonly LoadEntry[];
-  /** Members that answer late, as half of the others say. */
+  /** Members that half of the other members report as slow. */
   readonly slowByMost: readonly NodeId[];
   /** The newest protocol version that all members read and that this node may write. */
   readonly protocol: number;
@@ -60,21 +61,21 @@ export interface NodeView {
   readonly background: AdmissionStatus;
   /** Absent until the node knows of tables. */
   readonly tables?: TablesView | undefined;
-  /** Undefined at a member. */
+  /** The state of a light client; undefined at a member. */
   readonly light: LightState | undefined;
   /** The size of every queue, map and table. A test checks that they stay bounded. */
   readonly sizes: Readonly<Record<string, number>>;
 }
 
-/** The view that a light client has of the members. It counts from its opening. */
+/** How fresh a light client's view of the members is. The counters start when the client is opened. */
 export interface LightState {
   /** The time since a member last confirmed or updated the view; undefined without a view. */
   readonly viewAgeMs: Millis | undefined;
   /** How often a member has confirmed or updated the view. */
   readonly refreshes: number;
-  /** How many of these were updates. */
+  /** How many of the refreshes changed the view. */
   readonly changes: number;
-  /** Replies that showed that the view is outdated. The client then asks for a new one at once. */
+  /** How many replies showed that the view was outdated. The client then requests a new view immediately. */
   readonly toldStale: number;
 }
 
@@ -89,7 +90,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
       ...peer,
       slow: parts.slowPeers.slow(peer.node),
       protocol: parts.sender.versionWith(peer.node),
-      // Its neighbours hear a member that is up without a link.
+      // A member that is up without a direct link is being heard by its neighbours.
       heardMsAgo: peer.reachability === "up" && !peer.linked ? 0 : parts.detector.heardMsAgo(peer.node),
     })),
     patience: parts.detector.patience,
@@ -150,8 +151,8 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
 }
 
 /**
- * Everything that the parts remember, as plain data: equal if and only if their states are equal. Each part has its own
- * `memory`. Statistics are left out: they decide nothing, and would make almost every state unique.
+ * The complete state of all parts as plain data. Two results are equal if and only if the states are equal. Statistics
+ * are omitted, because they do not affect behaviour and would make almost every state unique.
  */
 export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
   return {

@@ -1,6 +1,10 @@
-/** A few whole nodes with instant, lossless links: each mechanism does its part. The simulator tests the rest. */
+/**
+ * Tests a few whole nodes with instant, lossless links, to check that the mechanisms are connected. The simulator tests
+ * the rest.
+ */
 
 import { describe, expect, test } from "vitest";
+import { unreachable } from "../base/assert.ts";
 import { partitionOf, positionOf } from "./ring/address.ts";
 import { type Config, defaultConfig, defaultParameters } from "./protocol/config.ts";
 import type { AnswerOf } from "./protocol/answer.ts";
@@ -120,7 +124,7 @@ class Bench {
     return this.#await(request);
   }
 
-  /** The statistics of all members; undefined while the node waits for some of them. */
+  /** Requests the statistics of all members. The result appears in `surveys` under the returned id. */
   survey(node: NodeId, timeoutMs?: number): RequestId {
     const request = ++this.#requests;
     this.#step(node, { kind: "client-statistics", request, timeoutMs });
@@ -128,7 +132,7 @@ class Bench {
     return request;
   }
 
-  /** A get that its caller abandons at once. */
+  /** Starts a get and abandons it immediately. */
   abandoned(node: NodeId, key: string): void {
     const request = ++this.#requests;
     this.#step(node, { kind: "client-get", request, key: key as Key, r: 3, timeoutMs: undefined });
@@ -218,6 +222,8 @@ class Bench {
       case "channel-heard":
       case "departed":
         break;
+      default:
+        unreachable(effect);
     }
   }
 }
@@ -324,7 +330,7 @@ describe("a cluster of five", () => {
   });
 
   // Paper: D1.
-  test("writes on both sides of a partition become siblings, and a put with their context replaces both", () => {
+  test("writes across a network partition become siblings, and a put with their context replaces both", () => {
     const { bench, ids } = cluster(5);
     const before = bench.put(ids[0]!, "cart", "milk");
     bench.run(1_000);
@@ -404,7 +410,7 @@ describe("a cluster of five", () => {
 });
 
 // Paper: D35.
-describe("a founder without capacity", () => {
+describe("a node without capacity that creates the cluster", () => {
   test("gives all data to the first node with capacity", () => {
     const bench = new Bench();
     bench.start(id(9), 0);
@@ -478,7 +484,7 @@ describe("statistics", () => {
     expect(many.every((request) => bench.surveys.has(request))).toBe(true);
   });
 
-  test("of a node without a cluster are its own", () => {
+  test("of a node without a cluster cover only that node", () => {
     const bench = new Bench();
     bench.start(id(1));
     bench.put(id(1), "a", "1");
@@ -488,7 +494,7 @@ describe("statistics", () => {
     expect(alone.silent).toEqual([]);
   });
 
-  test("count the work of stand-ins apart, and no abandoned request as a failure", () => {
+  test("count work as a fallback separately, and do not count an abandoned request as a failure", () => {
     const { bench, ids } = cluster(5);
     const owners = () => {
       const view = bench.nodes.get(ids[0]!)!.inspect().view!;
@@ -507,11 +513,11 @@ describe("statistics", () => {
   });
 });
 
-describe("a peer that asks for too much", () => {
+describe("a peer that exceeds its rate limit", () => {
   const limited = (bench: Bench) => bench.notes.flatMap(({ note }) => (note.what === "peer-limited" ? [note] : []));
 
   // Paper: E4.
-  test("is refused at once, asks the next node, and in the end coordinates itself: no request fails", () => {
+  test("is refused immediately, tries the next node, and finally coordinates itself, so that no request fails", () => {
     const { bench, ids } = cluster(5, { peerRequestsPerSecond: 1, peerRequestsBurst: 2 });
     const far = ids.find((node) => {
       const view = bench.nodes.get(node)!.inspect().view!;
@@ -525,7 +531,8 @@ describe("a peer that asks for too much", () => {
     }
     expect(bench.now).toBe(before);
     expect(bench.nodes.get(far)!.statistics.puts).toMatchObject({ answered: 12 });
-    // Each of the three owners accepted two. A refused get went on to the next owner, and the last six to all three.
+    // Each of the three owners accepted two puts. A refused put went on to the next owner, and the last six to all
+    // three.
     expect(limited(bench)).toHaveLength(2 * 1 + 2 * 2 + 6 * 3);
     expect(bench.nodes.get(far)!.statistics.counts["stood-in"]).toBe(6);
     expect(values(bench.get(ids[0]!, "cart"))).toEqual(["item 11"]);
@@ -546,7 +553,7 @@ describe("a peer that asks for too much", () => {
   });
 });
 
-describe("a reply that a peer waits for", () => {
+describe("a reply to a peer's request", () => {
   const START = 2 ** 20;
   const key = "cart" as Key;
   const [self, peer] = [id(1), id(2)];
@@ -555,7 +562,7 @@ describe("a reply that a peer waits for", () => {
     { kind: "coordinate-get", request: 7, ring: 0, ttlMs: 5_000, key, r: 1, hops: 1 },
   ] as const;
 
-  /** A member whose disk is slow to answer this question, while the peer that asked renews its epoch. */
+  /** The epochs of the replies from a member whose disk is slow, while the peer changes from `asked` to `then`. */
   const answersTo = (question: (typeof questions)[number], asked: Epoch, then: Epoch): Epoch[] => {
     const meta = { incarnation: 1, view: viewOf({ nodes: 2, n: 2, r: 1, w: 1 }), unopened: [] };
     const node = new DynamoNode({ id: self, config: defaultConfig, meta, seed: [1, 2, 3, 4], seeds: [] });
@@ -593,7 +600,7 @@ describe("a reply that a peer waits for", () => {
   };
 
   test.each(questions)(
-    "$kind: it gets, though it has renewed its epochs; the next start of it does not",
+    "$kind is answered if the peer has renewed its epoch, but not if it has restarted",
     (question) => {
       expect(answersTo(question, 5 * START + 1, 5 * START + 1)).toEqual([5 * START + 1]);
       expect(answersTo(question, 5 * START + 1, 5 * START + 9)).toEqual([5 * START + 9]);

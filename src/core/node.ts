@@ -1,14 +1,20 @@
 /**
- * A Dynamo node: gives events, timers and messages to its parts (`node-parts.ts`), and collects their effects.
+ * A Dynamo node. It dispatches events, timers and messages to its parts (`node-parts.ts`) and collects their effects.
  *
- * **Calling contract.** The host calls `step` or `stepAll` with events, first `started`, and `at` never decreases. It
- * performs the effects in order, answers each storage effect with one event, and calls `step` with `wake` when
- * `wakeAt` is due. The node never throws because of input from outside. An acknowledgement leaves only after its
+ * **Calling contract.** The host passes events to `step` or `stepAll`. The first event is `started`, and `at` never
+ * decreases. The host performs the effects in order, answers each storage effect with one event, and sends a `wake`
+ * event when `wakeAt` is due. The node never throws because of external input. It acknowledges a write only after the
  * write is durable.
  *
- * **Phases.** starting: stores its new incarnation, reads its hints, and answers nobody. waiting: knows no cluster.
- * An empty newcomer that took itself for the whole ring would answer "not found". joining: a member that still copies
- * partitions that it owns. member. leaving: gives its data to others. gone.
+ * **Phases.**
+ *
+ *   starting  stores its new incarnation and reads its hints; answers no messages
+ *   waiting   knows no cluster, and serves no requests: an empty node that acted as the whole ring would answer "not
+ *             found"
+ *   joining   is a member, but is still copying partitions that it owns
+ *   member    serves all its partitions
+ *   leaving   hands its data to other members
+ *   gone      has left the cluster
  */
 
 import { dispatch, type Handlers } from "../base/dispatch.ts";
@@ -40,43 +46,43 @@ export type { LightState, NodeView } from "./node-view.ts";
 
 const REQUESTS_FROM = 2 ** 32;
 
-/** A node without the parts that a page loads on demand: the reader of partitions, the reaper, and tables. */
+/** A node without the parts that a page loads lazily: the partition reader, the tombstone reaper and tables. */
 export class MemberNode {
   readonly #id: NodeId;
   readonly #config: Config;
   readonly #random: Prng;
   readonly #timers = new TimerTable();
-  readonly #newborn: boolean;
+  readonly #isFirstStart: boolean;
   readonly #env: Environment & { now: Millis; isQuiet: boolean };
   readonly #parts: NodeParts;
 
   readonly #incarnation: number;
-  /** Undefined until the host has added them. */
+  /** Undefined until the host calls `addTables`. */
   tables: Tables | undefined;
   readonly #hasTableRows: boolean;
 
   #now: Millis = 0;
-  /** The wall clock of the present step, if the host has told it. */
+  /** The wall-clock time of the current step, if the host has provided it. */
   #wall: Millis | undefined;
-  /** The wall clock at time 0 of this node. */
+  /** The wall-clock time at which this node's own clock read 0. */
   #wallAtZero: Millis = 0;
   #phase: NodePhase = "starting";
   #effects: Effect[] = [];
   #completions: Completion[] = [];
-  /** Pages of records that this node has read for itself. */
+  /** Pages of records that this node requested from its own disk. */
   #ownPages: ArchivePage[] = [];
   #lastRequest = 0;
   #lastTicket = 0;
   #ringChanged = false;
-  /** The protocol version that was last noted. */
+  /** The shared protocol version that was last reported in the trace. */
   #protocol = PROTOCOL_VERSION;
 
   constructor(options: NodeOptions) {
     this.#id = options.id;
     this.#config = options.config;
     this.#random = new Prng(options.seed);
-    this.#newborn = options.meta === undefined;
-    // A late reply to an earlier start must not match a request of this one, so request numbers begin anywhere.
+    this.#isFirstStart = options.meta === undefined;
+    // Start request ids at a random offset, so that a late reply to a previous run does not match a new request.
     if (options.meta !== undefined) this.#lastRequest = this.#random.below(REQUESTS_FROM);
 
     this.#hasTableRows = options.hasTables === true;
@@ -86,23 +92,23 @@ export class MemberNode {
       wall: () => this.#wallAtZero + this.#now,
       ringChanged: () => (this.#ringChanged = true),
       ownPage: (page) => this.#ownPages.push(page),
-      isSeated: () => this.tables?.isNeeded() ?? this.#hasTableRows,
+      isVoter: () => this.tables?.isNeeded() ?? this.#hasTableRows,
     });
     this.#incarnation = this.#parts.membership.incarnation;
   }
 
-  /** The host calls this before the first `client-gather`. Further calls change nothing. */
+  /** The host calls this before the first `client-gather`. Further calls have no effect. */
   addReader(Reader: typeof PartitionReader): void {
     this.#parts.addReader(Reader);
   }
 
-  /** Until the host calls this, the node begins no round of reaping. It still answers those of others. */
+  /** Until the host calls this, the node starts no reaping rounds. It still takes part in other members' rounds. */
   addReaper(Reaper: typeof Reaping): void {
     this.#parts.addReaper(Reaper);
   }
 
-  /** `saved` are all rows of the tables on its disk. Until this call, the node drops what concerns tables. */
-  addTables(Door: typeof Tables, saved: SavedTables): void {
+  /** `saved` holds all table rows on the node's disk. Until this call, the node drops all table messages. */
+  addTables(TablesClass: typeof Tables, saved: SavedTables): void {
     const node = {
       isLight: false,
       incarnation: this.#incarnation,
@@ -110,7 +116,7 @@ export class MemberNode {
       isStarted: () => this.#phase !== "starting",
       versionWith: (peer: NodeId) => this.#parts.sender.versionWith(peer),
     };
-    this.tables ??= new Door(this.#env, node, saved);
+    this.tables ??= new TablesClass(this.#env, node, saved);
   }
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
@@ -119,8 +125,9 @@ export class MemberNode {
   }
 
   /**
-   * One step for events that came together, such as the messages of a frame. `isQuiet` leaves out the notes that each
-   * write makes. `ends` gets the number of effects after each event, for the simulator's checkers.
+   * Handles events that arrived together, such as the messages of one frame, in a single step. `isQuiet` omits the
+   * trace events that every write produces. `ends` receives the number of effects after each event, for the simulator's
+   * checkers.
    */
   stepAll(events: readonly Happening[], at: Millis, isQuiet = false, ends?: number[], wall?: Millis): Effect[] {
     this.#wall = wall;
@@ -147,12 +154,12 @@ export class MemberNode {
     return effects;
   }
 
-  /** The latest time for the next `step`; undefined before `started`. */
+  /** The time by which the host must call `step` again; undefined before `started`. */
   wakeAt(): Millis | undefined {
     return this.#timers.earliest();
   }
 
-  /** The members as this node knows them; undefined until it has met the cluster. */
+  /** This node's view of the members; undefined until it has contacted the cluster. */
   get view(): View | undefined {
     return this.#parts.membership.ring?.view;
   }
@@ -162,12 +169,12 @@ export class MemberNode {
     return this.#parts.overlay.isRouting;
   }
 
-  /** The statistics since this start; a new object at each call. */
+  /** The statistics since this node started. Each call returns a new object. */
   get statistics(): StatisticsSnapshot {
     return this.#parts.recorder.snapshot();
   }
 
-  /** How much background work admission control allows now. The disk paces its own by it. */
+  /** The rate of background work that admission control currently allows. The disk also paces itself by it. */
   get slicesPerSecond(): number {
     return this.#parts.admission.status.perSecond;
   }
@@ -183,7 +190,7 @@ export class MemberNode {
     return { ...view, ...(tables && { tables }), sizes: { ...view.sizes, timers: this.#timers.size } };
   }
 
-  /** Everything that the node remembers, as plain data: equal if and only if the states are equal. */
+  /** The node's complete state as plain data. Two results are equal if and only if the states are equal. */
   get memory(): unknown {
     return {
       now: this.#now,
@@ -234,7 +241,7 @@ export class MemberNode {
       send: (to, message, lane, asked) => this.#parts.sender.send(to, message, lane, asked),
       emit: (effect) => {
         if (effect.kind === "load") this.#parts.admission.onDiskAsked(effect.ticket);
-        // It must see every earlier write, also those in the buffer.
+        // These reads must see every earlier write, including those that are still in the write buffer.
         if (effect.kind === "scan" || effect.kind === "load-leaves") this.#parts.replica.flush();
         if (effect.kind === "list-keys") this.#parts.replica.flush();
         this.#effects.push(effect);
@@ -256,7 +263,7 @@ export class MemberNode {
     const due = this.#timers.earliest();
     this.#env.now = this.#now = Math.max(this.#now, at);
     const gapMs = due === undefined ? 0 : this.#now - due;
-    // The timers of a hidden tab are always late.
+    // Browsers always delay the timers of a hidden tab, so there the delay says nothing about load.
     if (gapMs >= 0 && due !== undefined && !this.#parts.membership.hidden) this.#parts.admission.onTook("queue", gapMs);
     if (gapMs <= this.#config.clockJumpMs) return;
     this.#note({ what: "clock-jump", gapMs });
@@ -270,7 +277,7 @@ export class MemberNode {
       this.#wallAtZero = wall - this.#now;
       this.#parts.recorder.start();
       this.#parts.autoRemoval.start(wall);
-      this.#parts.historyPruner.start(wall, this.#parts.membership.incarnation, this.#newborn);
+      this.#parts.historyPruner.start(wall, this.#parts.membership.incarnation, this.#isFirstStart);
       this.#start();
     },
     "found-cluster": ({ parameters }) => this.#parts.membership.found(parameters),
@@ -394,15 +401,15 @@ export class MemberNode {
     buffer: () => this.#parts.replica.flush(),
     flush: () => this.#parts.replica.sharedFlush.begin(),
     "buffer-ended": () => this.#parts.membership.endBuffering(),
-    // They look at the time at the end of each step.
+    // This timer only causes a step. The tables check their deadlines at the end of every step.
     tables: () => undefined,
-    // Only light clients set these.
+    // Only light clients set these timers.
     "view-turn": () => undefined,
     "view-again": () => undefined,
     "view-overdue": () => undefined,
   };
 
-  /** Gives completions to the parts that wait for them, and a changed ring to all parts, until nothing is left. */
+  /** Dispatches queued completions, locally read pages and ring changes to the parts until none are left. */
   #settle(): void {
     for (;;) {
       const completion = this.#completions.shift();
@@ -437,7 +444,7 @@ export class MemberNode {
     nobody: () => undefined,
   };
 
-  // Starting, founding, joining
+  // Starting, bootstrapping, joining
 
   #start(): void {
     if (this.#phase !== "starting") return;
@@ -514,7 +521,7 @@ export class MemberNode {
     this.#onProtocol(this.#parts.membership.protocol);
     this.#parts.overlay.onRing();
     this.#parts.puts.onRing(ring, (key) => ring.partitionOf(key));
-    // While two clusters merge, reads that began before end by the old ring.
+    // While two clusters merge, gets that are already in flight finish with the old ring.
     if (this.#parts.merge.size === 0) this.#parts.gets.onRing(ring, (key) => ring.partitionOf(key));
     this.#parts.transfer.onRing();
     this.#parts.activation.onRing();
@@ -560,7 +567,8 @@ export class MemberNode {
 
   #onAccepted(from: NodeId, message: Exclude<Message, Ping | Pong>): void {
     this.#parts.slowPeers.onReceived(from, message);
-    // Where rings differ, the two nodes gossip. Until then each serves by its own ring, and writes go on to the owners.
+    // If the sender has a different ring, start a gossip round. Until the views converge, each node serves requests by
+    // its own ring, and writes are passed on to the owners.
     const ringsDiffer =
       "ring" in message &&
       message.kind !== "gossip-digest" &&

@@ -1,4 +1,4 @@
-/** Each mechanism finds another way at once if a peer's build does not read its messages, and does not ask again. */
+/** If a peer's build cannot read a mechanism's messages, the mechanism falls back immediately and does not retry. */
 
 import { describe, expect, test } from "vitest";
 import { positionOf, recordAddress } from "./ring/address.ts";
@@ -37,7 +37,7 @@ function envWith(older: readonly NodeId[], config = {}): StubEnvironment {
 describe("the log of recent writes", () => {
   const everything: readonly Partition[] = [0, 1, 2, 3];
 
-  test("is not requested: catching up does not begin and leaves no state", () => {
+  test("is not requested from an older peer, and the attempt leaves no state", () => {
     const pair = new ExchangePair({ partitions: 4, here: new PairDisk(), there: new PairDisk() });
     const { here, there } = pair;
     here.env.olderPeers.set(there.id, 1);
@@ -50,7 +50,7 @@ describe("the log of recent writes", () => {
     expect(here.recent.start(there.id, everything, true)).toBe(true);
   });
 
-  test("is replaced by a comparison of trees in the same turn", () => {
+  test("is replaced by a Merkle tree comparison in the same round", () => {
     const env = envWith([B], { antiEntropyMs: 10_000 });
     const compared: NodeId[] = [];
     const antiEntropy = new AntiEntropy(
@@ -83,7 +83,7 @@ describe("reaping", () => {
     return { reaping, asked };
   }
 
-  test("does not begin while one member's build does not know it", () => {
+  test("does not begin while one member's build does not support it", () => {
     const env = envWith([D], { reapAfterMs: 0 });
     const { reaping, asked } = seen(env);
     expect(asked).toEqual([]);
@@ -91,7 +91,7 @@ describe("reaping", () => {
     expect(env.notes).toEqual([{ what: "reap-blocked", by: D, why: "older" }]);
   });
 
-  test("does not begin while this node may not write its version", () => {
+  test("does not begin while this node may not write the required protocol version", () => {
     const env = envWith([], { reapAfterMs: 0 });
     env.protocol = 1;
     const { reaping, asked } = seen(env);
@@ -99,13 +99,13 @@ describe("reaping", () => {
     expect(reaping.view.blockedBy).toEqual([{ node: env.self, why: "older" }]);
   });
 
-  test("begins when all members read it", () => {
+  test("begins when all members support it", () => {
     const { asked } = seen(envWith([], { reapAfterMs: 0 }));
     expect(asked).toEqual([A, B, C, D]);
   });
 });
 
-describe("gathering", () => {
+describe("reading a partition for an archive", () => {
   function gathered(older: readonly NodeId[], w: number): { given: Gathered[]; asked: NodeId[]; notes: unknown[] } {
     const env = envWith(older);
     const given: Gathered[] = [];
@@ -139,7 +139,7 @@ describe("gathering", () => {
     return { given, asked, notes: env.notes };
   }
 
-  test("asks the others, and names the member whose build has no archives", () => {
+  test("asks the other members, and reports the member whose build does not support archives", () => {
     const { given, asked, notes } = gathered([C], 2);
     expect(asked).not.toContain(C);
     expect(given).toEqual([
@@ -148,7 +148,7 @@ describe("gathering", () => {
     expect(notes).toContainEqual({ what: "older-peer", peer: C, message: "archive-request" });
   });
 
-  test("fails at once if there are too many such members", () => {
+  test("reports immediately if too many members run such a build", () => {
     const { given } = gathered([B, C], 2);
     expect(given).toEqual([
       { outcome: "done", part: expect.objectContaining({ unread: [B, C], coversW: 3, attempts: 1 }) as unknown },
@@ -188,7 +188,7 @@ describe("buckets", () => {
     expect(learned).toEqual([[entry("sessions", B)], buckets]);
   });
 
-  test("with a buffer are equal in all versions, except for settings that only some know", () => {
+  test("with buffering have the same digest in all versions, and the buffered setting wins a merge", () => {
     const plain = [entry("carts", C)];
     const buffered = [{ ...plain[0]!, properties: { ...plain[0]!.properties, buffered: true } }];
     expect(bucketsDigest(buffered)).toBe(bucketsDigest(plain));
@@ -197,7 +197,7 @@ describe("buckets", () => {
     expect(mergeBuckets(buffered, plain)).toEqual(buffered);
   });
 
-  test("with a buffer are refused until all members know buffers", () => {
+  test("with buffering are refused until all members support it", () => {
     const bench = new Bench(new DynamoNode({ ...options, id: nodeNamed(9) }));
     const { members, claims, parameters } = viewOf(SHAPE);
     const told = {
@@ -224,7 +224,7 @@ describe("buckets", () => {
   });
 });
 
-test("a put that needs strict commits is not forwarded to a build that does not know them", () => {
+test("a put that needs strict commits is not forwarded to a build that does not support them", () => {
   const env = envWith([]);
   const key = "carts/ada" as Key;
   const [first, second] = env.listOf(key)!.counted.filter((node) => node !== A);
@@ -241,7 +241,7 @@ test("a put that needs strict commits is not forwarded to a build that does not 
   }
 });
 
-/** One node or light client, and what it sends to a peer that greeted with version `protocol`. */
+/** Runs one member or light client, and records what it sends to its peers. */
 class Bench {
   readonly node: DynamoNode | LightClient;
   readonly said: (Effect & { kind: "send" })[] = [];
@@ -323,7 +323,7 @@ describe("a message", () => {
     const bench = new Bench(new DynamoNode({ ...options, id: nodeNamed(9) }));
     bench.greet(B, OLD);
     bench.hear(B, whole);
-    // A peer of that build cannot have sent the question.
+    // A real peer of that build could not have sent this request.
     bench.hear(B, { kind: "view-request", request: 3, digest: undefined, known: undefined });
     expect(bench.said.some(({ message }) => message.kind === "view-reply")).toBe(false);
     expect(bench.notes()).toContainEqual({ what: "not-read", by: B, message: "view-reply" });
@@ -352,7 +352,7 @@ describe("a light client", () => {
     return bench;
   };
 
-  test("sends nothing to a member whose build does not know light clients, and closes the link", () => {
+  test("sends nothing to a member whose build does not support light clients, and closes the link", () => {
     const bench = meet(OLD);
     expect(bench.said.map(({ message }) => message.kind).filter((kind) => !/ping|pong/.test(kind))).toEqual([]);
     expect(bench.effects).toContainEqual({ kind: "disconnect", peer: B });

@@ -6,7 +6,7 @@ const [milk, eggs] = ["carts/milk", "carts/eggs"] as Key[] as [Key, Key];
 const [a, b] = ["a", "b"] as NodeId[] as [NodeId, NodeId];
 
 // Paper: D22.
-test("hints are listed by key and by target, in the order in which they came", () => {
+test("hints are listed by key and by target, in order of arrival", () => {
   const index = new HintIndex();
   index.add(milk, a);
   index.add(eggs, a);
@@ -19,7 +19,7 @@ test("hints are listed by key and by target, in the order in which they came", (
 });
 
 // Paper: D22.
-test("a hint whose removal is under way is not delivered again, but counts until it is removed", () => {
+test("a hint whose removal is in flight is not delivered again, but counts until it is removed", () => {
   const index = new HintIndex();
   index.add(milk, a);
   index.leave(milk, a);

@@ -1,13 +1,13 @@
 /**
- * Which hints this node's disk has: by key, and by target in the order in which they came.
+ * An index of the hints on this node's disk, by key and by target. Each target's hints are in order of arrival.
  *
  * States of a hint, in order:
  *
- *   added    to be delivered
- *   leaving  delivered, and its removal is on its way to the disk: the hint still counts, but is not delivered again
- *   removed  or added again, if the removal failed
+ *   added    waiting to be delivered
+ *   leaving  delivered, and its removal is being stored. The hint still counts, but is not delivered again
+ *   removed  the removal is durable. If the removal fails, the hint is added again
  *
- * Limits: none here; whoever adds hints limits them.
+ * Limits: none here; the caller limits the number of hints.
  */
 
 import type { Key, NodeId } from "../protocol/identifiers.ts";
@@ -36,7 +36,7 @@ export class HintIndex {
     (this.#byKey.get(key) ?? this.#byKey.set(key, new Set()).get(key)!).add(target);
   }
 
-  /** The hint was delivered, and its removal is on its way to the disk. */
+  /** Marks a hint as delivered while its removal is being stored. */
   leave(key: Key, target: NodeId): void {
     const keys = this.#byTarget.get(target);
     if (keys?.delete(key) === true && keys.size === 0) this.#byTarget.delete(target);

@@ -1,7 +1,4 @@
-/**
- * What happens to the hints that a node keeps: where they go, and that none is dropped before the nodes that
- * need it have it.
- */
+/** Tests where hints are delivered, and that no hint is dropped before the nodes that need its record have it. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -49,14 +46,14 @@ const view = viewOf({
   partitions: PARTITIONS,
   holds: (node, partition) => (node - 1 - partition + 2 * NODES) % NODES < 3,
 });
-/** The same, but node 4 still holds partition 0. */
+/** Like `view`, but node 4 still holds partition 0. */
 const withFormerOwner: View = {
   ...view,
   members: view.members.map((member) =>
     member.node === FOUR ? { ...member, holders: withHolder(member.holders, 0, true) } : member,
   ),
 };
-/** The same, but the node under test is leaving the cluster. */
+/** Like `view`, but the node under test is leaving the cluster. */
 const going: View = {
   ...view,
   members: view.members.map((member) =>
@@ -79,7 +76,7 @@ function targetOf(origin: Origin): NodeId {
   return origin.target;
 }
 
-/** A node with hints. The test plays its disk and all other nodes. */
+/** A node with hints. The test acts as its disk and as all other nodes. */
 class Keeper {
   readonly env: StubEnvironment;
   readonly index = new HintIndex();
@@ -104,7 +101,7 @@ class Keeper {
       dropHint: (key, target, set) => {
         this.onDrop({ key, target, set });
         this.dropped.push({ key, target, set });
-        // Like the replica: a hint that has changed since stays.
+        // As in the real replica, a hint that has changed since it was sent is kept.
         if (!equal(this.kept(key, target), set)) return;
         this.disk.get(target)?.delete(key);
         this.index.remove(key, target);
@@ -191,7 +188,7 @@ class Keeper {
   }
 }
 
-test("a hint goes to its target when that is back, and is dropped when it is durable there", () => {
+test("a hint is delivered when its target returns, and dropped once it is durable there", () => {
   const keeper = new Keeper();
   keeper.goDown(ONE);
   const set = keeper.keep(KEY, ONE);
@@ -213,7 +210,7 @@ test("a hint goes to its target when that is back, and is dropped when it is dur
   expect(keeper.idle).toBe(true);
 });
 
-test("the next scan repeats a delivery that was refused, got no answer, lost its link or could not be read", () => {
+test("the next scan retries a delivery after a refusal, a timeout, a lost link or a failed read", () => {
   const keeper = new Keeper();
   const set = keeper.keep(KEY, ONE);
   const failures: (() => void)[] = [
@@ -241,7 +238,7 @@ test("the next scan repeats a delivery that was refused, got no answer, lost its
   expect(keeper.dropped).toEqual([{ key: KEY, target: ONE, set }]);
 });
 
-test("an answer counts once, from the node that was asked, for its own request", () => {
+test("a reply counts only if it matches the node and id of a request in flight", () => {
   const keeper = new Keeper();
   keeper.keep(KEY, ONE);
   keeper.up(ONE);
@@ -254,14 +251,14 @@ test("an answer counts once, from the node that was asked, for its own request",
   expect(keeper.dropped).toEqual([]);
 });
 
-test("a hint that has changed since it was sent stays", () => {
+test("a hint that has changed since it was sent is kept", () => {
   const keeper = new Keeper();
   const before = keeper.keep(KEY, ONE);
   keeper.up(ONE);
   const asked = keeper.deliver()[0]!;
   const after = keeper.keep(KEY, ONE, freshWrite(before));
   keeper.answer(asked);
-  // The replica compares; it is told what was sent.
+  // The replica gets the record that was sent, and compares it with the current hint.
   expect(keeper.dropped).toEqual([{ key: KEY, target: ONE, set: before }]);
   expect(equal(keeper.kept(KEY, ONE), after)).toBe(true);
   expect(keeper.deliver()[0]!.set).toBe(keeper.kept(KEY, ONE));
@@ -298,7 +295,7 @@ test("a delivery waits for background work to be allowed", () => {
   expect(keeper.env.slices).toBeGreaterThan(0);
 });
 
-test("the hint of a former owner goes to all present owners, and owners that refuse it get hints of their own", () => {
+test("a former owner's hint goes to all current owners, and an owner that refuses it gets its own hint", () => {
   const keeper = new Keeper();
   const set = keeper.keep(KEY, FIVE);
   keeper.up(FIVE);
@@ -306,7 +303,7 @@ test("the hint of a former owner goes to all present owners, and owners that ref
   expect(asked.map(({ to }) => to)).toEqual([ONE, TWO, THREE]);
   keeper.answer(asked[0]!);
   keeper.answer(asked[1]!);
-  // Two answers would be enough, but the third owner may have the record as well.
+  // Two acknowledgements would be enough, but the delivery waits to see whether the third owner stores the record.
   expect(keeper.dropped).toEqual([]);
   keeper.answer(asked[2]!, "refused");
   expect(keeper.keeps).toEqual([{ key: KEY, target: FIVE, set, owner: THREE }]);
@@ -316,7 +313,7 @@ test("the hint of a former owner goes to all present owners, and owners that ref
   expect([...keeper.index.targetsOf(KEY)]).toEqual([THREE]);
 });
 
-test("a former owner that still counts gets its hints", () => {
+test("a former owner that is still a quorum member gets its hints", () => {
   const keeper = new Keeper({}, withFormerOwner);
   keeper.keep(KEY, FOUR);
   keeper.up(FOUR);
@@ -335,7 +332,7 @@ test("the timeout of a delivery starts when the record is sent, however long the
   expect(keeper.dropped).toHaveLength(1);
 });
 
-test("a hint stays if fewer than W owners store it, or if the hint for another owner cannot be kept", () => {
+test("a hint is kept if fewer than W owners store it, or if storing a hint for another owner fails", () => {
   const keeper = new Keeper();
   keeper.keep(KEY, FIVE);
   keeper.up(FIVE);
@@ -374,18 +371,18 @@ test("if this node is an owner itself, its own copy counts once it is durable", 
   expect(keeper.keeps.map(({ owner }) => owner)).toEqual([SELF]);
 });
 
-test("a late answer of the own disk does not count for the next delivery", () => {
+test("a late completion from the local disk does not count for the next delivery", () => {
   const keeper = new Keeper();
   keeper.keep(OWN_KEY, ONE);
   keeper.up(ONE);
   keeper.deliver();
   for (let i = 0; i < 2 * (TIMEOUT_MS / SCAN_MS); i++) keeper.pass(SCAN_MS);
-  // The other answers are too late. The next delivery waits until the own disk has answered, with or without success.
+  // The peers' replies have timed out. The next delivery waits until the local store has succeeded or failed.
   expect([keeper.reads, keeper.handoff.size, keeper.handoff.concerns(OWN_KEY)]).toEqual([[], 0, true]);
   keeper.completeMerge(false);
   expect(keeper.handoff.concerns(OWN_KEY)).toBe(false);
 
-  // The same for a hint for another owner, however long it takes.
+  // The same applies to storing a hint for another owner, however long that takes.
   const slow = new Keeper();
   const set = slow.keep(KEY, FIVE);
   slow.goDown(THREE);
@@ -411,7 +408,7 @@ test("a leaving node gives the hint to another node without a copy if the target
   keeper.answer(asked!);
   expect(keeper.dropped).toHaveLength(1);
 
-  // Only to a node that can be reached.
+  // Hints are handed only to reachable nodes.
   keeper.goDown(FOUR);
   for (const key of [1, 2, 3, 4, 5, 6].map((skip) => keyIn(0, skip))) keeper.keep(key, ONE);
   keeper.pass(SCAN_MS);
@@ -422,7 +419,7 @@ test("a leaving node gives the hint to another node without a copy if the target
   expect(keeper.deliver().map(({ to }) => to)).toEqual([ONE]);
   keeper.goDown(ONE);
 
-  // If no other node can take it, it waits for its target.
+  // If no other node can take the hint, it waits for its target.
   keeper.goDown(FOUR, FIVE);
   keeper.keep(KEY, ONE);
   keeper.pass(SCAN_MS);
@@ -431,7 +428,7 @@ test("a leaving node gives the hint to another node without a copy if the target
   expect(keeper.deliver()[0]).toMatchObject({ to: ONE, hintFor: undefined });
 });
 
-test("at the start it lists all hints on the disk, and is not ready before", () => {
+test("handoff is not ready at startup until it has listed all hints on the disk", () => {
   const keeper = new Keeper();
   const scan = () => keeper.env.effects.splice(0).find((effect) => effect.kind === "scan")!;
   keeper.handoff.start();
@@ -459,8 +456,8 @@ test("at the start it lists all hints on the disk, and is not ready before", () 
 });
 
 /**
- * The random events of the test: new hints, nodes that come and go, answers in any order, a disk that refuses,
- * a ring that changes.
+ * The random events of the test: new hints, nodes going up and down, replies in any order, disk failures and ring
+ * changes.
  */
 type Act =
   | { readonly do: "keep"; readonly key: Key; readonly target: NodeId }
@@ -504,7 +501,7 @@ class Copies {
   }
 }
 
-test("whatever fails, no hint is dropped before the nodes that need it have it, and in the end all are dropped", () => {
+test("under random failures, no hint is dropped before its recipients have it, and all are delivered", () => {
   fc.assert(
     fc.property(fc.array(act, { maxLength: 200, size: "max" }), (acts) => {
       const keeper = new Keeper({ hintsInFlightMax: 3 });
@@ -547,7 +544,7 @@ test("whatever fails, no hint is dropped before the nodes that need it have it, 
           keeper.read(each.well ? "found" : "failed");
           const sent = keeper.sent();
           asked.push(...sent);
-          // Otherwise the read belongs to an earlier delivery: the hint is on its way, or no longer needed.
+          // If nothing was sent, the read belongs to an earlier delivery: the hint is in flight or no longer needed.
           if (sent.length + keeper.merges.length > merges)
             asSent.set(`${target} ${key}`, { list: env.listOf(key)!, going: isGoing });
         } else if (each.do === "complete-keep" && keeper.keeps.length > 0) keeper.completeKeep(each.well);
@@ -590,7 +587,7 @@ test("whatever fails, no hint is dropped before the nodes that need it have it, 
   );
 });
 
-/** True if the second record has everything of the first. */
+/** True if `set` contains every sibling of `other`. */
 function covers(set: DvvSet, other: DvvSet): boolean {
   return other.siblings.every(({ operation }) => set.siblings.some((own) => own.operation === operation));
 }

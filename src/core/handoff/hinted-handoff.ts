@@ -1,14 +1,15 @@
 /**
- * Delivers the hints that this node keeps for others once they are back (paper, section 4.6). States of a hint:
+ * Delivers the hints that this node keeps for other nodes once those are reachable again (paper, section 4.6). States
+ * of a hint:
  *
  *   kept        on the disk (`replica.ts` stores it, `hint-index.ts` lists it)
- *   reading     its target is reachable again, and the hint is read
- *   delivering  a `replica-put` is on its way, as background work
- *   passing on  only if the target no longer owns the key: present owners that did not answer get hints of their own
+ *   reading     the target is reachable again, and the hint is being read
+ *   delivering  a `replica-put` is in flight, as background work
+ *   passing on  only if the target no longer owns the key: each current owner that did not acknowledge gets a hint
  *   dropped     acknowledged as durable, and unchanged since it was sent
  *
- * A failed delivery leaves the hint kept. Scans try again when a peer comes up, and every `hintScanMs`. Limits:
- * `hintsInFlightMax` deliveries to one target, `hintsMax` hints, and `transferTimeoutMs` for an answer.
+ * After a failed delivery the hint is kept. Delivery is retried when a peer comes up, and every `hintScanMs`. Limits:
+ * `hintsInFlightMax` deliveries per target, `hintsMax` hints, and `transferTimeoutMs` for a reply.
  */
 
 import type { DvvSet } from "../replica/dvvset.ts";
@@ -29,11 +30,11 @@ interface Delivery {
   tally: Tally | undefined;
   recipients: readonly NodeId[];
   readonly sent: Map<RequestId, NodeId>;
-  /** How many answers of this node's own disk are outstanding. */
+  /** The number of outstanding operations on the local replica. */
   waiting: number;
   /** True once hints for other owners are being stored. */
   passing: boolean;
-  /** The delivery has ended. It stays listed until its own disk has answered, or that would count for the next one. */
+  /** The delivery has ended. It stays listed until `waiting` is 0, or a late completion would count for the next. */
   over: boolean;
 }
 
@@ -41,15 +42,15 @@ interface Delivery {
 interface Recipients {
   readonly nodes: readonly NodeId[];
   readonly needed: number;
-  /** True if they are to keep it as a hint themselves. */
+  /** True if the recipients are to keep the record as a hint themselves. */
   readonly entrusted: boolean;
 }
 
-/** Limits of one page of the scan at the start. */
+/** The page limits of the scan at startup. */
 const HINTS_PER_SCAN = 512;
 const HINT_BYTES_PER_SCAN = 1_048_576;
 const SCAN_AGAIN_MS = 1_000;
-/** The cost of a delivery as background work: one record, not a page of them. */
+/** The cost of a delivery in slices of background work. It is one record rather than a whole page. */
 const SLICES_PER_HINT = 0.25;
 
 export class HintedHandoff {
@@ -57,7 +58,7 @@ export class HintedHandoff {
   readonly #index: HintIndex;
   readonly #replica: Pick<Replica, "readHint" | "keepHint" | "dropHint" | "merge">;
   /** By target, then by key. */
-  readonly #underWay = new Map<NodeId, Map<Key, Delivery>>();
+  readonly #inFlight = new Map<NodeId, Map<Key, Delivery>>();
   readonly #bySent = new Map<RequestId, Delivery>();
   #scanning: Ticket | undefined;
 
@@ -77,18 +78,18 @@ export class HintedHandoff {
 
   /** True if a hint of the key is being delivered. */
   concerns(key: Key): boolean {
-    return [...this.#underWay.values()].some((deliveries) => deliveries.has(key));
+    return [...this.#inFlight.values()].some((deliveries) => deliveries.has(key));
   }
 
   get memory(): unknown {
-    const underWay = [...this.#underWay.values()].flatMap((deliveries) => [...deliveries.values()]);
+    const inFlight = [...this.#inFlight.values()].flatMap((deliveries) => [...deliveries.values()]);
     return {
       scanning: this.#scanning,
-      underWay: underWay.map((delivery) => ({ ...delivery, tally: delivery.tally?.memory })),
+      inFlight: inFlight.map((delivery) => ({ ...delivery, tally: delivery.tally?.memory })),
     };
   }
 
-  /** True once all hints of earlier starts are known. */
+  /** True once all hints from previous runs are in the index. */
   get started(): boolean {
     return this.#scanning === undefined;
   }
@@ -121,7 +122,7 @@ export class HintedHandoff {
     this.#scan(peer);
   }
 
-  /** The link is lost, and with it all answers. The next scan tries again. */
+  /** The link is lost, so its outstanding replies will not arrive. The next scan retries these deliveries. */
   onPeerDown(peer: NodeId): void {
     for (const [sent, delivery] of [...this.#bySent]) {
       if (delivery.sent.get(sent) !== peer) continue;
@@ -136,7 +137,7 @@ export class HintedHandoff {
 
   onScanTimer(): void {
     const { now, config } = this.#env;
-    for (const deliveries of this.#underWay.values())
+    for (const deliveries of this.#inFlight.values())
       for (const delivery of deliveries.values())
         if (delivery.sent.size > 0 && now - delivery.startedAt > config.transferTimeoutMs) this.#end(delivery);
     for (const target of this.#index.targets()) this.#scan(target);
@@ -151,7 +152,7 @@ export class HintedHandoff {
   onCompletion(completion: Completion): void {
     const { origin } = completion;
     if (origin.kind !== "handoff") return;
-    const delivery = this.#underWay.get(origin.target)?.get(origin.key);
+    const delivery = this.#inFlight.get(origin.target)?.get(origin.key);
     if (delivery === undefined) return;
     delivery.waiting--;
     if (delivery.over) this.#end(delivery);
@@ -179,12 +180,12 @@ export class HintedHandoff {
   }
 
   /**
-   * Who should get the record. Normally that is the target of the hint.
+   * Chooses the recipients of a hint's record. Normally that is the hint's target.
    *
-   * If the target no longer owns the key, it is all present owners, and W of them must store the record: with a
+   * If the target no longer owns the key, the record goes to all current owners, and W of them must store it. With a
    * single acknowledgement, one lost disk would lose the write.
    *
-   * If this node is leaving the cluster and cannot reach the target, another node takes the hint over.
+   * If this node is leaving the cluster and cannot reach the target, another node takes over the hint.
    */
   #recipients(key: Key, target: NodeId): Recipients {
     const { ring, self } = this.#env;
@@ -194,18 +195,18 @@ export class HintedHandoff {
       return { nodes: list.owners, needed: Math.min(ring.view.parameters.w, list.owners.length), entrusted: false };
     const going = memberOf(ring.view, self)?.departure !== undefined;
     if (!going || this.#env.reachable(target)) return { nodes: [target], needed: 1, entrusted: false };
-    // The other node must not have a copy of the key yet, or two copies would become one. Counted nodes have
-    // one; a node with a hint of the key refuses, and the next attempt may pick another.
+    // The other node must not have a copy of the key yet, or two copies would become one. That rules out quorum
+    // members. A node that has a hint for the key refuses, and the next attempt may pick a different node.
     const others = list.fallbacks.filter((node) => node !== self && node !== target && this.#env.reachable(node));
     const keeper = this.#env.random.pick(others);
     return { nodes: keeper === undefined ? [target] : [keeper], needed: 1, entrusted: keeper !== undefined };
   }
 
   #scan(target: NodeId): void {
-    const underWay = this.#underWay.get(target);
+    const inFlight = this.#inFlight.get(target);
     for (const key of this.#index.keysFor(target)) {
-      if ((this.#underWay.get(target)?.size ?? 0) >= this.#env.config.hintsInFlightMax) return;
-      if (underWay?.has(key) === true) continue;
+      if ((this.#inFlight.get(target)?.size ?? 0) >= this.#env.config.hintsInFlightMax) return;
+      if (inFlight?.has(key) === true) continue;
       const { nodes, needed } = this.#recipients(key, target);
       if (nodes.filter((node) => this.#env.reachable(node)).length < needed) continue;
       if (!this.#env.mayWork("hints", SLICES_PER_HINT)) return;
@@ -221,7 +222,7 @@ export class HintedHandoff {
         passing: false,
         over: false,
       };
-      (this.#underWay.get(target) ?? this.#underWay.set(target, new Map()).get(target)!).set(key, delivery);
+      (this.#inFlight.get(target) ?? this.#inFlight.set(target, new Map()).get(target)!).set(key, delivery);
       this.#replica.readHint(key, target, { kind: "handoff", target, key });
     }
   }
@@ -275,8 +276,8 @@ export class HintedHandoff {
       this.#end(delivery);
       return;
     }
-    // Even if enough nodes have answered, wait for the others: those without the record need a hint, because
-    // the put may have been promised more than W copies.
+    // Even if enough nodes have acknowledged, wait for the others. Those without the record need a hint, because the
+    // client may have been promised more than W copies.
     if (!tally.complete()) return;
     const without = delivery.recipients.filter((node) => tally.was(node) !== "answered");
     if (without.length === 0) {
@@ -305,9 +306,9 @@ export class HintedHandoff {
     delivery.sent.clear();
     delivery.over = true;
     if (delivery.waiting > 0) return;
-    const deliveries = this.#underWay.get(delivery.target);
+    const deliveries = this.#inFlight.get(delivery.target);
     if (deliveries?.get(delivery.key) !== delivery) return;
     deliveries.delete(delivery.key);
-    if (deliveries.size === 0) this.#underWay.delete(delivery.target);
+    if (deliveries.size === 0) this.#inFlight.delete(delivery.target);
   }
 }

@@ -1,22 +1,23 @@
 /**
- * Which members may elect the founder of the tables. A majority of all members is not enough: a member that was closed
- * while the others created tables could form another majority with newcomers, and create them a second time.
+ * Decides which members may elect the node that bootstraps the tables. A majority of all members is not enough: a
+ * member that was closed while the others created the tables could form another majority with newcomers, and create
+ * them a second time.
  *
- * So the electorate grows like a Raft configuration (Raft thesis, 4.1). A newcomer is unacquainted, and has no say,
- * until it has been linked to a majority of the present electors. If tables exist, one of those tells it so. If none
- * do, each later majority includes a member that knows of the newcomer.
+ * The electorate therefore grows like a Raft configuration (Raft thesis, 4.1). A newcomer cannot vote until it is
+ * "acquainted", which means that it has been linked to a majority of the current electors. If tables exist, one of
+ * those electors tells it so. If none exist, every later majority includes a member that knows of the newcomer.
  *
- * A member that knows of tables says so in its entry, because gossip outlasts the link on which a greeting may be lost.
- * Nobody founds tables while such a member belongs to the cluster.
+ * A member that knows of tables publishes this in its entry, because a message on a link can be lost but gossip is
+ * repeated. No node bootstraps tables while such a member belongs to the cluster.
  *
- * A member publishes its state as the remainder of its entry's version, because older builds pass no new field of an
- * entry on. Members of protocol 3 publish nothing, and count as acquainted.
+ * The state is encoded in the entry's version modulo 3, because older builds do not propagate new fields of an entry.
+ * Members of protocol 3 publish no state, and count as acquainted.
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type Member, type View, hasDeparted, isKeeper } from "./membership.ts";
 
-/** The zone of a server that keeps no data of buckets. */
+/** The zone of a server that stores no bucket data. */
 const SEED_ZONE = "seed";
 
 export const isServer = (member: Pick<Member, "capacity" | "zone">): boolean =>
@@ -25,19 +26,19 @@ export const isServer = (member: Pick<Member, "capacity" | "zone">): boolean =>
 const STATES = ["newcomer", "acquainted", "knows-tables"] as const;
 export type Acquaintance = (typeof STATES)[number];
 
-/** A build before protocol 3 has no tables. It may have missed their founding, so it is a newcomer to them. */
+/** A build before protocol 3 does not support tables. It may have missed their creation, so it is a newcomer. */
 export function acquaintanceOf({ protocolMax, version }: Member): Acquaintance {
   if (protocolMax < 4) return protocolMax === 3 ? "acquainted" : "newcomer";
   return STATES[version % STATES.length]!;
 }
 
-/** The entry with the lowest version, from its own on, that publishes this state. */
+/** Raises the entry's version as little as possible so that it encodes `state`. */
 export function withAcquaintance(member: Member, state: Acquaintance): Member {
   if (member.protocolMax < 4 || acquaintanceOf(member) === state) return member;
   return withAcquaintance({ ...member, version: member.version + 1 }, state);
 }
 
-/** The state after `before`. `knowsTables` is undefined while the node has not read its rows of tables. */
+/** The state that follows `before`. `knowsTables` is undefined until the node has read its table rows. */
 export function nextAcquaintance(
   before: Acquaintance,
   knowsTables: boolean | undefined,

@@ -1,6 +1,6 @@
 /**
- * A silent member is removed after its time: by a majority, only if no member hears it, and never by a node
- * that was frozen itself.
+ * A silent member is removed after `removeAfterMs`, but only by a majority, only if no member hears it, and never by a
+ * node that was itself suspended.
  */
 
 import fc from "fast-check";
@@ -17,7 +17,7 @@ const GRACE_MS = 20_000;
 const ROUND_MS = 1_000;
 const WALL = 1_700_000_000_000;
 
-/** One node. The test answers for all others. */
+/** The node under test. The test replies on behalf of all other nodes. */
 class Fixture {
   readonly env: StubEnvironment;
   readonly autoRemoval: AutoRemoval;
@@ -52,8 +52,8 @@ class Fixture {
   }
 
   /**
-   * Lets time pass in rounds. The nodes that are asked hear those for which `hears` is true; those in `mute`
-   * do not reply.
+   * Advances time in rounds. Probed nodes report hearing a target if `hears` returns true for it. Nodes in `mute` do
+   * not reply.
    */
   pass(spanMs: number, hears: (node: number) => boolean = () => false, mute: readonly number[] = []): this {
     for (let past = 0; past < spanMs; past += ROUND_MS) {
@@ -77,14 +77,14 @@ class Fixture {
   }
 }
 
-test("without a time limit nothing is removed and no timer is set", () => {
+test("without removeAfterMs, no member is removed and no timer is set", () => {
   const fixture = new Fixture({ removeAfterMs: Number.POSITIVE_INFINITY }).silence(4, 5).pass(3_600_000);
   expect(fixture.names).toEqual([]);
   expect(fixture.env.timers.size).toBe(0);
 });
 
 describe("an unreachable member", () => {
-  test("is removed when its time is over, not before, and the removal has wall-clock time", () => {
+  test("is removed after removeAfterMs, not before, and the removal carries the wall-clock time", () => {
     const fixture = new Fixture().silence(5).pass(GRACE_MS - ROUND_MS);
     expect(fixture.names).toEqual([]);
     fixture.pass(3 * ROUND_MS);
@@ -97,7 +97,7 @@ describe("an unreachable member", () => {
     });
   });
 
-  test("stays when it was reached for a moment, because its time starts again", () => {
+  test("stays if it was briefly reachable, because its silence restarts", () => {
     const fixture = new Fixture().silence(5).pass(GRACE_MS - ROUND_MS);
     fixture.env.down.clear();
     fixture
@@ -121,7 +121,7 @@ describe("an unreachable member", () => {
     expect(fixture.pass(2 * GRACE_MS).names).toEqual([5]);
   });
 
-  test("stays while too few members say that they do not hear it", () => {
+  test("stays while too few members confirm that they do not hear it", () => {
     const fixture = new Fixture().silence(5).pass(10 * GRACE_MS, undefined, [2, 3]);
     expect(fixture.names).toEqual([]);
     expect(fixture.pass(5 * ROUND_MS, undefined, [2]).names).toEqual([5]);
@@ -144,7 +144,7 @@ describe("an unreachable member", () => {
     expect(fixture.pass(3 * GRACE_MS).names).toEqual([]);
   });
 
-  test("is removed before the next one, with time for all to learn of it, while the rest are a majority", () => {
+  test("is removed one at a time, with a pause for gossip, and only while the rest are a majority", () => {
     expect(new Fixture().silence(4, 5).pass(GRACE_MS + 3_000).names).toEqual([4]);
     expect(new Fixture().silence(4, 5).pass(GRACE_MS + 10_000).names).toEqual([4, 5]);
     expect(new Fixture().silence(3, 4, 5).pass(100 * GRACE_MS).names).toEqual([]);
@@ -160,7 +160,7 @@ describe("the node that removes", () => {
   });
 
   // Paper: D30.
-  test("does not count the time for which it was frozen itself", () => {
+  test("does not count the time for which it was suspended", () => {
     const fixture = new Fixture().silence(5).pass(GRACE_MS - ROUND_MS);
     fixture.env.now += 10 * GRACE_MS;
     fixture.autoRemoval.onClockJump();
@@ -168,7 +168,7 @@ describe("the node that removes", () => {
     expect(fixture.pass(3 * ROUND_MS).names).toEqual([5]);
   });
 
-  test("counts rounds, however late they come", () => {
+  test("counts a late round as one round, not as the elapsed time", () => {
     const fixture = new Fixture().silence(5);
     for (let round = 0; round < 10; round++) {
       fixture.env.now += 2_000;
@@ -178,7 +178,7 @@ describe("the node that removes", () => {
     expect(fixture.names).toEqual([]);
   });
 
-  test("ignores a reply to another question", () => {
+  test("ignores a reply to a different probe", () => {
     const fixture = new Fixture().silence(5).pass(GRACE_MS - ROUND_MS);
     for (const name of fixture.env.pass(ROUND_MS)) if (name === "grace") fixture.autoRemoval.onTimer();
     const questions = fixture.env.takeSent().map(({ to, message }) => ({ to, message }));
@@ -197,13 +197,13 @@ describe("the node that removes", () => {
 });
 
 /**
- * A cluster in groups that cannot reach each other and that change at random. Within a group news travels at
- * once. The model to compare with records only which nodes were together, and when.
+ * A cluster that is split at random into groups that cannot reach each other. Within a group, gossip spreads instantly.
+ * The reference model records only which nodes were in the same group, and when.
  */
 class World {
   readonly nodes = new Map<NodeId, { readonly autoRemoval: AutoRemoval; readonly env: StubEnvironment }>();
   readonly group = new Map<NodeId, number>();
-  /** When two nodes were last together, by both names. */
+  /** When each pair of nodes was last in the same group. */
   readonly together = new Map<string, number>();
   readonly removals: {
     readonly by: NodeId;
@@ -301,7 +301,7 @@ const splits = fc.array(
 
 // Paper: D30.
 describe("in a cluster that splits and heals at random", () => {
-  test("only one side of a split removes members, only with a majority, and only after the full time", () => {
+  test("only the majority side of a network partition removes members, and only after the full time", () => {
     let removed = 0;
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 7 }), splits, (nodes, phases) => {
@@ -320,7 +320,7 @@ describe("in a cluster that splits and heals at random", () => {
           expect(silentMs).toBeGreaterThanOrEqual(GRACE_MS);
         }
         removed += world.removals.length;
-        // All groups heal: removed members learn of it, and are removed for everybody.
+        // After the network heals, all nodes agree on the removals, including the removed nodes.
         world.split([0]);
         world.pass(2);
         const gone = new Set(world.removals.map(({ node }) => node));

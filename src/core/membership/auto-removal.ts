@@ -1,14 +1,15 @@
 /**
- * AutoRemoval: removes a member that this node has not reached for `removeAfterMs`, as an operator would. (In section
- * 4.8.1 of the paper only an operator does.) Off by default. States of an unreachable member, in order:
+ * Removes a member that this node has not reached for `removeAfterMs`, as an operator would. (In section 4.8.1 of the
+ * paper, only an operator removes members.) Off by default. States of an unreachable member, in order:
  *
- *   awaited      its silence is added up over the rounds in which this node was awake
- *   asked about  the time is over: all reachable members are asked whether they hear it. If one does, its silence
- *                starts again from zero
- *   removed      a majority does not hear it, and an operator could remove it too (`membership-change.ts`)
+ *   awaited  its silence is summed over the rounds in which this node was awake
+ *   probed   the time has passed, and all reachable members are asked whether they hear it. If any does, the silence
+ *            restarts from zero
+ *   removed  a majority does not hear it, and an operator would be allowed to remove it (`membership-change.ts`)
  *
- * Limits: one removal at a time; one question at a time to each reachable member. Members without capacity stay,
- * because nothing waits for them; so do seeds and keepers, because newcomers join through them.
+ * Limits: one removal at a time, and one probe at a time to each reachable member. Members without capacity are never
+ * removed, because nothing waits for them. Neither are seeds and servers that keep data, because newcomers join through
+ * them.
  */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
@@ -19,24 +20,24 @@ import type { Ring } from "../ring/ring.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 const ROUND_MS = 1_000;
-/** The reachable member with the lowest id removes first. Each next one in line waits this much longer. */
+/** The reachable member with the lowest id acts first. Each subsequent member waits this much longer. */
 const TURN_MS = 5_000;
-/** No removal for so long after members have changed: nodes have to agree on the members to count a majority. */
+/** No removal happens this soon after a membership change, since counting a majority needs an agreed membership. */
 const SETTLED_MS = 5_000;
 
 export interface AutoRemovalActions {
-  /** This node is a member and serves everything that it owns. Only such nodes remove others. */
+  /** Whether this node is a member that serves all partitions that it owns. Only such nodes remove others. */
   isFullMember(): boolean;
-  /** This node was told of the seed from outside. */
+  /** Whether `node` is one of this node's configured seeds. */
   isSeed(node: NodeId): boolean;
 }
 
-/** All reachable members are asked whether they hear `node`. */
-interface Question {
+/** A round of probes that asks all reachable members whether they hear `node`. */
+interface ProbeRound {
   readonly node: NodeId;
   readonly sequence: number;
   readonly asked: ReadonlySet<NodeId>;
-  /** Members that do not hear it. */
+  /** The members that replied that they do not hear `node`. */
   readonly silent: Set<NodeId>;
   heard: boolean;
 }
@@ -47,14 +48,14 @@ export class AutoRemoval {
   readonly #env: Environment;
   readonly #membership: Membership;
   readonly #node: AutoRemovalActions;
-  /** Each starts from zero when the member is reached, and at every start of this node. */
+  /** The silence of each unreachable member. It resets when the member is reached and when this node restarts. */
   #silences = new Map<NodeId, Millis>();
-  #question: Question | undefined;
+  #probe: ProbeRound | undefined;
   #roundAt: Millis = 0;
   /** The wall-clock time at which this node's own clock was zero. */
   #wall: Millis = 0;
   #ring: Ring | undefined;
-  /** A digest of the present members, and when their last change has settled. */
+  /** A digest of the current members, and the time at which their last change counts as settled. */
   #members = 0;
   #settlesAt: Millis = 0;
 
@@ -64,16 +65,16 @@ export class AutoRemoval {
     this.#node = actions;
   }
 
-  /** Unreachable members. */
+  /** The number of unreachable members. */
   get size(): number {
     return this.#silences.size;
   }
 
   get memory(): unknown {
-    return [this.#silences, this.#question, this.#roundAt, this.#members, this.#settlesAt];
+    return [this.#silences, this.#probe, this.#roundAt, this.#members, this.#settlesAt];
   }
 
-  /** `wall` is the wall-clock time now. */
+  /** `wall` is the current wall-clock time. */
   start(wall: Millis): void {
     if (this.#env.config.removeAfterMs === Number.POSITIVE_INFINITY) return;
     this.#wall = wall - this.#env.now;
@@ -90,8 +91,8 @@ export class AutoRemoval {
     if (ring === undefined) return;
     this.#lookAtMembers(ring);
     this.#count(ring, awakeMs);
-    const asked = this.#question;
-    this.#question = undefined;
+    const asked = this.#probe;
+    this.#probe = undefined;
     const [longest] = this.#overdue(ring);
     if (asked !== undefined) this.#conclude(ring, asked);
     else if (longest !== undefined) this.#ask(ring, longest);
@@ -101,17 +102,17 @@ export class AutoRemoval {
     this.#silences.delete(node);
   }
 
-  /** This node was frozen, so it does not know whether the others were silent. */
+  /** This node was suspended, so it cannot know whether its peers were silent. */
   onClockJump(): void {
     this.#silences.clear();
-    this.#question = undefined;
+    this.#probe = undefined;
   }
 
   onReply(from: NodeId, { sequence, target, alive }: ProbeReply): void {
-    const question = this.#question;
-    if (question?.sequence !== sequence || question.node !== target || !question.asked.has(from)) return;
-    if (alive) question.heard = true;
-    else question.silent.add(from);
+    const probe = this.#probe;
+    if (probe?.sequence !== sequence || probe.node !== target || !probe.asked.has(from)) return;
+    if (alive) probe.heard = true;
+    else probe.silent.add(from);
   }
 
   #lookAtMembers(ring: Ring): void {
@@ -134,7 +135,7 @@ export class AutoRemoval {
     this.#silences = silences;
   }
 
-  /** Members that may be removed now, the one that is silent longest first. */
+  /** The members that may be removed now, longest silence first. */
   #overdue(ring: Ring): NodeId[] {
     const { now, self, config } = this.#env;
     if (now < this.#settlesAt || !this.#node.isFullMember()) return [];
@@ -156,10 +157,10 @@ export class AutoRemoval {
     const asked = this.#reached(ring).filter((peer) =>
       this.#env.send(peer, { kind: "probe", sequence, target: node }, "foreground"),
     );
-    this.#question = { node, sequence, asked: new Set(asked), silent: new Set(), heard: false };
+    this.#probe = { node, sequence, asked: new Set(asked), silent: new Set(), heard: false };
   }
 
-  #conclude(ring: Ring, { node, silent, heard }: Question): void {
+  #conclude(ring: Ring, { node, silent, heard }: ProbeRound): void {
     if (heard) {
       this.#silences.delete(node);
       return;
@@ -182,8 +183,8 @@ export class AutoRemoval {
 }
 
 /**
- * More than half of the members that are not leaving. After a split, at most one half can remove members. Dormant
- * members count, because both halves can declare each other dormant.
+ * Whether `count` is more than half of the members that are not leaving, so that at most one side of a network
+ * partition can remove members. Dormant members count, because both sides can declare each other dormant.
  */
 function isMajority(count: number, { view }: Ring): boolean {
   return 2 * count > view.members.filter((member) => stays(member) || isDormant(member)).length;

@@ -1,4 +1,6 @@
-/** Setting a bucket: it is stored before it is answered, refused with a reason, and gossiped as part of the view. */
+/**
+ * Setting a bucket: the entry is stored before the caller is answered, and invalid settings are rejected with a reason.
+ */
 
 import { describe, expect, test } from "vitest";
 import { LocalMembership } from "./local-membership.ts";
@@ -124,7 +126,7 @@ describe("setting a bucket", () => {
     expect([f.view, f.stores]).toEqual([before, []]);
   });
 
-  test("is limited in entries and in waiting callers", () => {
+  test("is rejected beyond the limits on entries and on waiting callers", () => {
     const f = new Fixture().founded();
     for (let i = 0; i < BUCKETS_MAX; i++) f.set(i, `b${i}`);
     expect(f.set(1_000, "b0", { w: 1 })).toEqual({ code: "overloaded" });
@@ -134,7 +136,7 @@ describe("setting a bucket", () => {
     expect(f.view.buckets).toHaveLength(BUCKETS_MAX);
   });
 
-  test("is noted once, where it is set and where it is learned", () => {
+  test("emits one trace event at the node that sets it and at a node that learns of it", () => {
     const f = new Fixture().founded();
     f.set(1, "carts");
     const news = [{ name: "sessions", version: 4, setBy: other, properties: properties() }];
@@ -173,7 +175,7 @@ describe("the quorum and policy of a request", () => {
     expect(putQuorum(set, "ada" as Key, write)).toEqual({ n: 3, replicas: 2, owners: 0, strict: 0, buffered: false });
   });
 
-  test("prefer an explicit policy, and a named merge is written as siblings", () => {
+  test("use the write's explicit policy first, and treat a named merge as siblings", () => {
     const policy = (set: View, own?: "siblings" | "last-write-wins") =>
       underPolicy(set, ada, { ...write, policy: own }).policy;
     expect(policy(view({}))).toBe("siblings");

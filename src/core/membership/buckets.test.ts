@@ -1,6 +1,4 @@
-/**
- * Bucket entries: merging them in any order has the same result, their fields are checked, and a key finds its bucket.
- */
+/** Tests that bucket entries merge to the same result in any order, that they are validated, and key lookup. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,13 +1,13 @@
 /**
- * Buckets: the part of a key before its first `/` names its bucket. A bucket has defaults for requests and a
- * policy for conflicts. (In section 6 of the paper, business-logic reconciliation, timestamp-based
- * reconciliation and the high-performance read engine are three such buckets.)
+ * Buckets. The part of a key before its first `/` names its bucket, which has request defaults and a conflict policy.
+ * (In section 6 of the paper, business-logic reconciliation, timestamp-based reconciliation and the high-performance
+ * read engine correspond to three such buckets.)
  *
- * Entries are part of the gossiped view. The higher version wins, then the node that set it, then the
- * content, so every order of gossip ends in the same entries. N is the same for all buckets, because
- * preference lists, holders and Merkle trees are made for one N.
+ * Bucket entries are part of the gossiped view. Conflicts are resolved by version, then by the id of the node that set
+ * the entry, then by content, so gossip converges in any order. N is the same for all buckets, because preference
+ * lists, holders and Merkle trees are built for one N.
  *
- * Limits: BUCKETS_MAX entries. If two merged clusters have more, the first by name are kept.
+ * Limits: BUCKETS_MAX entries. If two merged clusters have more, the first ones by name are kept.
  */
 
 import { LoneSurrogateError, utf8Encode, utf8Length } from "../../base/bytes.ts";
@@ -16,7 +16,7 @@ import type { Key, NodeId } from "../protocol/identifiers.ts";
 
 export const BUCKETS_MAX = 256;
 export const BUCKET_NAME_CHARACTERS_MAX = 64;
-/** How often an entry can be set. */
+/** How many times a bucket's entry can be set. */
 export const BUCKET_VERSION_MAX = 2 ** 32;
 
 /**
@@ -26,7 +26,7 @@ export const BUCKET_VERSION_MAX = 2 ** 32;
  */
 export type BucketPolicy = "siblings" | "last-write-wins" | `merge:${string}`;
 
-/** An undefined r or w stands for the cluster's; an undefined pr, pw or dw requires nothing. */
+/** An undefined r or w uses the cluster's default. An undefined pr, pw or dw imposes no requirement. */
 export interface BucketProperties {
   readonly r: number | undefined;
   readonly w: number | undefined;
@@ -36,7 +36,7 @@ export interface BucketProperties {
   readonly pw: number | undefined;
   /** How many acknowledgements of a put must be for strict commits. */
   readonly dw: number | undefined;
-  /** Puts that ask for no strict commit are acknowledged from memory by all replicas but one (`write-buffer.ts`). */
+  /** If true, all replicas but one acknowledge from memory, unless the put requires strict commits (`dw`). */
   readonly buffered?: boolean | undefined;
   readonly policy: BucketPolicy;
 }
@@ -55,7 +55,7 @@ export function bucketNameOf(key: Key): string | undefined {
   return slash > 0 ? key.slice(0, slash) : undefined;
 }
 
-/** What is wrong with the entry, in words; undefined if it is valid. Callers may pass anything. */
+/** Validates a bucket's settings, which may be of any type. Returns an error message, or undefined if valid. */
 export function validateBucket(name: string, properties: BucketProperties, n: number): string | undefined {
   const { r, w, pr, pw, dw, buffered, policy } = properties;
   return (
@@ -76,7 +76,7 @@ export function validateBucket(name: string, properties: BucketProperties, n: nu
 }
 
 function validateName(name: unknown): string | undefined {
-  if (typeof name !== "string") return `its name is a ${typeof name}, but must be text`;
+  if (typeof name !== "string") return `its name is a ${typeof name}, but must be a string`;
   if (name.length < 1 || name.length > BUCKET_NAME_CHARACTERS_MAX)
     return `its name has ${name.length} characters, but must have 1 to ${BUCKET_NAME_CHARACTERS_MAX}`;
   if (name.includes("/"))
@@ -104,18 +104,18 @@ export function isBucketPolicy(policy: unknown): policy is BucketPolicy {
   );
 }
 
-/** The name of the merge function that the policy asks for; undefined when it asks for none. */
+/** The name of the policy's merge function; undefined if the policy has none. */
 export function mergeNameOf(policy: BucketPolicy): string | undefined {
   return policy.startsWith("merge:") ? policy.slice("merge:".length) : undefined;
 }
 
 /**
- * An entry that no caller can set. It changes whenever separately founded clusters have merged. Builds of any
- * age pass it on together with the members that arrived in the merge; see `cluster-merge.ts`.
+ * The name of a reserved entry that changes whenever separately created clusters merge. Builds of every version
+ * propagate it together with the members that arrived in the merge; see `cluster-merge.ts`.
  */
 export const MERGE_MARK = "$merge";
 
-/** The mark after one more merge. */
+/** Returns the next version of the merge mark. */
 export function nextMergeMark(buckets: readonly BucketEntry[], setBy: NodeId): BucketEntry {
   const version = (bucketNamed(buckets, MERGE_MARK)?.version ?? 0) + 1;
   const properties = {
@@ -129,7 +129,7 @@ export function nextMergeMark(buckets: readonly BucketEntry[], setBy: NodeId): B
   return { name: MERGE_MARK, version, setBy, properties };
 }
 
-/** Finds the bucket's entry in a list that is sorted by name. */
+/** Finds the bucket's entry in an array that is sorted by name. */
 export function bucketNamed(buckets: readonly BucketEntry[], name: string): BucketEntry | undefined {
   let low = 0;
   let high = buckets.length - 1;
@@ -150,7 +150,7 @@ export function bucketOf(buckets: readonly BucketEntry[], key: Key): BucketEntry
   return name === undefined ? undefined : bucketNamed(buckets, name);
 }
 
-/** Merges the newer entries of `news` into a list that is sorted by name. Returns the same array when none is newer. */
+/** Merges the newer entries of `news` into an array sorted by name. Returns the same array if none is newer. */
 export function mergeBuckets(buckets: readonly BucketEntry[], news: readonly BucketEntry[]): readonly BucketEntry[] {
   const merged = new Map(buckets.map((entry) => [entry.name, entry]));
   for (const entry of news) {
@@ -176,7 +176,7 @@ function contentOf(properties: BucketProperties): string {
   return `${commonContentOf(properties)} ${properties.buffered === true}`;
 }
 
-/** The properties that every protocol version knows. */
+/** Serializes the properties that every protocol version supports. */
 function commonContentOf({ r, w, pr, pw, dw, policy }: BucketProperties): string {
   return JSON.stringify([r, w, pr, pw, dw, policy]);
 }

@@ -1,4 +1,4 @@
-/** When a node serves reads and starts gets after its cluster has met one that was founded separately. */
+/** Tests when a node serves reads and starts gets after its cluster has met one that was created separately. */
 
 import { expect, test } from "vitest";
 import { partitionOf, positionOf } from "../ring/address.ts";
@@ -37,7 +37,7 @@ class Fixture {
     if (this.env.pass(ms).includes("merge")) this.merge.onTimer();
   }
 
-  /** All members that were asked whether they know of both sides say yes. */
+  /** Every member that was asked confirms that it knows of both sides. */
   tellAll(): void {
     for (const { to, message } of this.env.takeSent())
       if (message.kind === "known-request")
@@ -61,14 +61,14 @@ test("a node serves reads of a partition after comparing it with the other side,
   expect(merge.delays(2, get, undefined, 5_000)).toBe(true);
   fixture.pass(0);
   fixture.tellAll();
-  // The members of its own side have nothing that it lacks.
+  // Only the other side is compared, because members of the node's own side have nothing that it lacks.
   expect(fixture.exchanges.map(({ peer }) => peer)).toEqual([stranger]);
   expect([merge.isApart(partition), fixture.resumed]).toEqual([true, []]);
   fixture.compare();
   expect([merge.isApart(partition), fixture.resumed, merge.size]).toEqual([false, [2], 0]);
 });
 
-test("a get waits for members of its own side that have not heard of the other one", () => {
+test("a get waits for members of its own side that have not heard of the other side", () => {
   const fixture = new Fixture();
   fixture.merge.begin(new Set([stranger]));
   fixture.pass(0);
@@ -88,7 +88,7 @@ test("a get waits for members of its own side that have not heard of the other o
   expect([fixture.resumed, fixture.expired]).toEqual([[], [1]]);
 });
 
-test("an unreachable member is waited for until a first link would exist, and again when it returns", () => {
+test("an unreachable member blocks reads only while a first link may be pending, and again when it returns", () => {
   const fixture = new Fixture();
   const { merge, env } = fixture;
   env.down.add(stranger);
@@ -105,7 +105,7 @@ test("an unreachable member is waited for until a first link would exist, and ag
   expect(merge.isApart(partition)).toBe(false);
 });
 
-test("a finished member stays finished while another one is away, whatever fails later", () => {
+test("a finished comparison is not invalidated by a later failure while another member is down", () => {
   const fixture = new Fixture();
   fixture.env.down.add(mate);
   fixture.merge.begin(new Set([stranger]));

@@ -1,18 +1,18 @@
 /**
- * Cluster merge: what a node does when it learns of members that founded the same cluster separately. The views become
- * one at once. But a holder of a partition lacks what was written on the other side, and would answer that a key does
- * not exist. States towards each other member, in order:
+ * Handles the discovery of members that bootstrapped the same cluster separately. The two views merge immediately, but
+ * each holder of a partition lacks what was written on the other side, and would report those keys as missing. States
+ * with respect to each other member, in order:
  *
- *   telling     it is asked whether it knows of both sides, which it does if it knows this node's entry of the merge
- *   comparing   if it is from the other side: what both hold is compared, and what is missing here is fetched
+ *   checking   the member is asked whether it has this node's entry from the merge, and so knows of both sides
+ *   comparing  if the member is from the other side: shared partitions are compared, and missing records are fetched
  *   finished
  *
- * Until all reachable members are finished, this node does not serve reads of the partitions concerned, and gets of its
- * callers wait. A node that restarts begins again with all members, because it does not store how far it was. Limits:
- * one question and one exchange with each member at a time; ATTEMPTS_MAX failures of each.
+ * Until all reachable members are finished, this node serves no reads of the affected partitions, and its callers' gets
+ * wait. Progress is not stored, so a node that restarts begins again with all members. Limits: one request and one
+ * exchange per member at a time; ATTEMPTS_MAX failures per member.
  *
- * A member that returns from dormancy is in the same position towards all others, because they kept no hints for it.
- * They do not know that they lack its writes, so it also sends them what only it has.
+ * A member that returns from dormancy is in the same position, because the others kept no hints for it. They do not
+ * know that they lack its writes, so it also sends them the records that only it has.
  */
 
 import { partitionOf, positionOf } from "../ring/address.ts";
@@ -25,26 +25,26 @@ import type { TreeExchange } from "../repair/tree-exchange.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 const AGAIN_MS = 100;
-/** A member that was just discovered has no link yet. This node waits this long for the first one. */
+/** How long this node waits for the first link to a member that it has just discovered. */
 const FIRST_LINK_MS = 3_000;
 /**
- * After so many failures this node no longer waits for a member, so that one broken disk does not stop all reads.
- * Anti-entropy brings what that member has.
+ * After this many failures, this node stops waiting for a member, so that one broken disk does not block all reads.
+ * Anti-entropy fetches that member's records later.
  */
 const ATTEMPTS_MAX = 100;
 
 export interface ClusterMergeActions {
-  /** Continues a get that has waited. Without `plan` this node coordinates it. */
+  /** Resumes a delayed get. Without a `plan`, this node coordinates it. */
   resume(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan | undefined, timeoutMs: Millis): void;
-  /** The get has waited until its timeout. */
+  /** A delayed get has timed out. */
   expired(request: RequestId): void;
-  /** This node now has partitions that it holds but does not serve reads of, or no longer has any. */
+  /** Called when `isBehind` changes. */
   changed(): void;
 }
 
 interface Other {
   readonly isStranger: boolean;
-  /** When this node first heard of it; undefined if it knew it before the merge. */
+  /** When this node first heard of the member; undefined if it knew the member before the merge. */
   readonly heardAt: Millis | undefined;
   asked: { readonly request: RequestId; readonly at: Millis } | undefined;
   /** The member knows of both sides. */
@@ -70,7 +70,7 @@ export class ClusterMerge {
   readonly #node: ClusterMergeActions;
   readonly #others = new Map<NodeId, Other>();
   readonly #waiting = new Map<RequestId, Waiting>();
-  /** This node's entry at the merge: a member that knows it knows of both sides. */
+  /** The version of this node's entry at the merge. A member that has this entry knows of both sides. */
   #incarnation = 0;
   #version = 0;
   #serials = 0;
@@ -84,12 +84,12 @@ export class ClusterMerge {
     this.#node = actions;
   }
 
-  /** True while this node holds partitions that it does not serve reads of. */
+  /** True while the merge keeps this node from serving reads of partitions that it holds. */
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
-  /** Unfinished members and waiting gets. */
+  /** The number of unfinished members plus the number of delayed gets. */
   get size(): number {
     return this.#others.size + this.#waiting.size;
   }
@@ -99,7 +99,7 @@ export class ClusterMerge {
     return [this.#others, this.#waiting, entry, this.#serials, this.#isBehind, this.#hasReturned];
   }
 
-  /** This node has restarted, and its cluster was once two: any member may have what it lacks. */
+  /** This node has restarted in a cluster that was once merged, so any member may have records that it lacks. */
   restart(): void {
     this.#begin(() => ({ isStranger: true, heardAt: undefined }));
   }
@@ -139,12 +139,12 @@ export class ClusterMerge {
     this.#env.timers.set("merge", this.#env.now);
   }
 
-  /** True when a member that can be asked may have records of the partition that this node lacks. */
+  /** True if an available member may have records of the partition that this node lacks. */
   isApart(partition: Partition): boolean {
     return this.#isOpenFor(partition, (other) => other.isStranger && !this.#isCompared(other, partition));
   }
 
-  /** Partitions that this node holds but does not serve reads of. */
+  /** The partitions that this node holds but cannot serve reads for until they have been compared. */
   apart(): Partition[] {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
@@ -152,7 +152,7 @@ export class ClusterMerge {
     return [...ring.view.claims.keys()].filter((partition) => holds(own, partition) && this.isApart(partition));
   }
 
-  /** True when the get has to wait. It is kept here, and resumed or expired later. */
+  /** Returns true if the get must wait. It is then kept here until it is resumed or expires. */
   delays(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan | undefined, timeoutMs: Millis): boolean {
     if (what.kind !== "get" || !this.#isUncertain(what)) return false;
     this.#waiting.set(request, { what, plan, deadline: this.#env.now + timeoutMs });
@@ -160,7 +160,7 @@ export class ClusterMerge {
     return true;
   }
 
-  /** A member that can be asked again may have what this node lacks. */
+  /** A member that is reachable again may have records that this node lacks. */
   onPeerUp(): void {
     if (this.#others.size === 0) return;
     this.#evaluate();
@@ -187,7 +187,7 @@ export class ClusterMerge {
       }
       const due = other.isStranger ? this.#due(own, member, other) : [];
       if (other.aware && due.length === 0) {
-        // If it stayed, a later change of the ring would stop reads of a partition while nothing compares it.
+        // Remove the member, or a later ring change would block reads of a partition that nothing is comparing.
         this.#others.delete(node);
         continue;
       }
@@ -229,7 +229,7 @@ export class ClusterMerge {
     this.#env.timers.set("merge", this.#env.now);
   }
 
-  /** Partitions that both hold and that are not compared yet. */
+  /** The partitions that both nodes hold and that have not been compared yet. */
   #due(own: Member, member: Member, other: Other): Partition[] {
     const partitions = this.#env.ring?.view.claims.length ?? 0;
     const due: Partition[] = [];
@@ -265,7 +265,7 @@ export class ClusterMerge {
     return this.#forest.settledUpTo(at.store) && !this.#forest.isDoubtful(partition);
   }
 
-  /** A quorum member that does not know of both sides would answer for its own side alone. */
+  /** Whether a get must wait: a quorum member that does not know of both sides would answer for its own side only. */
   #isUncertain({ key }: ForwardedRequest): boolean {
     const partition = partitionOf(positionOf(key), this.#env.ring?.view.claims.length ?? 1);
     const counts = this.#env.ring?.preferenceList(partition).counted.includes(this.#env.self) === true;

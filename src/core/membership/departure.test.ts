@@ -1,4 +1,4 @@
-/** A node departs when nothing is left here that others lack, and when others know that it has left. */
+/** A node departs once it has no data that other members lack, and another member knows that it has left. */
 
 import { describe, expect, test } from "vitest";
 import { Departure } from "./departure.ts";
@@ -75,7 +75,7 @@ function withWord(view: View, word: Word): View {
 const leaving: Word = { standing: "leaving", by: self, at: 7 };
 const removed: Word = { standing: "removed", by: nodeNamed(2), at: 7 };
 
-test("a node that stays does nothing", () => {
+test("a node that is not leaving reports no progress and sets no timer", () => {
   const fixture = new Fixture();
   expect(fixture.departure.progress).toBeUndefined();
   expect(fixture.env.timers.size).toBe(0);
@@ -103,7 +103,7 @@ describe("a leaving node", () => {
     expect(fixture.tick().said).toBe(1);
   });
 
-  test("is gone when another member has stored that, and asks all of them until then", () => {
+  test("asks all members until one has stored that it has left, and then departs", () => {
     const fixture = new Fixture(leaving);
     fixture.remain(0, 0);
     fixture.tick();
@@ -114,7 +114,7 @@ describe("a leaving node", () => {
     fixture.answer(2, first.get(2)!, false);
     expect(fixture.departed).toEqual([]);
     const second = fixture.tick().asked();
-    // A reply to an earlier question, or one from another member, does not count.
+    // A reply to an earlier request, or from a different member, does not count.
     fixture.answer(3, first.get(3)!, true).answer(2, second.get(3)!, true);
     expect(fixture.departed).toEqual([]);
     fixture.answer(3, second.get(3)!, true).answer(2, second.get(2)!, true);
@@ -125,7 +125,7 @@ describe("a leaving node", () => {
 });
 
 describe("a removed node that returns", () => {
-  test("hands over what it has and is gone without asking, because others know already", () => {
+  test("hands over its data and departs without a confirmation, because the cluster already knows", () => {
     const fixture = new Fixture(removed).tick(2);
     expect(fixture.departed).toEqual([]);
     fixture.remain(0, 0);

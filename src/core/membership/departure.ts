@@ -1,16 +1,16 @@
 /**
- * How a node leaves for good without taking data with it (paper, sections 4.9 and 6.2). States, in order; a removed
- * node that returns begins at the second:
+ * Lets a node leave permanently without losing data (paper, sections 4.9 and 6.2). States, in order; a removed node
+ * that returns begins at the second:
  *
- *   leaving        its entry says so, and others own its tokens; it is still a quorum member for what it holds
- *   handing over   the owners get what they lack, partition by partition (`partition-release.ts`)
- *   passing on     hints go to their targets or, if those are silent, to nodes without a copy (`hinted-handoff.ts`)
- *   left           nothing is left here, and its entry says so. A removed node skips this: others have said it
- *   announcing     it waits until another member has stored that; otherwise the cluster may never learn of it
- *   departed       the host is told, once in each start, and may delete what is on the disk
+ *   leaving       its entry says "leaving" and others own its tokens, but it is still a quorum member for what it holds
+ *   handing over  the owners receive the records that they lack, partition by partition (`partition-release.ts`)
+ *   passing on    hints go to their targets or, if those are unreachable, to nodes without a copy (`hinted-handoff.ts`)
+ *   left          no data remains, and its entry says "left". A removed node skips this, as its entry is already final
+ *   announcing    it waits until another member has stored that entry; otherwise the cluster might never learn of it
+ *   departed      the host is notified, once per run, and may delete the node's disk
  *
- * No state has a deadline: a departure must not cost a copy, so the node waits, visibly, for silent owners and targets.
- * Limits: one question to each reachable member each ASK_MS.
+ * No state has a timeout. A departure must not lose a copy, so the node waits for unresponsive owners and hint targets,
+ * and reports its progress meanwhile. Limits: one request to each reachable member every ASK_MS.
  */
 
 import type { HintIndex } from "../handoff/hint-index.ts";
@@ -24,8 +24,8 @@ import type { PartitionRelease } from "../transfer/partition-release.ts";
 const ASK_MS = 500;
 
 export interface DepartureActions {
-  /** Whether this node has a seat of the tables, which must move first. */
-  isSeated?(): boolean;
+  /** Whether this node is a voter for the tables. Its vote must move to another node first. */
+  isVoter?(): boolean;
   /** Records in this node's entry that it has left. */
   left(): void;
   departed(standing: "left" | "removed", by: NodeId): void;
@@ -36,7 +36,7 @@ export interface DepartureProgress {
   readonly by: NodeId;
   readonly partitions: number;
   readonly hints: number;
-  /** Everything is done, and the host has been told. */
+  /** True once the departure is complete and the host has been notified. */
   readonly departed: boolean;
 }
 
@@ -65,7 +65,7 @@ export class Departure {
   get progress(): DepartureProgress | undefined {
     const { ring, self } = this.#env;
     const departure = ring === undefined ? undefined : memberOf(ring.view, self)?.departure;
-    // A node never has a dormant entry of its own.
+    // A node never accepts a dormant entry for itself.
     if (departure === undefined || departure.standing === "dormant") return undefined;
     const { standing, by } = departure;
     return { standing, by, partitions: this.#release.remaining, hints: this.#hints.size, departed: this.#departed };
@@ -95,12 +95,12 @@ export class Departure {
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
     if (ring === undefined || own?.departure === undefined || this.#departed) return;
     if (this.#release.remaining > 0 || this.#hints.size > 0 || !this.#membership.durable) return;
-    if (this.#node.isSeated?.() === true) return;
+    if (this.#node.isVoter?.() === true) return;
     if (!isGone(own)) {
       this.#node.left();
       return;
     }
-    // Others have removed this node, so they know.
+    // Another member removed this node, so the cluster already knows.
     if (own.departure.standing === "removed") {
       this.#depart();
       return;

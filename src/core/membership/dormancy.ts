@@ -1,16 +1,16 @@
 /**
  * Dormancy does the job of the paper's operator (section 4.8.1) in a ring whose members leave without notice. A member
- * that has been absent for a while becomes dormant: it owns no partitions, is owed no hints and counts in no quorum.
+ * that has been absent for a while is declared dormant: it owns no partitions, gets no hints and counts in no quorum.
  * It keeps its identity and its disk, and refutes the verdict when it returns (`local-membership.ts`).
  *
- * The verdict is reversible and no copy is deleted because of it, so it needs no majority. The rules here only keep
- * data from moving without need. States of an unreachable member, in order:
+ * The verdict is reversible and deletes no copy, so it needs no majority. The rules here only avoid moving data
+ * unnecessarily. States of an unreachable member, in order:
  *
- *   awaited      its silence is added up over the time in which this node was awake
- *   asked about  its time is over, and the servers and a few other members are asked whether they hear it
- *   dormant      none of them does
+ *   awaited  its silence is summed over the time in which this node was awake
+ *   probed   its time has passed, and the servers and a few other members are asked whether they hear it
+ *   dormant  none of them hears it
  *
- * Limits: JUDGED_MAX members at a time. The timer runs only while a member is unreachable.
+ * Limits: VERDICTS_MAX members at a time. The timer runs only while a member is unreachable.
  */
 
 import type { Environment } from "../protocol/environment.ts";
@@ -20,44 +20,48 @@ import { isServer } from "./acquaintance.ts";
 import { type Verdict, dormantMembers } from "./dormant-entries.ts";
 import { type Member, type View, isKeeper, memberOf, presentMembers, stays } from "./membership.ts";
 
-/** Long enough for a reload on a slow phone, a tunnel, or a partition that somebody wants to look at. */
+/**
+ * Long enough for a reload on a slow phone, a ride through a tunnel, or a network partition that a user is observing.
+ */
 export const USUAL_MS: Millis = 45_000;
-/** The member keeps a newcomer from joining or a restarted keeper from serving, and may have the only copies. */
+/**
+ * The wait for a member that blocks a joining node or a restarted server, but may have the only copies of some data.
+ */
 export const BLOCKING_MS: Millis = 15_000;
-/** Nothing is at stake: the member holds no data, or a keeper has it and waiting would not keep data from moving. */
+/** The wait if nothing is at risk: the member holds no data, or a server has the data and waiting saves no copying. */
 export const PROMPT_MS: Millis = 2_000;
-/** In a larger ring new links take longer than the short waits, and one absent member blocks little. */
+/** In larger rings the short waits do not apply: new links take longer, and one absent member blocks little. */
 const SMALL_RING = 32;
 const ROUND_MS: Millis = 500;
-/** A longer gap between two rounds is time in which this node was not awake. Hidden tabs run once a second. */
+/** A longer gap between two rounds counts as time in which this node was suspended. Hidden tabs run once a second. */
 const AWAKE_MS_MAX: Millis = 1_000;
-/** Judges take turns in the order of their ids, so that usually one of them writes the verdict. */
+/** Members stagger their verdicts in the order of their ids, so that usually only one of them writes a verdict. */
 const TURN_MS: Millis = 1_000;
 const TURNS = 3;
 const ANSWER_MS: Millis = 2_000;
-const JUDGED_MAX = 64;
+const VERDICTS_MAX = 64;
 const SOUGHT_MAX = 8;
 
 export interface DormancyActions {
-  /** The wall clock. */
+  /** The current wall-clock time. */
   wall(): Millis;
   /** Unreachable members without which this node cannot finish joining. */
   blockers(): ReadonlySet<NodeId>;
   declare(verdicts: readonly Verdict[]): void;
-  /** The failure detector may forget the unlinked peers that are not kept. */
+  /** Lets the failure detector forget unlinked peers for which `isKept` returns false. */
   keepPeers(isKept: (node: NodeId) => boolean): void;
 }
 
 interface Absence {
   silentMs: Millis;
-  /** When this node lost the member, or first missed it. */
+  /** When this node lost contact with the member, or first noticed its absence. */
   readonly since: Millis;
   /** This node has reached the member since it started. */
   readonly wasReached: boolean;
 }
 
-/** The witnesses that have not yet said that they do not hear the member. */
-interface Question {
+/** A round of probes. `missing` holds the witnesses that have not yet replied that they do not hear the member. */
+interface ProbeRound {
   readonly sequence: number;
   readonly askedAt: Millis;
   readonly missing: Set<NodeId>;
@@ -67,7 +71,7 @@ export class Dormancy {
   readonly #env: Environment;
   readonly #node: DormancyActions;
   readonly #absences = new Map<NodeId, Absence>();
-  readonly #questions = new Map<NodeId, Question>();
+  readonly #probes = new Map<NodeId, ProbeRound>();
   /** The present members at the last change of the ring. */
   #present: ReadonlySet<NodeId> | undefined;
   /** When a member last joined or returned. */
@@ -84,7 +88,7 @@ export class Dormancy {
   }
 
   get memory(): unknown {
-    return [this.#absences, this.#questions, this.#present, this.#arrivalAt, this.#roundAt];
+    return [this.#absences, this.#probes, this.#present, this.#arrivalAt, this.#roundAt];
   }
 
   get #isOn(): boolean {
@@ -105,7 +109,7 @@ export class Dormancy {
 
   onPeerUp(node: NodeId): void {
     this.#absences.delete(node);
-    this.#questions.delete(node);
+    this.#probes.delete(node);
   }
 
   onPeerDown(node: NodeId): void {
@@ -114,40 +118,40 @@ export class Dormancy {
     this.#arm();
   }
 
-  /** This node was frozen, so it does not know whether the others were silent. */
+  /** This node was suspended, so it cannot know whether its peers were silent. */
   onClockJump(): void {
     for (const absence of this.#absences.values()) absence.silentMs = 0;
-    this.#questions.clear();
+    this.#probes.clear();
   }
 
   onReply(from: NodeId, { sequence, target, alive }: ProbeReply): void {
-    const question = this.#questions.get(target);
-    if (question?.sequence !== sequence || !question.missing.delete(from)) return;
+    const probe = this.#probes.get(target);
+    if (probe?.sequence !== sequence || !probe.missing.delete(from)) return;
     const absence = this.#absences.get(target);
     if (alive && absence !== undefined) {
       absence.silentMs = 0;
-      this.#questions.delete(target);
-    } else if (question.missing.size === 0) this.#env.timers.set("dormancy", this.#env.now);
+      this.#probes.delete(target);
+    } else if (probe.missing.size === 0) this.#env.timers.set("dormancy", this.#env.now);
   }
 
   onTimer(): void {
     const { now, ring } = this.#env;
     if (ring === undefined) return;
     const present = presentMembers(ring.view);
-    const mayJudge = this.#mayJudge(ring.view, present);
-    this.#count(present, mayJudge ? Math.min(AWAKE_MS_MAX, now - this.#roundAt) : undefined);
+    const mayDeclare = this.#mayDeclare(ring.view, present);
+    this.#count(present, mayDeclare ? Math.min(AWAKE_MS_MAX, now - this.#roundAt) : undefined);
     if (this.#absences.size > 0) this.#arm();
-    if (!mayJudge || this.#absences.size === 0) return this.#questions.clear();
+    if (!mayDeclare || this.#absences.size === 0) return this.#probes.clear();
     const overdue = this.#overdue(ring.view, present);
-    for (const [node, { askedAt }] of this.#questions)
-      if (now - askedAt > ANSWER_MS || !overdue.some((member) => member.node === node)) this.#questions.delete(node);
-    for (const { node } of overdue) if (!this.#questions.has(node)) this.#ask(node, present);
-    this.#conclude(overdue.filter(({ node }) => this.#questions.get(node)?.missing.size === 0));
+    for (const [node, { askedAt }] of this.#probes)
+      if (now - askedAt > ANSWER_MS || !overdue.some((member) => member.node === node)) this.#probes.delete(node);
+    for (const { node } of overdue) if (!this.#probes.has(node)) this.#ask(node, present);
+    this.#conclude(overdue.filter(({ node }) => this.#probes.get(node)?.missing.size === 0));
   }
 
-  /** Adds `awakeMs` to the silence of each absent member. Without it, their silences begin again. */
+  /** Adds `awakeMs` to the silence of each absent member, or resets the silences if `awakeMs` is undefined. */
   #count(present: readonly Member[], awakeMs: Millis | undefined): void {
-    // Servers have an operator, and newcomers join through them.
+    // Servers never become dormant: they have an operator, and newcomers join through them.
     const tabs = present.filter((member) => !isServer(member));
     const absent = tabs.filter(({ node }) => this.#env.watches(node) && !this.#env.reachable(node));
     const nodes = new Set(absent.map(({ node }) => node));
@@ -159,14 +163,14 @@ export class Dormancy {
     }
   }
 
-  #mayJudge(view: View, present: readonly Member[]): boolean {
+  #mayDeclare(view: View, present: readonly Member[]): boolean {
     const own = memberOf(view, this.#env.self);
     const reached = present.filter(({ node }) => this.#env.reachable(node));
-    // Somebody has to be there to take the partitions over.
+    // A reachable member with capacity is needed to take over the partitions.
     if (own === undefined || !stays(own) || !reached.some((member) => stays(member) && member.capacity > 0))
       return false;
-    // A node that reaches neither a server nor most members is probably offline itself. Its verdicts would unsettle
-    // the whole ring when it is back.
+    // A node that reaches neither a server nor most members is probably offline itself. Its verdicts would disrupt the
+    // whole ring when it reconnects.
     return !present.some(isServer) || reached.some(isServer) || 2 * reached.length > present.length;
   }
 
@@ -187,10 +191,10 @@ export class Dormancy {
       const member = memberOf(view, node);
       return member !== undefined && isOverdue(member, absence) ? [member] : [];
     });
-    return overdue.slice(0, JUDGED_MAX);
+    return overdue.slice(0, VERDICTS_MAX);
   }
 
-  /** How long to wait for a member if not for the usual time. */
+  /** A shorter wait that applies to this member, or undefined for the usual wait. */
   #shortWaitMs(
     member: Member,
     { since, wasReached }: Absence,
@@ -203,12 +207,12 @@ export class Dormancy {
     if (!keepers.some(({ node }) => node === this.#env.self)) return undefined;
     // After a restart of the server, the tabs need time to connect again.
     if (!wasReached) return BLOCKING_MS;
-    // A newcomer moves data anyway, and with no tab left there is nobody to move it to.
+    // If a newcomer has arrived, data moves anyway. If no tab is left, there is no node to move data to.
     const hasTabs = reached.some((other) => other.capacity > 0 && !isKeeper(other));
     return hasTabs && this.#arrivalAt < since ? undefined : PROMPT_MS;
   }
 
-  /** Only the link between this node and the member may be broken. */
+  /** Asks witnesses about the member, because only the link between this node and the member may be broken. */
   #ask(target: NodeId, present: readonly Member[]): void {
     const { self, now, random, config } = this.#env;
     const others = present.filter(({ node }) => node !== self && this.#env.reachable(node));
@@ -216,7 +220,7 @@ export class Dormancy {
     const sequence = this.#env.nextRequest();
     const witnesses = [...others.filter(isServer), ...tabs].map(({ node }) => node);
     for (const witness of witnesses) this.#env.send(witness, { kind: "probe", sequence, target }, "foreground");
-    this.#questions.set(target, { sequence, askedAt: now, missing: new Set(witnesses) });
+    this.#probes.set(target, { sequence, askedAt: now, missing: new Set(witnesses) });
   }
 
   #conclude(members: readonly Member[]): void {
@@ -225,7 +229,7 @@ export class Dormancy {
       const { node } = member;
       const { silentMs, since } = this.#absences.get(node)!;
       this.#absences.delete(node);
-      this.#questions.delete(node);
+      this.#probes.delete(node);
       this.#env.note({ what: "dormant", node, silentMs });
       return { member, lastContact: Math.max(1, Math.round(this.#node.wall() - (this.#env.now - since))) };
     });
@@ -241,8 +245,9 @@ export class Dormancy {
 }
 
 /**
- * The dormant members that a node still dials. Members meet again at a server, so there are none while it reaches one.
- * Without a server, two sides of a healed partition that have declared each other dormant would never meet.
+ * The dormant members that a node keeps dialling. There are none while it reaches a server, because members find each
+ * other there. Without a server, two sides of a healed network partition that have declared each other dormant would
+ * otherwise never reconnect.
  */
 export function dormantToSeek(view: View, reachable: (node: NodeId) => boolean): NodeId[] {
   if (view.members.some((member) => isServer(member) && reachable(member.node))) return [];

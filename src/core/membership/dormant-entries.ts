@@ -1,22 +1,22 @@
 /**
  * How a view records dormant members, and how it forgets them. `dormancy.ts` decides when either happens.
  *
- * Another member writes the dormant entry. It has the absent member's incarnation and a much higher version, so it
- * replaces everything that the member wrote before, and the member replaces it in turn when it restarts or refutes it.
- * On the wire and on disk it is a "leaving" entry without partitions that another node has decided. Older builds
- * therefore compute the same preference lists from it.
+ * A dormant entry is written by another member. It has the absent member's incarnation and a much higher version, so it
+ * supersedes everything that the member wrote before. The member supersedes it in turn by restarting or refuting it. On
+ * the wire and on disk, it is a "leaving" entry without partitions that another node has decided, so older builds
+ * compute the same preference lists from it.
  */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { acquaintanceOf, withAcquaintance } from "./acquaintance.ts";
 import { type Member, NOBODY, type View, isDormant, memberOf, noHolders } from "./membership.ts";
 
-/** More than a member can have published without the judge hearing of it. */
+/** More versions than a member can have published without the declaring node hearing of them. */
 const UNSEEN_VERSIONS = 4_096;
-/** A refutation also beats the verdicts that other judges reach within about a minute of the first. */
+/** Large enough that a refutation also beats verdicts that other members issue within about a minute of the first. */
 const LATER_VERDICTS = 2 ** 16;
 
-/** The dormant members, the one that was heard most recently first. */
+/** The dormant members, most recently declared first. */
 export function dormantMembers({ members }: View): Member[] {
   return members.filter((member) => isDormant(member) && member.node !== NOBODY).sort(latestFirst);
 }
@@ -25,32 +25,32 @@ const latestFirst = (a: Member, b: Member): number => b.version - a.version || (
 
 export interface Verdict {
   readonly member: Member;
-  /** The wall-clock time at which the judge last heard the member. */
+  /** The wall-clock time at which the declaring node last heard from the member. */
   readonly lastContact: Millis;
 }
 
-/** The entries that make these members dormant, and that forget the oldest beyond `dormantMax`. */
+/** The entries that declare these members dormant, plus one that forgets the oldest if there are over `dormantMax`. */
 export function dormantEntries(
   view: View,
   verdicts: readonly Verdict[],
-  judge: { readonly node: NodeId; readonly wall: Millis; readonly dormantMax: number },
+  declarer: { readonly node: NodeId; readonly wall: Millis; readonly dormantMax: number },
 ): Member[] {
   const earlier = view.members.filter(isDormant);
-  // Versions follow the wall clock, so that two judges do not use the same one. They also exceed those of all earlier
-  // verdicts, so that a slow clock cannot have a member forgotten before its turn.
-  let version = Math.max(judge.wall, ...earlier.map((member) => member.version));
+  // Versions follow the wall clock, so that two declaring nodes do not pick the same one. They also exceed those of all
+  // earlier verdicts, so that a slow clock cannot cause a member to be forgotten early.
+  let version = Math.max(declarer.wall, ...earlier.map((member) => member.version));
   const entries = verdicts.map(({ member, lastContact }) => {
     const entry = dormantEntry(
       member,
       Math.max(version + 3, member.version + UNSEEN_VERSIONS),
-      judge.node,
+      declarer.node,
       lastContact,
     );
     version = entry.version;
     return entry;
   });
-  const forgotten = [...dormantMembers(view), ...entries].sort(latestFirst).slice(judge.dormantMax);
-  return forgotten.length === 0 ? entries : [...entries, watermark(view, forgotten, judge.node)];
+  const forgotten = [...dormantMembers(view), ...entries].sort(latestFirst).slice(declarer.dormantMax);
+  return forgotten.length === 0 ? entries : [...entries, watermark(view, forgotten, declarer.node)];
 }
 
 function dormantEntry(member: Member, version: number, by: NodeId, at: Millis): Member {
@@ -58,8 +58,8 @@ function dormantEntry(member: Member, version: number, by: NodeId, at: Millis): 
     ...member,
     version,
     holders: new Uint8Array(member.holders.length),
-    // A build of protocol 3 takes the entry for that of a present member. If it named an even older protocol, that
-    // build would not put keepers first in its preference lists, and this build would.
+    // A build of protocol 3 treats this entry as that of a present member. If the entry named an even older protocol,
+    // that build would not put servers that keep data first in its preference lists, whereas this build would.
     protocolMax: member.protocolMax < 3 ? 4 : member.protocolMax,
     departure: { standing: "dormant", by, at },
   };
@@ -67,8 +67,9 @@ function dormantEntry(member: Member, version: number, by: NodeId, at: Millis): 
 }
 
 /**
- * One entry stands for all forgotten members. Views drop each dormant entry that is not newer than it (`mergeView`).
- * It is dormant itself, so tombstones are not reaped, and tables that a forgotten member knew are not founded again.
+ * A single entry represents all forgotten members. Views drop every dormant entry that is not newer than it
+ * (`mergeView`). The entry is itself dormant, so tombstones are not reaped, and tables that a forgotten member knew of
+ * are not created again.
  */
 function watermark(view: View, forgotten: readonly Member[], by: NodeId): Member {
   const all = [...forgotten, memberOf(view, NOBODY) ?? []].flat();
@@ -96,8 +97,8 @@ export function versionAfter(dormant: Member): number {
 }
 
 /**
- * The dormant entries of the view that this news replaces because their members have restarted. Such a member has not
- * seen its entry, so it has to be told that it has missed writes.
+ * The dormant entries in the view that `news` supersedes because their members have restarted. Such a member has not
+ * seen its dormant entry, so it must be told that it has missed writes.
  */
 export function replacedUnseen(view: View, news: readonly Member[]): Member[] {
   return news.flatMap((entry) => {
@@ -107,7 +108,7 @@ export function replacedUnseen(view: View, news: readonly Member[]): Member[] {
   });
 }
 
-/** Whether this news shows that the view is so old that its owner may have been dormant and forgotten since. */
+/** Whether `news` shows that `view` is so old that this node may have been declared dormant and forgotten since. */
 export function mayBeForgotten(view: View, news: readonly Member[]): boolean {
   const mark = news.find((entry) => entry.node === NOBODY);
   if (mark === undefined || !isDormant(mark)) return false;

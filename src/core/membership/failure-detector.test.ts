@@ -1,4 +1,4 @@
-/** The failure detector on a clock that the test moves: opinions, epochs, gray failures, local health. */
+/** Tests the failure detector with a manual clock: peer states, epochs, gray failures and local health. */
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { defaultConfig } from "../protocol/config.ts";
@@ -64,7 +64,7 @@ class Fixture {
     }
   }
 
-  /** What the nodes that are asked about a peer reply; nothing when undefined. */
+  /** How other nodes reply to indirect probes. If undefined, they do not reply. */
   probed: "alive" | "silent" | undefined;
 
   sent<Kind extends Message["kind"]>(kind: Kind): [NodeId, Extract<Message, { kind: Kind }>][] {
@@ -94,8 +94,8 @@ beforeEach(() => {
   f = new Fixture();
 });
 
-describe("opinions about peers", () => {
-  test("a linked peer is up once it has greeted", () => {
+describe("peer states", () => {
+  test("a linked peer is up once it has announced its epoch", () => {
     f.detector.onConnected(peer);
     expect(f.detector.reachable(peer)).toBe(false);
     f.detector.onPing(peer, 0, { kind: "ping", sequence: 1, epoch: 5 });
@@ -105,7 +105,7 @@ describe("opinions about peers", () => {
   });
 
   // Paper: D34.
-  test("a silent peer is suspected, others are asked, and then the link is closed", () => {
+  test("a silent peer is probed through other nodes, suspected, and then disconnected", () => {
     f.up(peer);
     f.up(friend);
     f.pass(3_500, [friend]);
@@ -129,7 +129,7 @@ describe("opinions about peers", () => {
   });
 
   // Paper: E16.
-  test("a peer that others hear is a gray failure: its link is dialled anew at once", () => {
+  test("a silent peer that other nodes hear is a gray failure, and is redialled immediately", () => {
     f.wanted = [peer];
     f.up(peer);
     f.up(friend);
@@ -141,7 +141,7 @@ describe("opinions about peers", () => {
   });
 
   // Paper: E16.
-  test("a peer is suspected only after those asked have replied or have had their time", () => {
+  test("a peer is suspected only after the indirect probes are answered or have timed out", () => {
     f.up(peer);
     f.up(friend);
     const other = id(4);
@@ -157,7 +157,7 @@ describe("opinions about peers", () => {
     expect(f.notes).not.toContain("peer-gray");
   });
 
-  test("a node that connects later is asked before a peer is suspected", () => {
+  test("a node that connects later still gets an indirect probe before a peer is suspected", () => {
     f.up(peer);
     f.pass(2_700);
     f.up(friend);
@@ -166,7 +166,7 @@ describe("opinions about peers", () => {
     expect(f.sent("probe")).toEqual([[friend, expect.objectContaining({ target: peer })]]);
   });
 
-  test("a peer that is heard but hears nothing is not suspected; it closes the link itself", () => {
+  test("a peer that sends messages but answers no pings stays up until it closes the link", () => {
     f.up(peer);
     for (let i = 0; i < 20; i++) {
       f.pass(500);
@@ -177,7 +177,7 @@ describe("opinions about peers", () => {
     expect(f.detector.reachable(peer)).toBe(false);
   });
 
-  test("a node that is asked about a peer says what it has heard itself", () => {
+  test("a probed node reports whether it has heard the target itself", () => {
     f.up(peer);
     f.up(friend);
     f.detector.onProbe(friend, { kind: "probe", sequence: 9, target: peer });
@@ -197,7 +197,7 @@ test("an overdue request causes a ping only if the peer's other messages have st
   expect(f.sent("ping")).toHaveLength(1);
 });
 
-test("a node that is asked about a peer that it has not pinged for long calls it alive, and pings it", () => {
+test("a probed node reports a target that it has not pinged for a long time as alive, and pings it", () => {
   for (const node of [peer, friend]) f.up(node);
   f.env.effects.length = 0;
   const replies = [5_000, 600].map((ms) => {
@@ -239,7 +239,7 @@ describe("epochs", () => {
     expect(f.detector.accepts(peer, renewed)).toBe(true);
   });
 
-  test("renewed epochs belong to the same start, those of the next start do not", () => {
+  test("renewed epochs belong to the same run, but epochs after a restart do not", () => {
     f.up(peer);
     const before = f.epochSentTo(peer);
     f.detector.renewEpochs();
@@ -254,7 +254,7 @@ describe("epochs", () => {
     expect(ofOneStart(0, before)).toBe(false);
   });
 
-  test("a renewal ends at once without links, and when the last link it waits for is lost", () => {
+  test("a renewal completes immediately without links, and when the last pending link is lost", () => {
     f.detector.renewEpochs();
     expect(f.events).toEqual(["renewed"]);
     f.up(peer);
@@ -265,7 +265,7 @@ describe("epochs", () => {
     expect(f.events).toContain("renewed");
   });
 
-  test("a late ping does not replace a newer greeting", () => {
+  test("a late ping does not replace a newer epoch", () => {
     f.up(peer, 80);
     f.detector.onPing(peer, 0, { kind: "ping", sequence: 1, epoch: 79 });
     expect(f.detector.epochOf(peer)).toBe(80);
@@ -292,7 +292,7 @@ test("a node that hears others does not consider itself faulty, however many pee
 
 describe("hidden tabs", () => {
   // Paper: E16.
-  test("have twice the time to answer", () => {
+  test("get twice as long to answer", () => {
     f.env.ring = new Ring({
       ...viewOf({ nodes: 3, n: 3, r: 2, w: 2 }),
       members: viewOf({ nodes: 3, n: 3, r: 2, w: 2 }).members.map((member) => ({
@@ -333,7 +333,7 @@ test("a node that no peer answers waits up to three times longer", () => {
   expect(f.detector.patience).toBeLessThanOrEqual(3);
 });
 
-test("a peer that was turned away is not dialled before its time is over", () => {
+test("a peer that was turned away is not redialled before the given time", () => {
   f.wanted = [peer];
   f.up(peer);
   f.detector.turnAway(peer, 5_000);
@@ -344,7 +344,7 @@ test("a peer that was turned away is not dialled before its time is over", () =>
 });
 
 // Paper: D34.
-test("lost members are dialled after growing waits, at most linksMax at a time", () => {
+test("lost members are redialled with backoff, at most linksMax at a time", () => {
   f.wanted = Array.from({ length: 100 }, (_, i) => id(i + 10));
   f.pass(600);
   const dialled = f.env.effects.filter((effect) => effect.kind === "connect").length;
@@ -383,21 +383,21 @@ test("many peers that answer are pinged in turn, and eight at a time once one is
       return now;
     });
   for (const node of many) f.detector.heard(node);
-  // Each may be silent for one tick for each peer.
+  // The allowed silence is one tick per linked peer.
   expect(round(many.length - 1)).toEqual([]);
   expect(round(many.length).sort()).toEqual(many);
   expect([tick().length, tick().length, tick().length]).toEqual([1, 9, 17]);
 });
 
 describe("light clients", () => {
-  /** Linked, greeted, and known to be a light client. */
+  /** Connects a peer that announces its epoch and identifies itself as a light client. */
   function light(fixture: Fixture, node: NodeId): void {
     fixture.detector.onConnected(node);
     fixture.detector.onPong(node, 0, { kind: "pong", sequence: 1, epoch: 77 });
     fixture.detector.onLightHello(node);
   }
 
-  test("can be reached, are not gossiped with or asked about others, and are pinged only after a long silence", () => {
+  test("are reachable, get no gossip or probes, and are pinged only after a long silence", () => {
     const fixture = new Fixture();
     light(fixture, peer);
     expect(fixture.detector.reachable(peer)).toBe(true);
@@ -428,7 +428,7 @@ describe("light clients", () => {
     expect(fixture.detector.size).toBe(0);
   });
 
-  test("are limited: a surplus one is turned away after a second in which it may ask", () => {
+  test("are disconnected after one second if they exceed lightPeersMax", () => {
     const fixture = new Fixture();
     const nodes = Array.from({ length: defaultConfig.lightPeersMax + 1 }, (_, i) => id(100 + i));
     for (const node of nodes) light(fixture, node);
@@ -440,7 +440,7 @@ describe("light clients", () => {
     expect(nodes.slice(0, -1).every((node) => fixture.detector.reachable(node))).toBe(true);
   });
 
-  test("do not use up the links to members", () => {
+  test("do not count against linksMax", () => {
     const fixture = new Fixture();
     for (let n = 100; n < 100 + defaultConfig.lightPeersMax; n++) light(fixture, id(n));
     fixture.wanted = Array.from({ length: defaultConfig.linksMax }, (_, i) => id(1_000 + i));
@@ -452,7 +452,7 @@ describe("light clients", () => {
   });
 });
 
-test("a link is closed if the peer uses a later epoch than it was told", () => {
+test("a link is closed if the peer uses a later epoch than this node announced", () => {
   f.up(peer);
   const told = f.epochSentTo(peer);
   f.detector.onPong(peer, told, { kind: "pong", sequence: 1, epoch: 77 });

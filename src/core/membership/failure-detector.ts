@@ -1,15 +1,17 @@
 /**
- * Failure detection: this node's own opinion of which peers answer, from their messages and from pings (paper, section
- * 4.8.3; SWIM; Lifeguard). It decides where requests go, never which nodes are members. States of a peer, in order:
+ * Failure detection: this node's local estimate of which peers are responsive, based on their messages and on pings
+ * (paper, section 4.8.3; SWIM; Lifeguard). It decides where requests go, never which nodes are members. States of a
+ * peer, in order:
  *
- *   down      there is no link, or the peer has not greeted on it yet
- *   up        it has greeted, and no ping is overdue
- *   doubted   a ping is unanswered for three quarters of `suspectAfterMs`: up to `indirectProbes` others are asked
- *             whether they hear the peer, which is still treated as up
- *   suspect   it is still silent after `suspectAfterMs`, and the others have had time to reply: new requests avoid it
- *   down      it is still silent after `downAfterMs`: the link is closed and dialled again
+ *   down     there is no link, or the peer has not announced its epoch on the link yet
+ *   up       the peer has announced its epoch, and no ping is overdue
+ *   probed   a ping has been unanswered for three quarters of `suspectAfterMs`. Up to `indirectProbes` other nodes are
+ *            asked whether they hear the peer, which is still treated as up
+ *   suspect  the peer is still silent after `suspectAfterMs`, and the probes have had time to return. New requests
+ *            avoid the peer
+ *   down     the peer is still silent after `downAfterMs`. The link is closed and dialled again
  *
- * Limits: one state for each member or linked peer; `linksMax` links to members; `lightPeersMax` light clients.
+ * Limits: one state per member or linked peer; `linksMax` links to members; `lightPeersMax` light clients.
  */
 
 import { EPOCHS_PER_INCARNATION } from "./epochs.ts";
@@ -20,22 +22,23 @@ import type { Environment } from "../protocol/environment.ts";
 import { PROTOCOL, type ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /**
- * Up to this many linked peers are each pinged after `pingMs` of silence. Of more, each may be silent for half of
- * `pingMs` times their number, so that an idle node sends about one ping in `pingMs` however many they are: a request
- * that waits causes a ping at once. While a peer is overdue, a tick pings this many more.
+ * With up to this many linked peers, each is pinged after `pingMs` of silence. With more, the allowed silence is half
+ * of `pingMs` times the number of peers, so that an idle node sends about one ping per `pingMs` in any cluster. An
+ * overdue request still triggers a ping immediately. While any peer is overdue, each tick pings up to this many other
+ * peers.
  */
 const PINGED_ALL = 8;
 const HEALTH_MAX = 4;
-/** How long the nodes that are asked about a peer may take to reply. */
+/** How long to wait for replies to indirect probes. */
 const ANSWER_MS = 1_000;
-/** Others are asked after this share of `suspectAfterMs`, so that their replies arrive in time. */
-const DOUBTED = 0.75;
-const HIDDEN_PATIENCE = 2;
+/** Indirect probes are sent after this fraction of `suspectAfterMs`, so that their replies arrive in time. */
+const PROBE_AFTER = 0.75;
+const HIDDEN_TAB_FACTOR = 2;
 /** See `onClockJump`. */
 const JUMPS_MAX = 3;
-/** A light client that is silent for this long is pinged. That is late, because nothing waits for it. */
+/** A light client is pinged after this long without a message. The time is long because nothing waits for it. */
 const LIGHT_SILENCE_MS = 15_000;
-/** How long a surplus light client stays linked, so that it can learn of the members and ask another one. */
+/** How long a light client over the limit stays linked, so that it can learn the members and connect to another. */
 const TOO_MANY_MS = 1_000;
 
 export type Reachability = "up" | "suspect" | "down";
@@ -43,34 +46,34 @@ export type Reachability = "up" | "suspect" | "down";
 interface Peer {
   readonly node: NodeId;
   linked: boolean;
-  /** The newest protocol version that the peer reads, according to the greeting of this link. */
+  /** The newest protocol version that the peer reads, according to the link's handshake. */
   reads: number;
-  /** A light client: it is no member, so this node does not gossip with it, ask it about others or dial it. */
+  /** True for a light client. This node does not gossip with it, send it probes or dial it. */
   light: boolean;
-  /** When it connected as one light client too many. */
+  /** Set if the peer is a light client over the limit: the time at which it identified itself. */
   tooManySince: Millis | undefined;
   state: Reachability;
-  /** The epoch by which the peer wants to be addressed; 0 until it has greeted. */
+  /** The epoch that messages to the peer must carry; 0 until the peer has announced one. */
   theirEpoch: Epoch;
   /**
-   * The epoch by which this node wants to be addressed. It changes when the link is made or given up, when this
-   * node's clock jumps, and when epochs are renewed.
+   * The epoch that the peer's messages should carry. It changes when the link is opened or closed, when this node's
+   * clock jumps, and when epochs are renewed.
    */
   ourEpoch: Epoch;
   /** Messages that are addressed to an earlier epoch are dropped. */
   oldestEpoch: Epoch;
   heardAt: Millis;
   wasHeard: boolean;
-  /** When the first ping was sent that no sign of life has followed. */
+  /** When the oldest ping was sent that no message from the peer has followed. */
   overdueSince: Millis | undefined;
   pingedAt: Millis;
-  /** How many nodes were asked about the peer since it fell silent, when, and how many of them have replied. */
+  /** The number of indirect probes sent since the peer fell silent, when they were sent, and how many were answered. */
   asked: number;
   askedAt: Millis;
   answers: number;
-  /** Another node hears it, so only the link to it is bad: a gray failure. */
+  /** Another node hears the peer, so only this node's link to it is bad: a gray failure. */
   gray: boolean;
-  /** Jumps of this node's clock since it last heard the peer. */
+  /** How many times this node's clock has jumped since the last message from the peer. */
   jumps: number;
   redialAt: Millis;
   redialWaitMs: Millis;
@@ -78,7 +81,7 @@ interface Peer {
 
 export interface DetectorActions {
   up(peer: NodeId): void;
-  /** The peer is suspected or lost: it will probably not answer what it was asked. */
+  /** The peer is suspect or disconnected, so outstanding requests to it will probably not be answered. */
   down(peer: NodeId): void;
   /** All peers use their new epochs: nothing that was sent before `renewEpochs` is accepted any longer. */
   renewed(): void;
@@ -99,7 +102,7 @@ export class FailureDetector {
   constructor(env: Environment, incarnation: number, actions: DetectorActions) {
     this.#env = env;
     this.#node = actions;
-    // A random start: if the disk returns to an older state, and the incarnation with it, no epoch is used twice.
+    // Start at a random offset, so that no epoch is reused if the disk, and with it the incarnation, is rolled back.
     this.#lastEpoch = incarnation * EPOCHS_PER_INCARNATION + env.random.below(EPOCHS_PER_INCARNATION / 2);
   }
 
@@ -107,7 +110,7 @@ export class FailureDetector {
     return node === this.#env.self || this.#peers.get(node)?.state === "up";
   }
 
-  /** The epoch by which to address the peer; undefined unless it is linked and has greeted. A suspect has one, too. */
+  /** The epoch for messages to the peer, even a suspect one; undefined unless it is linked and has announced one. */
   epochOf(node: NodeId): Epoch | undefined {
     const peer = this.#peers.get(node);
     return peer?.linked === true && peer.theirEpoch > 0 ? peer.theirEpoch : undefined;
@@ -117,17 +120,17 @@ export class FailureDetector {
     return [...this.#peers.values()].map(({ node, state, linked }) => ({ node, reachability: state, linked }));
   }
 
-  /** How long the peer has been silent. If it has never said anything: since this node first knew of it. */
+  /** The time since the peer's last message or, if it has never sent one, since this node first knew of it. */
   silentMs(node: NodeId): Millis {
     return this.#env.now - (this.#peers.get(node)?.heardAt ?? this.#env.now);
   }
 
-  /** How long ago the peer was last heard; undefined if it has said nothing since this node started. */
+  /** The time since the peer's last message; undefined if it has sent none since this node started. */
   heardMsAgo(node: NodeId): Millis | undefined {
     return this.#peers.get(node)?.wasHeard === true ? this.silentMs(node) : undefined;
   }
 
-  /** Drops what is known of unlinked peers other than these, so that past visitors cost no memory. */
+  /** Forgets the unlinked peers for which `isKept` returns false, so that past visitors use no memory. */
   keepOnly(isKept: (node: NodeId) => boolean): void {
     for (const { node, linked } of this.#peers.values()) if (!linked && !isKept(node)) this.#peers.delete(node);
   }
@@ -138,7 +141,7 @@ export class FailureDetector {
     return peer?.linked === true ? peer.reads : undefined;
   }
 
-  /** Peers that answer, without light clients. */
+  /** The peers that are up, excluding light clients. */
   up(): NodeId[] {
     return [...this.#peers.values()].filter((peer) => peer.state === "up" && !peer.light).map((peer) => peer.node);
   }
@@ -147,7 +150,7 @@ export class FailureDetector {
     return this.#peers.get(node)?.light === true;
   }
 
-  /** Linked light clients. */
+  /** The number of linked light clients. */
   get lights(): number {
     return [...this.#peers.values()].filter((peer) => peer.light && peer.linked).length;
   }
@@ -160,7 +163,7 @@ export class FailureDetector {
     return [this.#peers, this.#lastEpoch, this.#sequence, this.#health, this.#renewing, this.#tickDueAt];
   }
 
-  /** `protocol` is what the greeting of the link said. */
+  /** `protocol` comes from the link's handshake. */
   onConnected(node: NodeId, protocol: ProtocolRange = PROTOCOL): void {
     const peer = this.#peer(node);
     if (peer.linked) this.#lose(peer);
@@ -179,11 +182,11 @@ export class FailureDetector {
     if (peer?.linked !== true) return;
     this.#lose(peer);
     peer.redialAt = this.#env.now + peer.redialWaitMs;
-    // A light client comes back under another id.
+    // A light client reconnects under a new id, so its state can be dropped.
     if (peer.light) this.#peers.delete(node);
   }
 
-  /** The peer says that it is a light client. A surplus one is turned away after TOO_MANY_MS. */
+  /** The peer identifies itself as a light client. If it is over the limit, it is disconnected after TOO_MANY_MS. */
   onLightHello(from: NodeId): void {
     const peer = this.#peers.get(from);
     if (peer?.linked !== true || peer.light) return;
@@ -200,7 +203,7 @@ export class FailureDetector {
     peer.redialAt = Math.max(peer.redialAt, this.#env.now + forMs);
   }
 
-  /** Every message passes here first. True if other parts take it: it is neither late nor a ping or pong. */
+  /** Every incoming message passes here first. True if it should be dispatched: it is not stale, a ping or a pong. */
   passes(from: NodeId, epoch: Epoch, message: Message): message is Exclude<Message, Ping | Pong> {
     if (message.kind === "ping") this.onPing(from, epoch, message);
     else if (message.kind === "pong") this.onPong(from, epoch, message);
@@ -213,9 +216,9 @@ export class FailureDetector {
   }
 
   /**
-   * True when the message is addressed to a current epoch of this node. A healed network partition or a
-   * thawed tab delivers messages that are many seconds old; those are addressed to an earlier one. Pings and
-   * pongs are accepted in any epoch.
+   * True if the message is addressed to a current epoch of this node. A healed network partition or a resumed tab
+   * delivers messages that are many seconds old, and those are addressed to an earlier epoch. Pings and pongs are
+   * accepted in any epoch.
    */
   accepts(from: NodeId, epoch: Epoch): boolean {
     const peer = this.#peers.get(from);
@@ -251,7 +254,7 @@ export class FailureDetector {
   onPong(from: NodeId, epoch: Epoch, message: Pong): void {
     const peer = this.#peers.get(from);
     if (peer?.linked !== true) return;
-    // The peer has adopted an epoch from before this node's disk was restored. Only a new link makes it forget that.
+    // The peer has adopted an epoch from before this node's disk was restored. Only a new link resets that epoch.
     if (epoch > peer.ourEpoch) return this.#giveUp(peer);
     this.#used(peer, epoch);
     this.#adopt(peer, message.epoch);
@@ -263,7 +266,7 @@ export class FailureDetector {
     const { self, now, config } = this.#env;
     const peer = this.#peers.get(target);
     const isHeard = peer !== undefined && now - peer.heardAt < config.suspectAfterMs;
-    // Among many peers, silence means nothing until a ping has had time for its answer.
+    // With many peers, pings are rare, so silence means nothing until a ping has had time to be answered.
     const isTrusted = peer !== undefined && now - (peer.overdueSince ?? now) < config.pingMs / 2;
     const alive = target === self || (peer?.state === "up" && (isHeard || isTrusted));
     this.#env.send(from, { kind: "probe-reply", sequence, target, alive }, "foreground");
@@ -280,8 +283,8 @@ export class FailureDetector {
   }
 
   /**
-   * A request to this peer is overdue: pings it without waiting for the next round, unless its other messages show that
-   * it is there. A ping would then only add to the load that has made it late.
+   * A request to this peer is overdue, so ping it without waiting for the next round. The ping is skipped if recent
+   * messages show that the peer is alive, because it would only add to the load that made the peer late.
    */
   onOverdue(node: NodeId): void {
     const peer = this.#peers.get(node);
@@ -290,9 +293,9 @@ export class FailureDetector {
   }
 
   /**
-   * This node's clock jumped, so everything sent to it meanwhile is late, and it blames no peer for the
-   * silence. A hidden tab may wake only once a minute and see a jump each time; it gives up a peer that stays
-   * silent over more than JUMPS_MAX of them.
+   * This node's clock has jumped, so everything sent to it in the meantime is stale, and no peer is blamed for the
+   * silence. A hidden tab may wake only once a minute and see a jump each time, so a peer that stays silent for more
+   * than JUMPS_MAX jumps is disconnected.
    */
   onClockJump(): void {
     this.#health = HEALTH_MAX;
@@ -312,8 +315,9 @@ export class FailureDetector {
   }
 
   /**
-   * Gives every linked peer a new epoch. The earlier ones end when the peer uses the new one, so nothing that arrives
-   * in order is lost. `renewed` is called once all peers do: then nothing older can still arrive; see `reaping.ts`.
+   * Announces a new epoch to every linked peer. An earlier epoch ends when the peer uses the new one, so messages that
+   * arrive in order are not lost. `renewed` is called once all peers have switched, after which no older message can be
+   * accepted; see `reaping.ts`.
    */
   renewEpochs(): void {
     this.#renewing = true;
@@ -323,17 +327,17 @@ export class FailureDetector {
       peer.ourEpoch = this.#nextEpoch();
       this.#ping(peer);
     }
-    this.#judgeRenewal();
+    this.#evaluateRenewal();
   }
 
   /** The peer has used this epoch, so earlier ones end. */
   #used(peer: Peer, epoch: Epoch): void {
     if (epoch !== peer.ourEpoch || peer.oldestEpoch === epoch) return;
     peer.oldestEpoch = epoch;
-    this.#judgeRenewal();
+    this.#evaluateRenewal();
   }
 
-  #judgeRenewal(): void {
+  #evaluateRenewal(): void {
     if (!this.#renewing) return;
     for (const { linked, ourEpoch, oldestEpoch } of this.#peers.values())
       if (linked && ourEpoch !== oldestEpoch) return;
@@ -353,19 +357,19 @@ export class FailureDetector {
   }
 
   /**
-   * How many times longer than configured this node waits before it suspects others: 1 to 3. A node whose
-   * timers run late, or that no peer answers, is probably the faulty one itself, so it waits longer. Each
-   * pong shortens the wait (Lifeguard).
+   * The factor, from 1 to 3, by which this node extends its timeouts before it suspects a peer. A node whose timers run
+   * late, or that no peer answers, is probably faulty itself, so it waits longer. Each pong lowers the factor
+   * (Lifeguard's local health multiplier).
    */
   get patience(): number {
     return 1 + this.#health / 2;
   }
 
-  /** The same for one peer. Hidden tabs are late without being faulty, so they get HIDDEN_PATIENCE times as long. */
+  /** The timeout factor for one peer. Hidden tabs are slow but healthy, so they get HIDDEN_TAB_FACTOR times as long. */
   patienceWith(node: NodeId): number {
     const { ring } = this.#env;
     const hidden = ring !== undefined && memberOf(ring.view, node)?.hidden === true;
-    return hidden ? this.patience * HIDDEN_PATIENCE : this.patience;
+    return hidden ? this.patience * HIDDEN_TAB_FACTOR : this.patience;
   }
 
   #evaluate(): void {
@@ -375,7 +379,7 @@ export class FailureDetector {
       if (!peer.linked || peer.overdueSince === undefined) continue;
       const silentMs = (now - peer.overdueSince) / this.patienceWith(peer.node);
       if (peer.state === "up") {
-        if (peer.asked === 0 && silentMs >= config.suspectAfterMs * DOUBTED) this.#askOthers(peer);
+        if (peer.asked === 0 && silentMs >= config.suspectAfterMs * PROBE_AFTER) this.#askOthers(peer);
         if (silentMs >= config.suspectAfterMs && this.#haveAnswered(peer)) this.#suspect(peer);
       } else if (silentMs >= config.downAfterMs) this.#giveUp(peer);
     }
@@ -389,18 +393,18 @@ export class FailureDetector {
     this.#node.down(peer.node);
   }
 
-  #askOthers(doubted: Peer): void {
-    const others = this.up().filter((node) => node !== doubted.node);
+  #askOthers(peer: Peer): void {
+    const others = this.up().filter((node) => node !== peer.node);
     for (const node of this.#env.random.shuffled(others).slice(0, this.#env.config.indirectProbes)) {
-      this.#env.send(node, { kind: "probe", sequence: ++this.#sequence, target: doubted.node }, "foreground");
-      doubted.asked++;
+      this.#env.send(node, { kind: "probe", sequence: ++this.#sequence, target: peer.node }, "foreground");
+      peer.asked++;
     }
-    doubted.askedAt = this.#env.now;
+    peer.askedAt = this.#env.now;
   }
 
   /**
-   * True when all nodes that were asked have replied or have had the time to, or when there was none to ask.
-   * No peer is suspected before that (DynamoDB, ATC 2022, section 5.3).
+   * True if all indirect probes have been answered or have timed out, or if there was no node to probe through. No peer
+   * is suspected before that (DynamoDB, ATC 2022, section 5.3).
    */
   #haveAnswered({ asked, askedAt, answers }: Peer): boolean {
     return answers >= asked || this.#env.now - askedAt >= ANSWER_MS;
@@ -429,7 +433,7 @@ export class FailureDetector {
     peer.theirEpoch = 0;
     peer.ourEpoch = peer.oldestEpoch = this.#nextEpoch();
     trust(peer);
-    this.#judgeRenewal();
+    this.#evaluateRenewal();
     if (before === "down") return;
     this.#env.note({ what: "peer-down", peer: peer.node });
     if (before === "up") this.#node.down(peer.node);
@@ -472,7 +476,7 @@ export class FailureDetector {
     this.#emit(peer, { kind: "ping", sequence: ++this.#sequence, epoch: peer.ourEpoch });
   }
 
-  /** Greetings are sent even before the peer has greeted. */
+  /** Bypasses `Environment.send`, because pings and pongs must be sent before the peer has announced its epoch. */
   #emit(peer: Peer, message: Ping | Pong): void {
     this.#env.emit({ kind: "send", to: peer.node, epoch: peer.theirEpoch, lane: "foreground", message });
   }

@@ -1,6 +1,6 @@
 /**
- * Gossip among many nodes over links that lose, double and delay messages: in the end all have the same view,
- * and then they are quiet.
+ * Tests gossip among many nodes over links that lose, duplicate and delay messages. All views must converge, after
+ * which only digests are sent.
  */
 
 import fc from "fast-check";
@@ -122,7 +122,7 @@ const differing = fc.record({
 
 describe("gossip", () => {
   // Paper: D31, D32.
-  test("all views become equal despite lost and doubled messages, and then only digests are sent", () => {
+  test("all views converge despite lost and duplicated messages, and then only digests are sent", () => {
     fc.assert(
       fc.property(differing, ({ seed, loss, views }) => {
         fc.pre(views.some((own) => own !== null));
@@ -141,7 +141,7 @@ describe("gossip", () => {
         const talk = new Talk(made, seed);
         for (let i = 0; i < 10; i++) talk.round(loss);
         for (let i = 0; i < 60; i++) talk.round();
-        // Views without a common member get the mark of two merged clusters.
+        // Views without a common member get the merge mark, which is compared separately.
         const marks = talk.views.map((own) => bucketNamed(own!.buckets, MERGE_MARK));
         for (const mark of marks) expect(mark).toEqual(marks[0]);
         for (const own of talk.views)
@@ -176,7 +176,7 @@ describe("gossip", () => {
     const right = view([member(2, 1), member(3, 1)], 3);
     const seed = 4;
     const talk = new Talk([left, left, right, right, undefined], 1);
-    // Each node knows its own half, and all were told of the seed from outside.
+    // Each node knows its own half, and all are configured with the seed.
     talk.peersOf = (n) => (n === seed ? [0, 1, 2, 3] : [...(n < 2 ? [0, 1] : [2, 3]), seed].filter((m) => m !== n));
     talk.seedsOf = (n) => (n === seed ? [] : [seed]);
     for (let i = 0; i < 30; i++) talk.round();
@@ -203,7 +203,7 @@ describe("gossip", () => {
   });
 
   // Paper: D31.
-  test("news reaches everybody in about log n rounds; a larger fan-out needs fewer rounds and more messages", () => {
+  test("an update spreads in about log n rounds; a larger fan-out needs fewer rounds but more messages", () => {
     const told = (nodes: number, gossipFanOut: number, seed: number) => {
       const old = view(
         Array.from({ length: nodes }, (_, n) => member(n, 1)),
@@ -278,7 +278,7 @@ describe("a change of a member's own entry", () => {
   const changed = (n: number, change: Partial<Member> = {}, of = before): View =>
     mergeView(of, [{ ...memberOf(of, id(n))!, version: 2, ...change }], undefined);
 
-  /** Node `n` at rest with this view. `learned` says how each entry that it merged was stored. */
+  /** An idle node `n` with this view. `learned` records whether each merged entry was stored now or later. */
   function atRest(n: number, own = before) {
     const env = new StubEnvironment(id(n), own);
     const learned: string[] = [];
@@ -301,19 +301,19 @@ describe("a change of a member's own entry", () => {
     expect(atRest(2).burst(changed(1))).toEqual([]);
   });
 
-  test("is not sent to a peer that is no member, which may be a light client that has not said so yet", () => {
+  test("is not sent to a non-member, which may be a light client that has not identified itself yet", () => {
     const two = view([member(1, 1), member(2, 1)], 1);
     expect(kinds(atRest(1, two).burst(changed(1, {}, two)))).toEqual(["gossip-entry", "gossip-digest"]);
   });
 
-  test("is passed on by a node without a link to the member, and so is a restart", () => {
+  test("is propagated by a node without a link to the member, and always after a restart", () => {
     const apart = atRest(2);
     apart.env.down.add(id(1));
     expect(kinds(apart.burst(changed(1)))).toContain("gossip-digest");
     expect(kinds(atRest(2).burst(changed(1, { incarnation: 9 })))).toContain("gossip-digest");
   });
 
-  test("is stored at once only if the member holds more than before", () => {
+  test("is stored immediately only if the member holds more partitions than before", () => {
     const some = mergeView(before, [{ ...member(1, 1), incarnation: 2, holders: Uint8Array.of(0b011) }], undefined);
     const stored = [0b001, 0b110].flatMap((bits) => {
       const [entry] = atRest(1, some).burst(changed(1, { holders: Uint8Array.of(bits) }, some));
@@ -332,7 +332,7 @@ describe("a change of a member's own entry", () => {
     expect(peer.env.takeSent()).toMatchObject([{ to: id(1), message: { kind: "gossip-versions" } }]);
   });
 
-  test("makes peers with another ring take turns, and those whose ring has arrived meanwhile get no round", () => {
+  test("triggers rounds with differing peers one at a time, skipping peers whose ring has arrived meanwhile", () => {
     const { env, gossip } = atRest(1);
     const theirs = new Ring(changed(2));
     for (const n of [2, 3]) gossip.onDiffering(id(n), theirs.digest);

@@ -1,18 +1,18 @@
 /**
- * Gossip: how every node learns which nodes are members, which partitions they hold, which tokens they own and how
- * buckets are set (paper, section 4.8). The messages of a round, in order:
+ * Gossip tells every node which nodes are members, which partitions they hold, which tokens they own and how buckets
+ * are configured (paper, section 4.8). The messages of a round, in order:
  *
- *   digest     one number. A peer with the same digest does not reply, so an idle cluster sends next to nothing
- *   versions   the peer's versions of all entries
- *   news       the entries that are newer here, and the names of those wanted in return
- *   news       the wanted entries
+ *   digest    one number. A peer with the same digest does not reply, so an idle cluster sends almost nothing
+ *   versions  the peer's versions of all entries
+ *   news      the entries that are newer at this node, and the ids of those that it wants in return
+ *   news      the wanted entries
  *
- * Most changes of a view are members that begin or cease to hold partitions. Such a member sends its entry to each of
- * its peers in one message, and they need not pass it on. After any other change a node starts a few rounds at once.
+ * Most view changes are members that start or stop holding partitions. Such a member sends its entry to each of its
+ * peers in one message, which they need not propagate. After any other change, a node immediately starts a few rounds.
  *
- * Any message may be lost, doubled or late: merging allows for it, and the next round starts again. Limits: MEMBERS_MAX
- * and BUCKETS_MAX entries; one round each `gossipMs`; one burst each EAGER_MS after changes; one round each EAGER_MS
- * with peers whose messages show another ring.
+ * Any message may be lost, duplicated or delayed. Merging tolerates this, and the next round starts afresh. Limits:
+ * MEMBERS_MAX and BUCKETS_MAX entries; one round every `gossipMs`; one burst per EAGER_MS after changes; one round per
+ * EAGER_MS with peers whose messages show a different ring.
  */
 
 import { type BucketEntry, MERGE_MARK, mergeBuckets, nextMergeMark } from "./buckets.ts";
@@ -26,15 +26,15 @@ import { type EntryVersion, type Member, type View, isDormant, memberOf, newer, 
 import { updatesFor, versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
-/** How many peers hear of a change at once. */
+/** How many peers a burst of rounds contacts after a change. */
 const EAGER_PEERS = 3;
 /** Changes within this time are announced together. */
 const EAGER_MS = 50;
-/** The share of rounds that go to a seed. Two halves of a cluster that no longer know each other meet there again. */
+/** The fraction of rounds that go to a seed, where two halves of a cluster that have lost contact meet again. */
 const SEED_CHANCE = 0.1;
-/** Beyond this many links, a new one to a known member starts no round; see `onPeerUp`. */
+/** With more links than this, a new link to a known member starts no round; see `onPeerUp`. */
 const GREETED_MAX = 16;
-/** The least time between two rounds with the same peer because its ring differs. */
+/** The minimum time between two rounds with the same peer that are triggered by a differing ring. */
 const GREET_AGAIN_MS = 250;
 
 const NO_NEWS = {
@@ -63,7 +63,7 @@ export class Gossip {
   #view: View | undefined;
   /** What the next burst has to do: send this node's entry to all peers, and start rounds with a few. */
   readonly #due = { entry: false, rounds: false };
-  /** Peers that wait for a round, with the digest that their last message had. */
+  /** The peers that are queued for a round, each with the ring digest of its last message. */
   readonly #differing = new Map<NodeId, RingDigest | undefined>();
   readonly #greetedAt = new Map<NodeId, Millis>();
 
@@ -74,7 +74,7 @@ export class Gossip {
     this.#node = actions;
   }
 
-  /** Peers that had a round because their rings differed, or wait for one. */
+  /** The number of peers that have had, or are queued for, a round because their ring differed. */
   get size(): number {
     return new Set([...this.#greetedAt.keys(), ...this.#differing.keys()]).size;
   }
@@ -91,14 +91,14 @@ export class Gossip {
         ? this.#env.random.pick(seeds)
         : this.#env.random.pick(this.#detector.up());
     if (peer !== undefined) this.greet(peer);
-    // With more peers a round, news needs fewer rounds but more messages.
+    // With a larger fan-out, updates spread in fewer rounds but take more messages.
     if (this.#env.config.gossipFanOut === 1) return;
     const others = this.#detector.up().filter((other) => other !== peer);
     for (const other of this.#env.random.shuffled(others).slice(0, this.#env.config.gossipFanOut - 1))
       this.greet(other);
   }
 
-  /** The view may have changed here: peers hear of it soon, unless the author of the change tells them itself. */
+  /** The view may have changed. Schedules a burst to tell peers, unless the change's author tells them itself. */
   onChange(): void {
     const { ring, self, timers, now } = this.#env;
     const before = this.#view;
@@ -111,7 +111,7 @@ export class Gossip {
       if (old === member) continue;
       if (!isUpdate(old, member)) due.rounds = true;
       else if (member.node === self) due.entry = true;
-      // In a ring that routes, the member has told only its neighbours.
+      // In a ring with routing, the member has sent its entry only to its neighbours.
       else if (this.#env.isRouting === true) due.rounds = true;
       else due.rounds ||= !this.#env.reachable(member.node) || !this.#env.reads(member.node, "gossip-entry");
     }
@@ -126,7 +126,7 @@ export class Gossip {
     if (entry || rounds) for (const peer of this.#env.random.shuffled(untold).slice(0, EAGER_PEERS)) this.greet(peer);
   }
 
-  /** Returns the peers that need a round instead: older builds, and strangers, which may be light clients. */
+  /** Returns the peers that need a full round instead: older builds, and unknown nodes, which may be light clients. */
   #sendEntry(peers: readonly NodeId[]): NodeId[] {
     const { view } = this.#env.ring!;
     const members = view.members.filter(({ node }) => node === this.#env.self);
@@ -140,15 +140,15 @@ export class Gossip {
   }
 
   /**
-   * The entry is merged only if this node has all the rest of the sender's view. A former owner says that it no longer
-   * holds a partition because the new owners do, and a view with only the first fact would have too few holders.
+   * The entry is merged only if this node has the rest of the sender's view. A former owner stops holding a partition
+   * because the new owners hold it, and a view with only the first fact would have too few holders.
    */
   onEntry(from: NodeId, { parameters, members, known }: GossipEntry): void {
     const view = this.#env.ring?.view;
     const old = view && memberOf(view, from);
     const member = members.find(({ node }) => node === from);
     if (view === undefined || old === undefined || member === undefined) return this.#sendVersions(from);
-    // A whole round tells the member that it was dormant.
+    // Start a full round, which tells the member that it was declared dormant.
     if (isDormant(old)) return this.#sendVersions(from);
     const { claims, buckets } = versionsOf(view);
     const hasRest =
@@ -167,8 +167,8 @@ export class Gossip {
   }
 
   /**
-   * A message of the peer shows another ring. Under load that is true of many peers at once, and the first round
-   * usually brings what all of them know. So they take turns.
+   * A message from the peer shows a different ring. Under load this happens for many peers at once, and the first round
+   * usually brings what all of them know, so the rounds are queued and run one at a time.
    */
   onDiffering(peer: NodeId, digest: RingDigest | undefined): void {
     if (this.#env.now - (this.#greetedAt.get(peer) ?? -Infinity) < GREET_AGAIN_MS) return;
@@ -176,7 +176,7 @@ export class Gossip {
     if (!this.#env.timers.has("gossip-next")) this.onNextTimer();
   }
 
-  /** The peer waits until this node has stored this version of its entry. It may only need more time for that. */
+  /** The peer is waiting for this node to store this version of its entry. Fetch the entry, or store it sooner. */
   onUnknown(peer: NodeId, version: EntryVersion): void {
     const known = this.#env.ring && memberOf(this.#env.ring.view, peer);
     if (known === undefined || newer(version, known)) this.onDiffering(peer, undefined);
@@ -202,8 +202,9 @@ export class Gossip {
   }
 
   /**
-   * A round lists all members, so one on each link would make a start cost the square of their number. The first links
-   * bring the same news. A peer that is unknown or departs is always greeted: it may hear from nobody else.
+   * A round lists all members, so a round on every new link would make startup quadratic in their number, and the first
+   * links already bring all updates. An unknown or departing peer always gets a round, because it may hear from no
+   * other node.
    */
   onPeerUp(peer: NodeId): void {
     const { ring } = this.#env;
@@ -233,7 +234,7 @@ export class Gossip {
       const known = memberOf(view, entry.node);
       return known === undefined || newer(entry, known) ? [entry.node] : [];
     });
-    // The founder of a cluster stays in its view for good, so two views without a common member are from two clusters.
+    // A cluster's first member stays in its view permanently, so views with no common member are of two clusters.
     const apart = message.members.length > 0 && message.members.every(({ node }) => memberOf(view, node) === undefined);
     const buckets = apart ? mergeBuckets(view.buckets, [nextMergeMark(view.buckets, this.#env.self)]) : view.buckets;
     const news = updatesFor(message, { ...view, buckets });
@@ -248,7 +249,7 @@ export class Gossip {
     const buckets = this.#wholeEntries(from, message.buckets ?? []);
     const whole = claims?.length === parameters.partitions;
     const own = this.#env.ring?.view;
-    // All members of a cluster have had the same parameters since it was founded. A view with others is not merged.
+    // Cluster parameters never change after creation, so a view with different parameters is not merged.
     const difference = parametersDifference(own?.parameters ?? this.#env.config.expects, parameters);
     if (difference !== undefined) {
       this.#env.note({ what: "parameters-differ", peer: from, difference });
@@ -275,15 +276,15 @@ export class Gossip {
   }
 
   /**
-   * A peer that reads only version 1 does not know all properties of the buckets that newer builds set. Its
-   * entries for these are left out here, because the newer builds send them themselves.
+   * A peer that reads only version 1 does not know all properties of buckets that newer builds have set. Its copies of
+   * those entries are ignored, because the newer builds send the complete entries themselves.
    */
   #wholeEntries(from: NodeId, buckets: readonly BucketEntry[]): readonly BucketEntry[] {
     if (this.#env.reads(from, "recent-request")) return buckets;
     return buckets.filter(({ name, setBy }) => name === MERGE_MARK || !this.#env.reads(setBy, "recent-request"));
   }
 
-  /** A node that has met no member sends an empty list, and gets the complete view. */
+  /** A node without a view sends no versions, and gets the complete view in return. */
   #sendVersions(to: NodeId): void {
     this.#env.send(to, { kind: "gossip-versions", ...versionsOf(this.#env.ring?.view) }, "foreground");
   }
@@ -293,7 +294,7 @@ export class Gossip {
   }
 }
 
-/** True if the member has changed its entry while it runs and stays: it has not joined, restarted or departed. */
+/** True if the member has only updated its entry, as opposed to joining, restarting or departing. */
 function isUpdate(old: Member | undefined, member: Member): boolean {
   return old?.incarnation === member.incarnation && stays(old) && stays(member);
 }

@@ -1,4 +1,4 @@
-/** What of a node's membership is durable. When and why nodes become members is tested with the whole node. */
+/** Tests which parts of a node's membership are durable. Joining is tested with whole nodes in `node.test.ts`. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -35,7 +35,7 @@ class Fixture {
     return this.env.effects.filter((effect): effect is Store => effect.kind === "store");
   }
 
-  /** The oldest commit ends: it is on the disk, or it has failed. */
+  /** Completes the oldest commit, with success or failure. */
   commit(succeeds: boolean): void {
     const store = this.waiting[0];
     if (store === undefined) return;
@@ -99,7 +99,7 @@ test("`durable` is true only when the current view is on disk", () => {
   );
 });
 
-test("a node that has left records when that was complete, not when it was decided", () => {
+test("a node that has left records when its departure completed, not when it was decided", () => {
   const fixture = new Fixture(metaOf(view));
   fixture.commit(true);
   fixture.membership.change(1, { kind: "leave", planned: undefined }, 1_000);
@@ -109,7 +109,7 @@ test("a node that has left records when that was complete, not when it was decid
   expect(gone?.departure).toEqual({ standing: "left", by: SELF, at: 61_000 });
 });
 
-test("a founding lasts until it is on the disk", () => {
+test("isFounding is true until the new cluster's view is on disk", () => {
   const fixture = new Fixture(undefined);
   fixture.membership.found(view.parameters);
   fixture.commit(true);
@@ -119,7 +119,7 @@ test("a founding lasts until it is on the disk", () => {
   expect(fixture.membership.isFounding).toBe(false);
 });
 
-test("a disk that keeps refusing is asked again after a pause, not with each change", () => {
+test("after repeated disk failures, the metadata is retried after a pause rather than at each change", () => {
   const fixture = new Fixture(metaOf(view));
   const { membership, env } = fixture;
   fixture.commit(true);

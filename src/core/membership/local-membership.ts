@@ -1,15 +1,15 @@
 /**
- * LocalMembership: this node's view of the cluster and its own entry in it, in memory and on disk (paper, sections
- * 4.8.1 and 4.9). States, in order:
+ * This node's view of the cluster and its own entry in that view, in memory and on disk (paper, sections 4.8.1 and
+ * 4.9). States, in order:
  *
- *   starting   the incarnation of this start is being stored; the node says nothing until that is durable
- *   unknown    it has no view: it has neither met nor founded a cluster
- *   member     it has an entry and, with capacity, tokens: claimed in placement 3, drawn at random in 1 and 2
- *              (others may declare it dormant; it never takes that over, but refutes it: `dormancy.ts`)
- *   leaving    others own its tokens; it is a quorum member until they have its data too (`departure.ts`)
- *   gone       it has left or was removed, for good: it serves nothing and hands what it still has to the owners
+ *   starting  the new incarnation is being stored, and the node sends nothing until it is durable
+ *   unknown   the node has no view, because it has neither joined nor created a cluster
+ *   member    the node has an entry and, if it has capacity, tokens: claimed in placement 3, random in 1 and 2. If
+ *             others declare it dormant, it refutes that entry and never adopts it (`dormancy.ts`)
+ *   leaving   other members own its tokens, but it stays a quorum member until they have its data (`departure.ts`)
+ *   gone      it has permanently left or been removed. It serves nothing, and hands any remaining data to the owners
  *
- * Limits: one meta write for each step; BUCKETS_MAX pending changes of buckets; one pending departure for each member.
+ * Limits: one metadata write per step; BUCKETS_MAX pending bucket changes; one pending departure per member.
  */
 
 import { unreachable } from "../../base/assert.ts";
@@ -56,25 +56,25 @@ import { PROTOCOL_MIN, PROTOCOL_VERSION, sharedVersion } from "../protocol/proto
 import { claimsAfterDepartures, claimsAfterGiving, claimsAfterJoin } from "../ring/token-claims.ts";
 
 /**
- * The first version of an incarnation is drawn below this number: if the disk ever returns to an older state,
- * the node does not reuse a version with another meaning.
+ * The first version of an incarnation is a random number below this. If the disk is ever rolled back, the node then
+ * does not reuse a version for different content.
  */
 const FIRST_VERSIONS = 2 ** 20;
 /** How long to wait before a failed write is tried again. */
 const WRITE_AGAIN_MS = 1_000;
-/** After so many failed writes in a row, new changes wait for that time, too. */
+/** After this many consecutive failed writes, new changes also wait for the retry timer. */
 const FAILURES_MAX = 8;
 
 export interface LocalMembershipActions {
-  /** The view has changed. This can happen in the middle of other work, so look at the view later. */
+  /** The view has changed. This may be called in the middle of other work, so read the view later. */
   changed(): void;
-  /** This node has just learned of these members of a separately founded cluster; see `cluster-merge.ts`. */
+  /** This node has just discovered these members of a separately created cluster; see `cluster-merge.ts`. */
   merged(strangers: ReadonlySet<NodeId>): void;
   /** This node was dormant: the others have writes that it lacks, and it may have writes that they lack. */
   returned(): void;
-  /** It is durable that this node no longer holds these partitions. */
+  /** The disk now records that this node no longer holds these partitions. */
   leftQuorum(partitions: readonly Partition[]): void;
-  /** How far this node has read the write logs of others, to be stored with the rest; see `recent-writes.ts`. */
+  /** How far this node has read its peers' write logs, to be stored in the metadata; see `recent-writes.ts`. */
   caughtUp(): NodeMeta["caughtUp"];
   /** Answers the caller that set a bucket: the change is durable here, or refused. */
   bucketSet(request: RequestId, refusal: BucketRefusal | undefined): void;
@@ -83,9 +83,9 @@ export interface LocalMembershipActions {
 }
 
 /**
- * What happens once the next meta write is durable. "held": this node announces that it holds the partitions.
- * "left-quorum": it may drop them. "bucket-set", "change-made": it answers the caller. "buffering": it may
- * acknowledge writes from memory.
+ * An action that waits until the next metadata write is durable. "held": announce that this node holds the partitions.
+ * "left-quorum": allow them to be dropped. "bucket-set" and "change-made": answer the caller. "buffering": allow writes
+ * to be acknowledged from memory.
  */
 type Announcement =
   | { readonly what: "held" | "left-quorum"; readonly partitions: readonly Partition[] }
@@ -93,7 +93,7 @@ type Announcement =
   | { readonly what: "change-made"; readonly request: RequestId }
   | { readonly what: "buffering" };
 
-/** A meta write in progress. */
+/** A metadata write in flight. */
 interface Writing {
   readonly announcements: Announcement[];
   readonly view: View | undefined;
@@ -108,27 +108,27 @@ export class LocalMembership {
   #changed = false;
   #failures = 0;
   #founded = false;
-  /** The first write of this start, until it is durable. */
+  /** The first metadata write of this run, until it is durable. */
   #startStore: { readonly ticket: Ticket; readonly view: View | undefined } | undefined;
-  /** Announcements that wait for the next meta write. Those that wait for a write in progress are in `#stores`. */
+  /** Announcements that wait for the next metadata write. Those that wait for a write in flight are in `#stores`. */
   readonly #onceDurable: Announcement[] = [];
   readonly #stores = new Map<Ticket, Writing>();
   /** The view as it is on disk. */
   #durableView: View | undefined;
   /**
-   * Partitions that this node holds but does not serve reads of yet, with the version of its entry that first
-   * announced each; Infinity until one has.
+   * The partitions that this node holds but is not serving reads for yet. Each maps to the version of this node's entry
+   * that first announced it, or to Infinity until it is announced.
    */
   readonly #unopened = new Map<Partition, number>();
   /** Partitions whose copy is complete, but not yet durably recorded as held. */
   readonly #holding = new Set<Partition>();
-  /** Callers that wait for a change of a bucket to become durable. */
+  /** The number of callers that are waiting for a bucket change to become durable. */
   #settingBuckets = 0;
   /** Whether the disk records that writes may be acknowledged from memory. */
   #buffering: "no" | "soon" | "yes" = "no";
-  /** The previous run ended while the disk recorded that, so it may have lost acknowledged writes. */
+  /** True if the previous run ended with buffering on, so that it may have lost acknowledged writes. */
   #mayHaveLost: boolean;
-  /** The version of the latest dormant entry of this node that it has acted on. */
+  /** The version of the latest dormant entry about this node that it has handled. */
   #knownVerdict = 0;
 
   constructor(env: Environment, meta: NodeMeta | undefined, actions: LocalMembershipActions) {
@@ -156,7 +156,7 @@ export class LocalMembership {
     return this.#incarnation;
   }
 
-  /** Undefined until the node has met or founded a cluster. */
+  /** Undefined until the node has joined or created a cluster. */
   get ring(): Ring | undefined {
     return this.#ring;
   }
@@ -180,14 +180,14 @@ export class LocalMembership {
     return !this.#changed && this.#stores.size === 0 && this.#durableView === this.#ring?.view;
   }
 
-  /** Partitions that this node holds but does not serve reads of yet; see `#unopened`. */
+  /** The partitions that this node holds but is not serving reads for yet; see `#unopened`. */
   get unopened(): ReadonlyMap<Partition, number> {
     return this.#unopened;
   }
 
   /**
-   * This node has founded the cluster, and its disk does not say so yet. Nobody may join: after a crash the founder
-   * would join them, and all would wait for a holder.
+   * True if this node has created the cluster but has not stored that yet. No node may join during this time. After a
+   * crash, this node would join the newcomers as an empty node, and all of them would wait for a holder.
    */
   get isFounding(): boolean {
     return this.#founded && this.#durableView === undefined;
@@ -204,12 +204,12 @@ export class LocalMembership {
     return known !== undefined && !newer({ incarnation, version }, known);
   }
 
-  /** Meta writes in progress. */
+  /** The number of metadata writes in flight. */
   get size(): number {
     return this.#stores.size;
   }
 
-  /** True when the incarnation of this start is durable. */
+  /** True once the incarnation of this run is durable. */
   get started(): boolean {
     return this.#startStore === undefined;
   }
@@ -234,7 +234,7 @@ export class LocalMembership {
     };
   }
 
-  /** Whether writes may be acknowledged from memory. The disk records that first, so no crash loses them unnoticed. */
+  /** Whether writes may be acknowledged from memory. This is recorded on disk first, so that a loss is detected. */
   beginBuffering(): boolean {
     if (this.#buffering === "no" && this.started) {
       this.#buffering = "soon";
@@ -251,7 +251,7 @@ export class LocalMembership {
     this.#changed = true;
   }
 
-  /** Stores the incarnation of this start. */
+  /** Stores the incarnation of this run. */
   start(): void {
     if (this.#mayHaveLost) this.#env.note({ what: "buffer-lost", key: undefined });
     this.#mayHaveLost = false;
@@ -275,8 +275,8 @@ export class LocalMembership {
   }
 
   /**
-   * Sets a bucket's entry, which is part of the view and stored with it; see `set-bucket`. Setting what is
-   * already set makes no new version, but its caller, too, is answered only when the entry is durable.
+   * Sets a bucket's entry, which is part of the view and is stored with it; see `set-bucket`. Setting unchanged
+   * properties creates no new version, but the caller is still answered only once the entry is durable.
    */
   setBucket(request: RequestId, name: string, properties: BucketProperties): void {
     const view = this.#ring?.view;
@@ -306,7 +306,7 @@ export class LocalMembership {
     this.#onceDurable.push({ what: "bucket-set", request });
   }
 
-  /** Merges news from gossip. `whole` is the complete view if the news contained one: it makes a newcomer join. */
+  /** Merges updates from gossip. `whole` is the complete view if the message had one; a new node joins with it. */
   learn(
     whole: View | undefined,
     members: readonly Member[],
@@ -333,25 +333,28 @@ export class LocalMembership {
   }
 
   #refute(rumour: Member, own: Member): void {
-    // The incarnation stays, because the tables take a higher one for the sign of a restored disk.
+    // Keep the incarnation, because the tables interpret a higher one as the sign of a restored disk.
     if (isDormant(rumour) && rumour.incarnation === own.incarnation)
       return this.#updateSelf({ version: versionAfter(rumour) });
-    // Another node knows a newer entry of this node than this node does. Only an earlier start can have
-    // written it, so refute it.
+    // A peer has a newer entry for this node than this node has. Only a previous run can have written it, so refute it
+    // with a higher incarnation.
     this.#incarnation = rumour.incarnation + 1;
     this.#updateSelf({ incarnation: this.#incarnation, version: 0 });
     const version = this.self?.version ?? Infinity;
     for (const [partition, told] of this.#unopened) if (told < Infinity) this.#unopened.set(partition, version);
   }
 
-  /** Whether this node has not acted on this verdict yet. Several peers may report the same one. */
+  /** True the first time that this node sees this verdict. Several peers may report the same one. */
   #isNews(dormant: Member): boolean {
     if (dormant.version <= this.#knownVerdict) return false;
     this.#knownVerdict = dormant.version;
     return true;
   }
 
-  /** The node keeps its partitions, so that its writes can be read at once, and claims tokens if others took them. */
+  /**
+   * Returns from dormancy. The node keeps its partitions, so that its writes are readable immediately, and claims
+   * tokens if it has none left.
+   */
   #return(): void {
     const { self } = this.#env;
     this.#env.note({ what: "returned" });
@@ -362,7 +365,7 @@ export class LocalMembership {
     this.#node.returned();
   }
 
-  /** Makes absent members dormant. `wall` is wall-clock time. */
+  /** Declares absent members dormant. `wall` is wall-clock time. */
   declareDormant(verdicts: readonly Verdict[], wall: Millis): void {
     const view = this.#ring?.view;
     if (view === undefined) return;
@@ -372,7 +375,7 @@ export class LocalMembership {
     this.#reassignTokens();
   }
 
-  /** Merges an entry on whose storage no peer relies. It is stored with the next change, or after a second. */
+  /** Merges an entry that no peer needs to be durable. It is stored with the next change, or after a second. */
   learnInMemory(member: Member): void {
     const { timers, now } = this.#env;
     const changed = this.#changed;
@@ -381,12 +384,12 @@ export class LocalMembership {
     this.#changed = changed;
   }
 
-  /** A peer waits until the view is stored, so an entry that is only in memory waits no longer. */
+  /** A peer is waiting for the view to be stored, so a deferred write happens now. */
   storeNow(): void {
     if (this.#failures === 0 && this.#env.timers.has("persist")) this.#env.timers.set("persist", this.#env.now);
   }
 
-  /** A new merge mark that arrives with unknown members: they come from a cluster that was founded separately. */
+  /** Detects a merge: unknown members that arrive with a new merge mark come from a separately created cluster. */
   #onMerge(before: View, members: readonly Member[], buckets: readonly BucketEntry[]): void {
     const [old, mark] = [before.buckets, buckets].map((entries) => entries.find(({ name }) => name === MERGE_MARK));
     if (mark === undefined || (mark.version === old?.version && mark.setBy === old.setBy)) return;
@@ -400,7 +403,7 @@ export class LocalMembership {
     this.#node.merged(new Set(strangers));
   }
 
-  /** An operator's change, answered once it is durable: a crash could still undo it. `at` is wall-clock time. */
+  /** Applies an operator's change, and answers once a crash can no longer undo it. `at` is wall-clock time. */
   change(request: RequestId, change: MembershipChange, at: Millis): void {
     const refusal = this.refusal(change);
     if (refusal !== undefined) return this.#node.changeMade(request, refusal);
@@ -409,7 +412,7 @@ export class LocalMembership {
     this.#onceDurable.push({ what: "change-made", request });
   }
 
-  /** Removes a node that was silent for `removeAfterMs`; `refusal` had no objection. `at` is wall-clock time. */
+  /** Removes a node that was silent for `removeAfterMs`. The caller has checked `refusal`. `at` is wall-clock time. */
   removeSilent(node: NodeId, at: Millis): void {
     this.#apply({ kind: "remove", node, force: false, planned: undefined }, at);
   }
@@ -449,7 +452,7 @@ export class LocalMembership {
     this.#reassignTokens();
   }
 
-  /** Others have everything that was here, so this node is no longer a member. `at` is wall-clock time. */
+  /** Marks this node as having left, once other members have all its data. `at` is wall-clock time. */
   left(at: Millis): void {
     const own = this.self;
     const { ring } = this;
@@ -469,7 +472,7 @@ export class LocalMembership {
     this.#updateSelf({ hidden });
   }
 
-  /** All data of these partitions is here. Stored first, then announced: others drop their copies because of it. */
+  /** These partitions are fully copied. This is stored before it is announced, as others then drop their copies. */
   hold(partitions: readonly Partition[]): void {
     for (const partition of partitions) {
       this.#holding.add(partition);
@@ -490,8 +493,8 @@ export class LocalMembership {
   }
 
   /**
-   * The owners have all data of these partitions, so this node is no longer a quorum member for them. That is
-   * announced at once; the records here may be dropped when it is durable.
+   * The owners have all data of these partitions, so this node stops being a quorum member for them. The change is
+   * announced immediately, but the local records may be dropped only once it is durable.
    */
   leaveQuorum(partitions: readonly Partition[]): void {
     for (const partition of partitions) this.#unopened.delete(partition);
@@ -508,7 +511,7 @@ export class LocalMembership {
     if (claims !== view.claims) this.#setView({ ...view, claims });
   }
 
-  /** Publishes a change of this node's acquaintance. `knowsTables` is undefined while that is not known. */
+  /** Publishes any change in this node's state in `acquaintance.ts`. `knowsTables` is undefined while unknown. */
   onGossipRound(knowsTables: boolean | undefined): void {
     const own = this.self;
     if (own === undefined || own.protocolMax < 4) return;
@@ -519,7 +522,7 @@ export class LocalMembership {
     this.#changed = true;
   }
 
-  /** This node has read further in the write logs of others. */
+  /** This node has advanced in its peers' write logs. */
   onCaughtUp(): void {
     if (this.protocol >= 2) this.#changed = true;
   }
@@ -531,8 +534,8 @@ export class LocalMembership {
     this.#changed = false;
     const ticket = this.#env.nextTicket();
     this.#stores.set(ticket, { announcements: this.#onceDurable.splice(0), view: this.#ring?.view });
-    // Strict, because others rely on what is announced next. It also flushes everything stored before it,
-    // above all copies of partitions.
+    // The write is strict, because peers rely on what is announced next. It also flushes all earlier stores, in
+    // particular the records of copied partitions.
     this.#env.store(ticket, [{ store: "meta", meta: this.#meta() }], "strict");
   }
 
@@ -549,7 +552,7 @@ export class LocalMembership {
     for (const announcement of writing.announcements) this.#announce(announcement);
   }
 
-  /** True when the write was one of this mechanism's. Whatever waits for it waits for the next attempt. */
+  /** Returns true if the ticket is of a metadata write. Its announcements then wait for the next attempt. */
   onFailed(ticket: Ticket): boolean {
     if (ticket === this.#startStore?.ticket) {
       this.#env.timers.set("start", this.#env.now + WRITE_AGAIN_MS);
@@ -592,7 +595,7 @@ export class LocalMembership {
     for (const partition of partitions) if (this.#unopened.has(partition)) this.#unopened.set(partition, version);
   }
 
-  /** The entry for this start, before it holds any partition. A node draws its tokens once and keeps them. */
+  /** The entry for this run, without any held partitions. A node generates its tokens once and keeps them. */
   #newEntry(view: View, acquaintance: Acquaintance): Member {
     const { capacity, zone } = this.#env.config;
     const { parameters } = view;
@@ -628,8 +631,8 @@ export class LocalMembership {
   }
 
   /**
-   * Gives the tokens of leaving and departed members to other owners. The node that made the change does
-   * this, and any node that finds such a token later: all of them choose the same owners.
+   * Reassigns the tokens of leaving and departed members. The node that made the change does this, and so does any node
+   * that finds such a token later. All of them choose the same new owners.
    */
   #reassignTokens(): void {
     const view = this.#ring?.view;
@@ -668,7 +671,7 @@ export class LocalMembership {
     this.#node.changed();
   }
 
-  /** What the next start has to know. */
+  /** The metadata that the next run needs. */
   #meta(): NodeMeta {
     // Builds that read only version 1 do not know this field.
     const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;
@@ -691,7 +694,7 @@ export class LocalMembership {
   }
 }
 
-/** Why the bucket cannot have another entry; undefined when it can. */
+/** Returns an error message if the bucket cannot be set because of a limit; otherwise undefined. */
 function validateRoom(buckets: readonly BucketEntry[], name: string): string | undefined {
   const known = bucketNamed(buckets, name);
   if (known === undefined && buckets.length >= BUCKETS_MAX)

@@ -1,6 +1,4 @@
-/**
- * Which changes an operator may make. They are refused, with the reason, when others would lose data by them.
- */
+/** Tests which changes an operator may make. A change that would lose data is rejected with a reason. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -22,18 +20,18 @@ const remove = (n: number, force = false): MembershipChange => ({
 const leave: MembershipChange = { kind: "leave", planned: undefined };
 const nobody = () => false;
 
-function judged(options: ViewOptions, change: MembershipChange, reachable: (node: NodeId) => boolean = nobody) {
+function refusalOf(options: ViewOptions, change: MembershipChange, reachable: (node: NodeId) => boolean = nobody) {
   return changeRefusal(new Ring(viewOf(options)), self, change, reachable);
 }
 
 describe("removing a node", () => {
   // Paper: D30.
   test("is allowed when it is silent and enough others have its data", () => {
-    expect(judged(cluster, remove(3))).toBeUndefined();
+    expect(refusalOf(cluster, remove(3))).toBeUndefined();
   });
 
   test("is refused when it is unknown or gone already", () => {
-    expect(judged(cluster, remove(9))).toEqual({ code: "unknown-node", node: nodeNamed(9) });
+    expect(refusalOf(cluster, remove(9))).toEqual({ code: "unknown-node", node: nodeNamed(9) });
     const view = viewOf(cluster);
     const gone = mergeView(view, [goneEntry(memberOf(view, nodeNamed(3))!, "removed", self, 5)], undefined);
     expect(changeRefusal(new Ring(gone), self, remove(3), nobody)).toEqual({
@@ -42,22 +40,22 @@ describe("removing a node", () => {
     });
   });
 
-  test("is refused while it answers, unless forced", () => {
-    expect(judged(cluster, remove(3), () => true)).toEqual({ code: "still-reachable", node: nodeNamed(3) });
-    expect(judged(cluster, remove(1))).toEqual({ code: "still-reachable", node: self });
-    expect(judged(cluster, remove(3, true), () => true)).toBeUndefined();
+  test("is refused while it is reachable, unless forced", () => {
+    expect(refusalOf(cluster, remove(3), () => true)).toEqual({ code: "still-reachable", node: nodeNamed(3) });
+    expect(refusalOf(cluster, remove(1))).toEqual({ code: "still-reachable", node: self });
+    expect(refusalOf(cluster, remove(3, true), () => true)).toBeUndefined();
   });
 
   // Paper: D30.
   test("is refused when it has the last copies, unless forced", () => {
     const alone: ViewOptions = { ...cluster, holds: (node, partition) => node === 3 || partition > 1 };
-    expect(judged(alone, remove(3))).toEqual({ code: "too-few-copies", partitions: 2, holders: 0, needed: 2 });
-    expect(judged(alone, remove(3, true))).toBeUndefined();
-    expect(judged(alone, remove(4))).toBeUndefined();
+    expect(refusalOf(alone, remove(3))).toEqual({ code: "too-few-copies", partitions: 2, holders: 0, needed: 2 });
+    expect(refusalOf(alone, remove(3, true))).toBeUndefined();
+    expect(refusalOf(alone, remove(4))).toBeUndefined();
   });
 
   test("is refused when no other member could take over", () => {
-    expect(judged({ ...cluster, nodes: 1 }, leave)).toEqual({ code: "last-member" });
+    expect(refusalOf({ ...cluster, nodes: 1 }, leave)).toEqual({ code: "last-member" });
   });
 
   test("is refused when it was planned for another ring", () => {
@@ -77,7 +75,7 @@ describe("removing a node", () => {
         (nodes, w, bits) => {
           const holds = (node: number, partition: number) => bits[(node - 1) * 8 + partition]!;
           const options: ViewOptions = { nodes, n: 3, r: 1, w, holds };
-          const refusal = judged(options, remove(2));
+          const refusal = refusalOf(options, remove(2));
           const others = Array.from({ length: nodes }, (_, i) => i + 1).filter((node) => node !== 2);
           const fewest = (partition: number) => others.filter((node) => holds(node, partition)).length;
           const costs = [...Array(8).keys()].filter((p) => holds(2, p) && fewest(p) < Math.min(w, others.length));
@@ -100,13 +98,13 @@ describe("swapping tokens", () => {
   const planned = placementDigest(viewOf(cluster));
 
   test("is allowed only for the claims that it was planned for and for tokens that exist", () => {
-    expect(judged(cluster, move([[0, 1]], planned))).toBeUndefined();
-    expect(judged(cluster, move([], planned))).toBeUndefined();
-    expect(judged(cluster, move([[0, 1]]))).toEqual({ code: "outdated" });
-    expect(judged(cluster, move([[0, 1]], planned ^ 1))).toEqual({ code: "outdated" });
+    expect(refusalOf(cluster, move([[0, 1]], planned))).toBeUndefined();
+    expect(refusalOf(cluster, move([], planned))).toBeUndefined();
+    expect(refusalOf(cluster, move([[0, 1]]))).toEqual({ code: "outdated" });
+    expect(refusalOf(cluster, move([[0, 1]], planned ^ 1))).toEqual({ code: "outdated" });
     for (const strange of [8, -1, 0.5, Number.NaN])
-      expect(judged(cluster, move([[0, strange]], planned))).toEqual({ code: "outdated" });
-    expect(judged(cluster, move(new Array<TokenSwap>(1_000).fill([0, 1]), planned))).toEqual({ code: "outdated" });
+      expect(refusalOf(cluster, move([[0, strange]], planned))).toEqual({ code: "outdated" });
+    expect(refusalOf(cluster, move(new Array<TokenSwap>(1_000).fill([0, 1]), planned))).toEqual({ code: "outdated" });
   });
 
   test("is allowed only in placement 3", () => {
@@ -120,7 +118,7 @@ describe("swapping tokens", () => {
 
 describe("leaving", () => {
   test("is refused when the node is leaving already", () => {
-    expect(judged(cluster, leave)).toBeUndefined();
+    expect(refusalOf(cluster, leave)).toBeUndefined();
     const view = viewOf(cluster);
     const own = memberOf(view, self)!;
     const departure = { standing: "leaving", by: self, at: 1 } as const;

@@ -1,10 +1,10 @@
 /**
- * Which membership changes an operator may make, and why others are refused (paper, section 4.8.1: members
- * change by an explicit act). A pure function of the view, so that a preview and the change itself agree.
+ * Decides which membership changes an operator may make (paper, section 4.8.1: membership changes are explicit). This
+ * is a pure function of the view, so a preview agrees with the change itself.
  *
- * Removing a node is like losing its disk: until it returns and hands over what it has, nobody can count on
- * its copies. So a removal is refused when it leaves fewer copies of a partition than acknowledged writes
- * need to survive. `force` is for disks that are lost for good.
+ * Removing a node is like losing its disk: its copies are unavailable unless it returns and hands them over. A removal
+ * is therefore rejected if it leaves fewer copies of a partition than acknowledged writes need to survive. `force` is
+ * for disks that are permanently lost.
  */
 
 import type { NodeId, RingDigest } from "../protocol/identifiers.ts";
@@ -24,7 +24,7 @@ export type MembershipChange = {
   | {
       readonly kind: "remove";
       readonly node: NodeId;
-      /** Removes the node even if it answers, or if it has the only copies of something, which are then given up. */
+      /** Removes the node even if it is reachable, or if it has the only copies of some data, which are then lost. */
       readonly force: boolean;
     }
 );
@@ -62,13 +62,13 @@ export function changeRefusal(
   if (change.planned !== undefined && change.planned !== placementDigest(ring.view)) return { code: "outdated" };
   const takers = ring.view.members.filter((other) => other !== member && stays(other) && other.capacity > 0);
   if (takers.length === 0) return { code: "last-member" };
-  // A leaving node hands over its data before it goes.
+  // A leaving node hands over its data first, so no copies are lost.
   if (change.kind === "leave" || change.force) return undefined;
   if (node === self || reachable(node)) return { code: "still-reachable", node };
   return copiesRefusal(ring, member);
 }
 
-/** A plan for tokens is valid only for the claims it was made for. Otherwise it could give any token to any node. */
+/** A token plan is valid only for the claims that it was made for. Otherwise it could give any token to any node. */
 function moveRefusal(
   { view }: Ring,
   swaps: readonly TokenSwap[],

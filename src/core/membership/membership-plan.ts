@@ -1,7 +1,7 @@
 /**
- * Previews a membership change (paper, sections 4.9 and 6.2): which nodes would own each partition, and what
- * has to be copied to which node. Pure. The change itself uses the same functions (`token-claims.ts`), so it
- * does what the plan says if nothing else has changed before.
+ * Previews a membership change (paper, sections 4.9 and 6.2): which nodes would own each partition, and what must be
+ * copied to which node. All functions are pure. The real change uses the same functions (`token-claims.ts`), so it
+ * follows the plan if the view has not changed in between.
  */
 
 import type { NodeId, Partition, RingDigest } from "../protocol/identifiers.ts";
@@ -25,7 +25,7 @@ export interface PlannedMove {
 }
 
 export interface Plan {
-  /** `placementDigest` of the view. The change is refused if it has another one by then. */
+  /** The `placementDigest` of the view. The change is rejected if the digest differs by the time it is applied. */
   readonly planned: RingDigest;
   /** Sorted by partition, then by node. */
   readonly moves: readonly PlannedMove[];
@@ -33,10 +33,10 @@ export interface Plan {
   readonly tokens: readonly { readonly node: NodeId; readonly before: number; readonly after: number }[];
 }
 
-/** Stands for the newcomer, which has no id yet. No node has this id. */
+/** A placeholder for the joining node, which has no id yet. No real node has this id. */
 export const NEWCOMER = "f".repeat(32) as NodeId;
 
-/** In placements 1 and 2 `random` draws the newcomer's tokens; the newcomer itself will draw others. */
+/** In placements 1 and 2, `random` generates sample tokens for a joining node. The real node will get other tokens. */
 export function planOf(view: View, change: PlannedChange, random: Prng): Plan {
   const after = changedView(view, change, random);
   const [ringBefore, ringAfter] = [new Ring(view), new Ring(after)];

@@ -1,4 +1,4 @@
-/** The gossiped view is a join-semilattice: news in any order leads to the same view. */
+/** The gossiped view is a join-semilattice: updates in any order lead to the same view. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -32,8 +32,8 @@ const entry = (n: number, incarnation: number, version: number): Member =>
   });
 const entries = fc
   .record({ n: fc.nat(4), i: fc.integer({ min: 1, max: 3 }), v: fc.integer({ min: 1, max: 3 }), gone: fc.nat(6) })
-  // Two removals in the same millisecond differ only in who decided them. That is only for people to read, so
-  // it is the same here.
+  // Two removals in the same millisecond differ only in the deciding node. That field is informational, so the test
+  // uses the same value for both.
   .map(({ n, i, v, gone }) =>
     gone > 1 ? entry(n, i, v) : goneEntry(entry(n, 1, 1), gone === 0 ? "left" : "removed", node(v), v),
   );

@@ -1,11 +1,11 @@
 /**
  * The gossiped view: which nodes are members, and which tokens they own (paper, section 4.8). Merging views is
- * commutative, associative and idempotent, so every order of gossip ends in the same view. Conflicts between entries:
+ * commutative, associative and idempotent, so gossip converges in any order. Conflicts are resolved as follows:
  *
- *   member   only the member writes its own entry; the higher (incarnation, version) wins. Two exceptions: another
- *            member may write that it is dormant, which it can refute, or that it was removed, which is final
- *   claim    the higher (version, node id) wins
- *   bucket   see `buckets.ts`
+ *   member  the higher (incarnation, version) wins. Only the member writes its own entry, with two exceptions: another
+ *           member may declare it dormant, which it can refute, or removed, which is final
+ *   claim   the higher (version, node id) wins
+ *   bucket  see `buckets.ts`
  */
 
 import { hash52 } from "../../base/hash52.ts";
@@ -14,26 +14,26 @@ import type { ClusterParameters, Profile } from "../protocol/config.ts";
 import { DEPARTED_MAX, MEMBERS_MAX, type Millis, type NodeId, type Partition } from "../protocol/identifiers.ts";
 
 /**
- * A member that is leaving or has departed. "leaving": it owns no tokens any longer, but is still a quorum
- * member for what it holds, until others have that. "left" and "removed" are final: the node can return only
- * as a new one, without its data. "dormant": it is absent and has no part in the ring, but it can return as itself
- * (`dormancy.ts`).
+ * The status of a member that is leaving or has departed. "leaving": the member owns no tokens, but remains a quorum
+ * member for the partitions that it holds until others have copied them. "left" and "removed" are final: the node can
+ * return only under a new id, without its data. "dormant": the member is absent and takes no part in the ring, but can
+ * return under the same id (`dormancy.ts`).
  */
 export interface Departure {
   readonly standing: "leaving" | "dormant" | "left" | "removed";
-  /** The node that decided it: the member itself, or the one that removed it or declared it dormant. */
+  /** The node that decided the departure: the member itself, or the node that removed it or declared it dormant. */
   readonly by: NodeId;
   /**
-   * Wall-clock time at the deciding node, in milliseconds since 1970: when the departure was decided or, for
-   * "left", when it was complete. Until then the member's history was there for point-in-time reads. For
-   * "dormant" it is the time of the last contact.
+   * Wall-clock time at the deciding node, in milliseconds since 1970. For "left", it is when the departure completed;
+   * until then the member's history was available for point-in-time reads. For "dormant", it is the time of the last
+   * contact. Otherwise it is the time of the decision.
    */
   readonly at: Millis;
 }
 
 export interface Member {
   readonly node: NodeId;
-  /** Incremented durably at each start of the node, and whenever it refutes what others say about it. At least 1. */
+  /** Incremented durably at each start, and when the node refutes a newer entry about itself. At least 1. */
   readonly incarnation: number;
   /** Incremented at each change within an incarnation. At least 1. */
   readonly version: number;
@@ -43,7 +43,7 @@ export interface Member {
   readonly zone: string;
   /** The partitions that this node holds completely: one bit for each, starting with the lowest bit of byte 0. */
   readonly holders: Uint8Array;
-  /** Placements 1 and 2: the node's tokens, ascending, drawn once and for all. Empty in placement 3. */
+  /** In placements 1 and 2, the node's tokens in ascending order, generated once. Empty in placement 3. */
   readonly tokens: readonly number[];
   /** Protocol versions that the node reads. */
   readonly protocolMin: number;
@@ -57,11 +57,13 @@ export interface Member {
 
 export type EntryVersion = Pick<Member, "incarnation" | "version">;
 
-/** Incarnations of departed nodes. No running node reaches them, so none comes back. "removed" beats "left". */
+/**
+ * The incarnations of departed nodes. No running node reaches them, so departures are final. "removed" beats "left".
+ */
 const LEFT_INCARNATION = 2 ** 50;
 const REMOVED_INCARNATION = 2 ** 51;
 
-/** Placement 3: the owner of the token at the start of a partition. The version counts how often it was decided. */
+/** Placement 3: the owner of the token at the start of a partition. The version increases at each reassignment. */
 export interface Claim {
   readonly owner: NodeId;
   readonly version: number;
@@ -77,7 +79,7 @@ export interface View {
   readonly buckets: readonly BucketEntry[];
 }
 
-/** No node has this id. It owns the claims that no node has made, and its entry stands for all forgotten members. */
+/** A reserved id. It owns all unclaimed tokens, and its entry represents all forgotten dormant members. */
 export const NOBODY = "0".repeat(32) as NodeId;
 
 /** The claims for placements 1 and 2, where each member's entry has its tokens. */
@@ -85,12 +87,12 @@ export function unclaimed(partitions: number): Claim[] {
   return new Array<Claim>(partitions).fill({ owner: NOBODY, version: 0 });
 }
 
-/** Which entry of a member is newer. */
+/** True if entry `a` of a member is newer than entry `b`. */
 export function newer(a: EntryVersion, b: EntryVersion): boolean {
   return a.incarnation > b.incarnation || (a.incarnation === b.incarnation && a.version > b.version);
 }
 
-/** The newest entry of each node, in the order of a view. */
+/** The newest entry of each node, sorted by node id as in a view. */
 export function newest(members: readonly Member[]): Member[] {
   const byNode = new Map<NodeId, Member>();
   for (const member of members) {
@@ -122,7 +124,7 @@ export function stays(member: Member): boolean {
   return member.departure === undefined;
 }
 
-/** True for a server that keeps data. Its zone says so, because older builds pass no new field of an entry on. */
+/** True for a server that keeps data. The zone encodes this, because older builds do not propagate new fields. */
 export function isKeeper({ capacity, zone }: Pick<Member, "capacity" | "zone">): boolean {
   return capacity > 0 && zone.startsWith("keeper:");
 }
@@ -141,7 +143,7 @@ export function hasDeparted(member: Member): boolean {
   return isGone(member) && !isDormant(member);
 }
 
-/** True if the ring has gone on without a member that did not hand its partitions over. */
+/** True if a member is dormant or was removed, so that the ring continues without its partitions being handed over. */
 export function lacksAMember({ members }: View): boolean {
   return members.some((member) => isDormant(member) || member.departure?.standing === "removed");
 }
@@ -163,12 +165,12 @@ export function presentMembers({ members }: View): readonly Member[] {
   return members.filter((member) => !isGone(member));
 }
 
-/** The present and the dormant members: all whose disks may still bring records. */
+/** The present and the dormant members: all members whose disks may still contribute records. */
 export function remainingMembers({ members }: View): readonly Member[] {
   return members.filter((member) => !hasDeparted(member));
 }
 
-/** Equal for views with the same remaining members. Views with other members differ, apart from a chance of 2^-52. */
+/** A digest of the ids of the remaining members. Different sets of members collide with a probability of 2^-52. */
 export function membersDigest(view: View): number {
   return hash52(
     remainingMembers(view)
@@ -215,7 +217,8 @@ export function mergeView(
     taken.push(member);
   }
   const kept = taken.length === 0 ? view.members : withoutLongGone(withoutForgotten([...merged.values()]));
-  // An entry that is dropped again at once is no change, or a peer that still has it would cause one in each round.
+  // An entry that is dropped again immediately is not a change. Otherwise a peer that still has the entry would cause a
+  // change in every round.
   let changed = kept.length !== view.members.length || taken.some((member) => kept.includes(member));
   let mergedClaims = view.claims;
   if (claims?.length === view.claims.length) {
@@ -237,8 +240,9 @@ export function mergeView(
 }
 
 /**
- * Drops the dormant entries up to the version of NOBODY's (`dormant-entries.ts`). A present member of an older build
- * would bring them back in every round, so they stay beside one for as long as the view has room.
+ * Drops the dormant entries whose version is at most that of NOBODY's entry (`dormant-entries.ts`). A member with an
+ * older build would reintroduce them in every round, so they are kept while such a member is present and the view has
+ * room.
  */
 function withoutForgotten(members: Member[]): Member[] {
   const mark = members.find(({ node }) => node === NOBODY);
@@ -248,7 +252,7 @@ function withoutForgotten(members: Member[]): Member[] {
   return members.filter((member) => member === mark || !isDormant(member) || member.version > mark.version);
 }
 
-/** Keeps the last DEPARTED_MAX departures. Which ones those are does not depend on the order of gossip. */
+/** Keeps the latest DEPARTED_MAX departures. The choice does not depend on the order of gossip. */
 function withoutLongGone(members: Member[]): Member[] {
   const gone = members.filter(hasDeparted);
   const room = Math.max(0, Math.min(DEPARTED_MAX, MEMBERS_MAX - (members.length - gone.length)));

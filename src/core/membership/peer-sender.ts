@@ -1,6 +1,6 @@
 /**
- * Sends messages to peers, each in the epoch that the peer expects and in a protocol version that it reads. Members and
- * light clients send alike.
+ * Sends messages to peers, each with the epoch that the peer expects and in a protocol version that it reads. Used by
+ * both members and light clients.
  */
 
 import type { Overlay } from "../overlay/overlay.ts";
@@ -13,7 +13,7 @@ import { ofOneStart } from "./epochs.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 
 export interface PeerSenderEvents {
-  /** Whether the peer may have the records in this message. */
+  /** Whether the peer is allowed to receive this message, which may contain records. */
   mayReceive(peer: NodeId, message: Message): boolean;
   sent(peer: NodeId, message: Message): void;
 }
@@ -35,7 +35,7 @@ export class PeerSender {
     this.#events = events;
   }
 
-  /** As `Environment.send` describes it. */
+  /** See `Environment.send`. */
   send(to: NodeId, message: Message, lane: Lane, asked?: Epoch): boolean {
     const routes = this.#routes?.routes(to) === true ? this.#routes : undefined;
     const epoch = routes?.epochOf(to) ?? this.#detector.epochOf(to);
@@ -55,24 +55,24 @@ export class PeerSender {
   }
 
   /**
-   * Replies to a peer that waits. It gets the reply even if it has renewed its epoch since asking, but not if it has
-   * restarted: then it may reuse the number of the request.
+   * Replies to a peer's request. The reply is sent even if the peer has renewed its epoch since the request, but not if
+   * it has restarted, because it may then have reused the request id.
    */
   answer(to: NodeId, message: Message, asked: Epoch, lane: Lane = "foreground"): void {
     if (ofOneStart(this.epochOf(to), asked)) this.send(to, message, lane);
   }
 
-  /** 0 without a link or a route. */
+  /** The epoch for messages to the peer; 0 without a link or a route. */
   epochOf(peer: NodeId): Epoch {
     return this.#routes?.routes(peer) === true ? this.#routes.epochOf(peer) : (this.#detector.epochOf(peer) ?? 0);
   }
 
-  /** Whether the peer asked through other members, and has got a link since without a restart. */
+  /** Whether the request was routed through other members, and the peer has since connected without restarting. */
   #wasRouted(peer: NodeId, asked: Epoch, epoch: Epoch): boolean {
     return asked === this.#routes?.epochOf(peer) && ofOneStart(asked, epoch);
   }
 
-  /** The protocol version in which this node talks to the peer. */
+  /** The protocol version that this node uses with the peer. */
   versionWith(peer: NodeId): number {
     return versionBetween(this.#env.config.protocolMax, this.#detector.readsOf(peer), this.#env.ring?.view, peer);
   }

@@ -1,6 +1,6 @@
 /**
- * A light client's view: how members answer questions about theirs, when the client asks, and what it does
- * with the answers.
+ * Tests a light client's view: how members reply to view requests, when the client sends them, and how it handles the
+ * replies.
  */
 
 import { describe, expect, test } from "vitest";
@@ -28,7 +28,7 @@ class Bench {
   readonly env = new StubEnvironment(LIGHT);
   readonly refresh: ViewRefresh;
   readonly useless: NodeId[] = [];
-  /** How often members have answered by each view. */
+  /** The number of replies so far for each view digest. */
   readonly answered = new Map<number, number>();
   /** The view of each member. */
   readonly views = new Map<NodeId, View>([1, 2, 3].map((n) => [nodeNamed(n), founded]));
@@ -43,8 +43,8 @@ class Bench {
     this.refresh.start();
   }
 
-  /** What the client has asked since the last call. */
-  questions(): { readonly to: NodeId; readonly message: ViewRequest }[] {
+  /** The view requests that the client has sent since the last call. */
+  requests(): { readonly to: NodeId; readonly message: ViewRequest }[] {
     return this.env.takeSent().flatMap(({ to, message }) => {
       if (message.kind !== "view-request") return [];
       return [{ to, message }];
@@ -58,14 +58,14 @@ class Bench {
     this.refresh.onReply(to, reply === undefined ? told : { ...told, outcome: reply, news: undefined });
   }
 
-  /** Answers until nothing more is asked. Returns the number of questions. */
+  /** Replies until the client sends no more requests. Returns the number of requests. */
   settle(): number {
-    let questions = 0;
-    for (let [asked] = this.questions(); asked !== undefined; [asked] = this.questions()) {
-      questions++;
+    let requests = 0;
+    for (let [asked] = this.requests(); asked !== undefined; [asked] = this.requests()) {
+      requests++;
       this.answer(asked);
     }
-    return questions;
+    return requests;
   }
 
   pass(ms: number): void {
@@ -77,7 +77,7 @@ class Bench {
   }
 }
 
-/** A light client that has met the members. */
+/** A light client that has received its first view. */
 function acquainted(): Bench {
   const bench = new Bench();
   bench.refresh.onPeerUp(nodeNamed(1));
@@ -109,37 +109,37 @@ describe("a member that is asked for its view", () => {
   });
 });
 
-test("a light client without a view asks the first peer that comes up for all of it", () => {
+test("a light client without a view requests the complete view from the first peer that comes up", () => {
   const bench = new Bench();
   bench.refresh.onPeerUp(nodeNamed(2));
-  const [first, ...more] = bench.questions();
+  const [first, ...more] = bench.requests();
   expect(more).toEqual([]);
   expect(first).toMatchObject({ to: nodeNamed(2), message: { digest: undefined, known: { members: [] } } });
   bench.refresh.onPeerUp(nodeNamed(3));
-  expect(bench.questions()).toEqual([]);
+  expect(bench.requests()).toEqual([]);
   bench.answer(first!);
   expect(bench.refresh.ring?.view).toEqual(founded);
   expect(bench.changes).toBe(1);
 });
 
 // Paper: D41.
-test("a light client that is told of a newer view asks that member at once", () => {
+test("a light client that sees a newer digest in a reply asks that member immediately", () => {
   const bench = acquainted();
   const later = changed(founded, 1);
   bench.views.set(nodeNamed(3), later);
   bench.refresh.onAnswered(nodeNamed(3), digestOf(later));
-  const [asked] = bench.questions();
+  const [asked] = bench.requests();
   expect(asked).toMatchObject({ to: nodeNamed(3), message: { known: undefined } });
   bench.answer(asked!);
   expect(bench.settle()).toBe(1);
   expect(bench.refresh.ring?.digest).toBe(digestOf(later));
-  expect(bench.refresh.figures).toMatchObject({ toldStale: 1, changes: 2, viewAgeMs: 0 });
-  // Members that have not heard of it yet are behind: the client asks about their view once, not after each answer.
+  expect(bench.refresh.metrics).toMatchObject({ toldStale: 1, changes: 2, viewAgeMs: 0 });
+  // Some members are still stale. The client requests their view once, not after each of their replies.
   for (let i = 0; i < 10; i++) {
     bench.refresh.onAnswered(nodeNamed(1), digestOf(founded));
     bench.settle();
   }
-  expect(bench.refresh.figures).toMatchObject({ toldStale: 2, changes: 2 });
+  expect(bench.refresh.metrics).toMatchObject({ toldStale: 2, changes: 2 });
   expect(bench.refresh.ring?.digest).toBe(digestOf(later));
 });
 
@@ -156,22 +156,22 @@ test("a member without a view, or of another cluster, is turned away", () => {
   waiting.views.delete(nodeNamed(2));
   waiting.views.delete(nodeNamed(3));
   waiting.refresh.onPeerUp(nodeNamed(1));
-  waiting.answer(waiting.questions()[0]!, "unknown");
+  waiting.answer(waiting.requests()[0]!, "unknown");
   expect(waiting.useless).toEqual([nodeNamed(1)]);
 });
 
 // Paper: E20.
-test("a busy or silent member is replaced by another one, after growing waits", () => {
+test("a busy or unresponsive member is replaced by another one, with backoff", () => {
   const bench = acquainted();
   bench.views.set(nodeNamed(1), changed(founded, 0));
   bench.refresh.onAnswered(nodeNamed(1), digestOf(bench.views.get(nodeNamed(1))!));
-  let asked = bench.questions();
+  let asked = bench.requests();
   const waits: number[] = [];
   for (let i = 0; i < 3; i++) {
     bench.answer(asked[0]!, "busy");
-    expect(bench.questions()).toEqual([]);
+    expect(bench.requests()).toEqual([]);
     const since = bench.env.now;
-    for (asked = []; asked.length === 0; asked = bench.questions()) bench.pass(5);
+    for (asked = []; asked.length === 0; asked = bench.requests()) bench.pass(5);
     waits.push(bench.env.now - since);
   }
   expect(waits[2]).toBeGreaterThan(waits[0]!);
@@ -180,20 +180,20 @@ test("a busy or silent member is replaced by another one, after growing waits", 
   expect(bench.refresh.ring?.digest).toBe(digestOf(bench.views.get(nodeNamed(1))!));
 });
 
-test("a light client that knows of news but could not get it asks for the news directly", () => {
+test("a light client that failed to fetch a known update skips the digest check when it retries", () => {
   const bench = acquainted();
   bench.views.set(nodeNamed(1), changed(founded, 0));
   bench.refresh.onAnswered(nodeNamed(1), digestOf(bench.views.get(nodeNamed(1))!));
-  const [first] = bench.questions();
+  const [first] = bench.requests();
   expect(first!.message.known).toBeUndefined();
   bench.answer(first!);
-  const [second] = bench.questions();
+  const [second] = bench.requests();
   expect(second!.message.known).toBeDefined();
   bench.answer(second!, "busy");
-  let asked: ReturnType<typeof bench.questions> = [];
+  let asked: ReturnType<typeof bench.requests> = [];
   while (asked.length === 0) {
     bench.pass(5);
-    asked = bench.questions();
+    asked = bench.requests();
   }
   expect(asked[0]!.message.known).toBeDefined();
   bench.answer(asked[0]!);
@@ -202,7 +202,7 @@ test("a light client that knows of news but could not get it asks for the news d
 });
 
 // Paper: D41, E20.
-test("turns come at the same rate whether the view changes or not", () => {
+test("polls happen at the same rate whether or not the view changes", () => {
   const count = (changes: boolean): number => {
     const bench = acquainted();
     let turns = 0;
@@ -210,14 +210,14 @@ test("turns come at the same rate whether the view changes or not", () => {
       bench.pass(100);
       if (changes && s % 7 === 0)
         for (const node of bench.views.keys()) bench.views.set(node, changed(bench.views.get(node)!, s % 3));
-      turns += bench.questions().filter((asked) => {
+      turns += bench.requests().filter((asked) => {
         bench.answer(asked);
         return asked.message.known === undefined;
       }).length;
     }
     return turns;
   };
-  // 600 seconds, with one turn every 10.
+  // 600 seconds, with one poll every 10 seconds.
   for (const changes of [false, true]) {
     expect(count(changes)).toBeGreaterThanOrEqual(54);
     expect(count(changes)).toBeLessThanOrEqual(66);
@@ -225,16 +225,15 @@ test("turns come at the same rate whether the view changes or not", () => {
 });
 
 /**
- * The model to compare with knows only sets of versions. Each member has its own view, which changes and
- * spreads; questions and answers are lost, doubled or late. The light client
- *
- * - never has more than members have told it,
- * - loses nothing it was told, unless it takes over a view after at least three answers by it,
- * - asks one question at a time, and within its rate,
- * - has everything that members know once nothing fails any longer.
+ * The reference model tracks only sets of versions. Each member has its own view, which changes and spreads, and
+ * requests and replies are lost, duplicated or delayed. The light client
+ *  - never has entries that no member has sent it,
+ *  - never loses an entry, unless it adopts an older view after at least three replies with that view,
+ *  - sends one request at a time, within its rate limit,
+ *  - has everything that the members know once the failures stop.
  */
 // Paper: E20.
-test("a view never loses entries, questions stay within their rate, and the client catches up", () => {
+test("the view never loses entries, requests stay within the rate limit, and the client catches up", () => {
   const step = fc.record({
     do: fc.constantFrom("change", "spread", "told", "answer", "lose", "late", "pass", "down", "up"),
     a: fc.nat(2),
@@ -246,13 +245,13 @@ test("a view never loses entries, questions stay within their rate, and the clie
       const bench = acquainted();
       const { env, refresh, views } = bench;
       const node = (n: number): NodeId => nodeNamed(n + 1);
-      let open: ReturnType<Bench["questions"]> = [];
-      const past: ReturnType<Bench["questions"]> = [];
+      let open: ReturnType<Bench["requests"]> = [];
+      const past: ReturnType<Bench["requests"]> = [];
       let tokens = EXTRA_BURST + 3;
       let at = env.now;
       let known: readonly Member[] = refresh.ring!.view.members;
       const look = (): void => {
-        const asked = bench.questions();
+        const asked = bench.requests();
         const perMs = (EXTRA_PER_SECOND + 1_000 / (0.75 * env.config.viewRefreshMs)) / 1_000;
         tokens = Math.min(EXTRA_BURST + 3, tokens + (env.now - at) * perMs);
         at = env.now;
@@ -301,7 +300,7 @@ test("a view never loses entries, questions stay within their rate, and the clie
 });
 
 describe("an entry that no member knows any longer", () => {
-  /** The light client learned of a change from a member that ended before any other node, or its own disk, had it. */
+  /** The light client has a change from a member that stopped before storing it or telling another member. */
   function alone(): Bench {
     const bench = acquainted();
     bench.views.set(nodeNamed(1), changed(founded, 0));
@@ -311,7 +310,7 @@ describe("an entry that no member knows any longer", () => {
     bench.views.set(nodeNamed(1), founded);
     return bench;
   }
-  /** Waits for so many turns that were answered. */
+  /** Advances time until `count` polls have been answered. */
   function turns(bench: Bench, count: number): void {
     for (let i = 0; i < count;) {
       bench.pass(1_000);
@@ -319,7 +318,7 @@ describe("an entry that no member knows any longer", () => {
     }
   }
 
-  test("is dropped when all members have replied by the same older view", () => {
+  test("is dropped when all members have replied with the same older view", () => {
     const bench = alone();
     turns(bench, 2);
     expect(bench.refresh.ring?.digest).toBe(digestOf(changed(founded, 0)));
@@ -341,7 +340,7 @@ describe("an entry that no member knows any longer", () => {
     // Only one of the three members answers.
     for (let answers = 0; answers < 8;) {
       other.pass(1_000);
-      for (const asked of other.questions()) {
+      for (const asked of other.requests()) {
         if (asked.to !== nodeNamed(2)) continue;
         other.answer(asked);
         answers++;

@@ -1,14 +1,14 @@
 /**
- * How a light client keeps its view of the members fresh (paper, section 6.4: from a random node every 10
- * seconds, and at once when it learns that its view is stale). States, in order:
+ * Keeps a light client's view of the members fresh (paper, section 6.4). The client polls a random member every 10
+ * seconds, and immediately when it learns that its view is stale. States, in order:
  *
- *   idle       until the next turn, or until a member answers a request by another view
- *   asking     a member is asked whether its view is different: a few bytes each way, and usually the end of it
- *   fetching   it is: the same member gets the versions that are known here, and replies with the newer entries
+ *   idle      until the next poll, or until a member's reply shows a different view
+ *   asking    a member is asked whether its view differs. This takes a few bytes each way, and usually it does not
+ *   fetching  the view differs, so the client sends its versions to the same member, which returns the newer entries
  *
- * A member that is silent, busy or lost is replaced by another one, after a wait that doubles with each failure. News
- * is merged, so a member that is behind takes nothing away; `#isLost` has the exception. Nothing is stored, and nothing
- * is passed on. Limits: one question at a time; CONTAINED_MAX digests.
+ * If a member is unresponsive, busy or disconnected, the client tries another with exponential backoff. Updates are
+ * merged, so a stale member cannot remove anything from the view; see `#isLost` for the exception. The view is neither
+ * stored nor propagated. Limits: one request at a time; CONTAINED_MAX digests.
  */
 
 import { unreachable } from "../../base/assert.ts";
@@ -23,20 +23,20 @@ import { Ring } from "../ring/ring.ts";
 import { versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
-/** A member that has not answered by then is given up. */
+/** The timeout of a view request. */
 const ANSWER_MS: Millis = 2_000;
-/** The longest wait after a first failure; it doubles with each further one. The wait is drawn from its upper half. */
+/** The backoff after the first failure. It doubles with each further failure, and the wait is 50 to 100% of it. */
 const AGAIN_MS: Millis = 250;
-/** A turn comes up to this share earlier or later. */
+/** A poll happens earlier or later by up to this fraction of the interval. */
 const JITTER = 0.25;
 /**
- * How often a light client may ask between its turns. This limit, the random times of the turns and the random members
- * keep many light clients from asking at once after a change (DynamoDB, ATC 2022, section 4.4).
+ * The rate limit for requests between regular polls. Together with the jitter and the random choice of members, it
+ * prevents a thundering herd of light clients after a change (DynamoDB, ATC 2022, section 4.4).
  */
 export const EXTRA_PER_SECOND = 1;
 export const EXTRA_BURST = 4;
 const CONTAINED_MAX = 64;
-/** How many replies by one older view, and from how many members, it takes to give up what that view lacks. */
+/** How many replies with the same older view, from how many members, make the client adopt that view (`#isLost`). */
 const LOST_ANSWERS = 3;
 const LOST_MEMBERS = 8;
 
@@ -50,7 +50,7 @@ export interface ViewRefreshActions {
 interface Asking {
   readonly request: RequestId;
   readonly peer: NodeId;
-  /** The complete view is wanted. It replaces the one here if it is still the older view that was seen so often. */
+  /** True if the complete view was requested. It replaces the local view if it is still the one in `#older`. */
   readonly whole: boolean;
 }
 
@@ -61,21 +61,21 @@ export class ViewRefresh {
   #ring: Ring | undefined;
   #extra: TokenBucket | undefined;
   #asking: Asking | undefined;
-  /** The member that answered by another view while no question could be asked. */
+  /** The member whose reply showed a different view at a time when no view request could be sent. */
   #told: { readonly peer: NodeId; readonly digest: RingDigest } | undefined;
   /**
-   * A member has another view, and its news has not arrived yet. The next question asks for the news
-   * directly, because a busy member may have room for one question but not for two.
+   * True if a member has a different view whose updates have not arrived yet. The next request then fetches the updates
+   * directly, because a busy member's rate limit may allow one request but not two.
    */
   #behind = false;
   #failures = 0;
   #confirmedAt: Millis | undefined;
   /**
-   * Digests of views with nothing new in them, oldest first. A member that answers by one of them is behind,
-   * so it is not asked. Views only grow, so these never contain anything new later.
+   * The digests of views that contained nothing new, oldest first. A member that replies with one of them is stale, so
+   * no view request is sent. Views only grow, so these can never contain anything new later.
    */
   readonly #contained = new Set<RingDigest>();
-  /** The older view by which the last replies came in a row: how many there were, and from which members. */
+  /** The older view that the latest consecutive replies showed, with the number of replies and their senders. */
   #older: { readonly digest: RingDigest; readonly answers: number; readonly by: ReadonlySet<NodeId> } | undefined;
   #refreshes = 0;
   #changes = 0;
@@ -91,7 +91,7 @@ export class ViewRefresh {
     return this.#ring;
   }
 
-  get figures(): { viewAgeMs: Millis | undefined; refreshes: number; changes: number; toldStale: number } {
+  get metrics(): { viewAgeMs: Millis | undefined; refreshes: number; changes: number; toldStale: number } {
     const confirmed = this.#confirmedAt;
     return {
       viewAgeMs: confirmed === undefined ? undefined : this.#env.now - confirmed,
@@ -116,31 +116,31 @@ export class ViewRefresh {
       confirmedAt: this.#confirmedAt,
       contained: [...this.#contained],
       older: this.#older,
-      figures: this.figures,
+      metrics: this.metrics,
     };
   }
 
   start(): void {
     this.#extra = new TokenBucket(EXTRA_PER_SECOND, EXTRA_BURST, this.#env.now);
-    // Light clients that were opened at the same moment take their turns at different times.
+    // A random offset keeps light clients that were opened at the same moment from polling at the same time.
     this.#env.timers.set("view-turn", this.#env.now + this.#env.random.below(this.#env.config.viewRefreshMs));
   }
 
   onPeerUp(peer: NodeId): void {
-    if (this.#ring === undefined) this.#wish(peer);
+    if (this.#ring === undefined) this.#requestSoon(peer);
   }
 
   onPeerDown(peer: NodeId): void {
     if (this.#asking?.peer === peer) this.#onFailure();
   }
 
-  /** The member answered a request, and its view has this digest. */
+  /** A member has answered a client request, and its view has this digest. */
   onAnswered(peer: NodeId, digest: RingDigest): void {
     if (digest === this.#ring?.digest || this.#contained.has(digest)) return;
     this.#toldStale++;
     this.#env.note({ what: "view-stale", peer });
     this.#told = { peer, digest };
-    this.#wish(peer);
+    this.#requestSoon(peer);
   }
 
   onTurnTimer(): void {
@@ -149,10 +149,10 @@ export class ViewRefresh {
     if (this.#asking === undefined) this.#ask(undefined);
   }
 
-  /** A token is available, or the wait after a failure is over. */
+  /** The rate limit allows another request, or the backoff after a failure has ended. */
   onAgainTimer(): void {
     if (this.#asking === undefined && (this.#told !== undefined || this.#failures > 0 || this.#ring === undefined))
-      this.#wish(this.#told?.peer);
+      this.#requestSoon(this.#told?.peer);
   }
 
   onOverdueTimer(): void {
@@ -185,8 +185,8 @@ export class ViewRefresh {
     }
   }
 
-  /** Asks one question, now or when a token is available, unless one is open or waiting already. */
-  #wish(peer: NodeId | undefined): void {
+  /** Sends a view request now or when the rate limit allows, unless one is already in flight or scheduled. */
+  #requestSoon(peer: NodeId | undefined): void {
     const { timers, now, random } = this.#env;
     if (this.#asking !== undefined || timers.has("view-again")) return;
     if (this.#extra?.tryTake(1, now) === true) this.#ask(peer);
@@ -195,20 +195,20 @@ export class ViewRefresh {
 
   #ask(preferred: NodeId | undefined): void {
     const candidates = this.#node.candidates();
-    // First the members that have not replied by the older view yet. After a failure any member, so that a
-    // silent one is not asked again and again.
+    // Prefer members that have not replied with the older view yet. After a failure, pick any member, so that an
+    // unresponsive one is not chosen repeatedly.
     const others = this.#failures > 0 ? [] : candidates.filter((node) => this.#older?.by.has(node) !== true);
     const peer =
       preferred !== undefined && candidates.includes(preferred)
         ? preferred
         : this.#env.random.pick(others.length > 0 ? others : candidates);
-    // No member can be reached. The next one that comes up is asked.
+    // No member is reachable. The next one that comes up is asked.
     if (peer === undefined) return;
     this.#env.timers.clear("view-again");
     this.#send(peer, this.#behind || this.#ring === undefined);
   }
 
-  /** `whole` asks for the complete view, as if nothing were known here. */
+  /** `whole` requests the complete view, as if this client had none. */
   #send(peer: NodeId, withVersions: boolean, whole = false): void {
     const { timers, now } = this.#env;
     const view = whole ? undefined : this.#ring?.view;
@@ -251,10 +251,9 @@ export class ViewRefresh {
   }
 
   /**
-   * True when no member knows any longer what is here and missing in the view with this digest. That happens
-   * when all members that knew it ended before they had stored it. It is assumed after LOST_ANSWERS replies
-   * in a row by one and the same older view, from LOST_MEMBERS members or from all that can be reached. The
-   * light client then takes that view over.
+   * True if this client has entries that no member knows any longer. That happens when all members that had them
+   * stopped before storing them. It is assumed after LOST_ANSWERS consecutive replies with the same older view, from
+   * LOST_MEMBERS members or from all reachable ones. The client then adopts that view.
    */
   #isLost(from: NodeId, digest: RingDigest): boolean {
     const isOlder = digest !== this.#ring?.digest && this.#asking?.whole !== true;
@@ -278,7 +277,7 @@ export class ViewRefresh {
     if (told === undefined || told.digest === this.#ring?.digest || this.#contained.has(told.digest)) return;
     if (told.peer === peer) return;
     this.#told = told;
-    this.#wish(told.peer);
+    this.#requestSoon(told.peer);
   }
 
   #onFailure(): void {

@@ -1,8 +1,8 @@
 /**
- * What a member tells others of its view: the news for a peer that gossips, and the answer to a light client (paper,
- * section 6.4). The member remembers nothing about the client, so many that ask at once cost no more than their number
- * (DynamoDB, ATC 2022, section 4.4: MemDS). The client first asks whether the view differs, which takes a few bytes.
- * Only if it does, it sends the versions that it has, and gets the newer entries.
+ * Serves a member's view to gossiping peers and to light clients (paper, section 6.4). The member keeps no state per
+ * client, so the cost is proportional to the number of requests (DynamoDB, ATC 2022, section 4.4: MemDS). A client
+ * first asks whether the view differs, which takes a few bytes. Only if it does, the client sends its versions and gets
+ * the newer entries.
  */
 
 import { bucketsDigest } from "./buckets.ts";
@@ -21,7 +21,7 @@ export function versionsOf(view: View | undefined): Versions {
   };
 }
 
-/** What a node with these versions lacks. Claims and buckets seldom differ, so they are sent whole. */
+/** The entries that a node with these versions lacks. Claims and buckets rarely differ, so they are sent in full. */
 export function updatesFor(
   known: Versions,
   { parameters, members, claims, buckets }: View,
@@ -38,7 +38,7 @@ export function updatesFor(
   };
 }
 
-/** The reply of a node with this ring. Without a ring the node has not met any member itself. */
+/** Builds the reply to a view request. `ring` is undefined if this node has not contacted any member yet. */
 export function viewReplyTo(ring: Ring | undefined, { request, digest, known }: ViewRequest): ViewReply {
   const reply = { kind: "view-reply", request, digest: ring?.digest ?? 0, news: undefined } as const;
   if (ring === undefined) return { ...reply, outcome: "unknown" };

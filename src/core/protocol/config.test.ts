@@ -18,7 +18,7 @@ describe("parameters", () => {
 
   test.each<[Partial<ClusterParameters>, string]>([
     [{ placement: 4 as never }, "placement is 4, but must be 1, 2 or 3"],
-    [{ placement: 3, tokensPerNode: 8 }, "tokensPerNode is 8, but placement 3 has none"],
+    [{ placement: 3, tokensPerNode: 8 }, "tokensPerNode is 8, but placement 3 does not use it"],
     [{ placement: 2, tokensPerNode: 0 }, "tokensPerNode is 0, but must be a whole number from 1 to 256"],
     [{ placement: 2, tokensPerNode: 257 }, "tokensPerNode is 257"],
     [{ placement: 2, tokensPerNode: 1.5 }, "tokensPerNode is 1.5"],
@@ -27,7 +27,7 @@ describe("parameters", () => {
     expect(parametersFault(parametersFrom(asked))).toContain(words);
   });
 
-  test("that differ are reported with both values, if they were asked for", () => {
+  test("that differ from explicitly given ones are reported with both values", () => {
     expect(parametersDifference(defaultParameters, defaultParameters)).toBeUndefined();
     expect(parametersDifference({}, defaultParameters)).toBeUndefined();
     expect(parametersDifference({ r: 2, partitions: 64 }, defaultParameters)).toBe(

@@ -1,6 +1,6 @@
 /**
- * What a host may configure. Cluster parameters are fixed when the cluster is founded, and gossiped with the
- * membership. Everything else is each node's own.
+ * The settings that a host may configure. Cluster parameters are fixed when the cluster is created, and are gossiped
+ * with the membership. All other settings are local to each node.
  */
 
 import type { Durability, Millis } from "./identifiers.ts";
@@ -9,15 +9,15 @@ import { PARTITIONS_MAX, TOKENS_MAX } from "./identifiers.ts";
 /** The paper's three partitioning strategies (section 6.2); see `placement.ts`. */
 export type PlacementStrategy = 1 | 2 | 3;
 
-/** Fixed when the cluster is founded, and the same at every member. */
+/** Parameters that are fixed when the cluster is created, and are the same at every member. */
 export interface ClusterParameters {
-  /** Replicas of each key (paper: N, usually 3). Fewer if the cluster has fewer members, reachable or not. */
+  /** The number of replicas of each key (paper: N, usually 3). A cluster with fewer members in total keeps fewer. */
   readonly n: number;
   /** How many replies a get waits for by default (paper: R). */
   readonly r: number;
   /** How many durable acknowledgements a put waits for by default (paper: W). */
   readonly w: number;
-  /** Equal parts of the ring (paper, section 6.2: Q); a power of two, at most 4,096. */
+  /** The number of equal parts of the ring (paper, section 6.2: Q); a power of two, at most 4,096. */
   readonly partitions: number;
   /** How tokens are placed on the ring, and what they mean; see `placement.ts`. */
   readonly placement: PlacementStrategy;
@@ -37,14 +37,14 @@ export const defaultParameters: ClusterParameters = {
 const TOKENS_PER_NODE = 8;
 const TOKENS_PER_NODE_MAX = 256;
 
-/** The given parameters, with defaults for the rest. Check them with `parametersFault`. */
+/** Fills in defaults for omitted parameters. Validate the result with `parametersFault`. */
 export function parametersFrom(asked: Partial<ClusterParameters>): ClusterParameters {
   const parameters = { ...defaultParameters, ...asked };
   const tokensPerNode = asked.tokensPerNode ?? (parameters.placement === 3 ? 0 : TOKENS_PER_NODE);
   return { ...parameters, tokensPerNode };
 }
 
-/** What is wrong with the parameters, as a sentence; undefined if they are valid. */
+/** Validates the parameters. Returns an error message, or undefined if they are valid. */
 export function parametersFault(parameters: ClusterParameters): string | undefined {
   const { n, r, w, partitions, placement, tokensPerNode } = parameters;
   if (!Number.isInteger(n) || n < 1 || n > 16) return `n is ${n}, but must be a whole number from 1 to 16`;
@@ -52,17 +52,17 @@ export function parametersFault(parameters: ClusterParameters): string | undefin
   if (!Number.isInteger(w) || w < 1 || w > n) return `w is ${w}, but must be a whole number from 1 to n = ${n}`;
   if (!Number.isInteger(Math.log2(partitions)) || partitions < 1 || partitions > PARTITIONS_MAX)
     return `partitions is ${partitions}, but must be a power of two up to ${PARTITIONS_MAX}`;
-  // The value may come from outside, where no compiler has checked it.
+  // The value may come from untyped code, so check it at run time.
   if (![1, 2, 3].includes(placement)) return `placement is ${placement}, but must be 1, 2 or 3`;
   if (placement === 3 && tokensPerNode !== 0)
-    return `tokensPerNode is ${tokensPerNode}, but placement 3 has none: leave it out`;
+    return `tokensPerNode is ${tokensPerNode}, but placement 3 does not use it: omit it`;
   const tokensMax = placement === 1 ? Math.min(partitions, TOKENS_PER_NODE_MAX) : TOKENS_PER_NODE_MAX;
   if (placement !== 3 && (!Number.isInteger(tokensPerNode) || tokensPerNode < 1 || tokensPerNode > tokensMax))
     return `tokensPerNode is ${tokensPerNode}, but must be a whole number from 1 to ${tokensMax}`;
   return undefined;
 }
 
-/** How the cluster's parameters differ from ours or those asked for, with both values; undefined if they do not. */
+/** Describes each parameter in `ours` that differs from `theirs`, with both values; undefined if none differs. */
 export function parametersDifference(ours: Partial<ClusterParameters>, theirs: ClusterParameters): string | undefined {
   const names = Object.keys(defaultParameters) as (keyof ClusterParameters)[];
   const differing = names.filter((name) => ours[name] !== undefined && ours[name] !== theirs[name]);
@@ -70,66 +70,69 @@ export function parametersDifference(ours: Partial<ClusterParameters>, theirs: C
   return differing.map((name) => `${name} is ${ours[name]} here and ${theirs[name]} there`).join(", ");
 }
 
-/** How many tokens a node of this capacity draws in placements 1 and 2. A founder draws some even without capacity. */
+/**
+ * The number of tokens that a node of this capacity generates in placements 1 and 2. The node that creates the cluster
+ * generates tokens even if its capacity is 0.
+ */
 export function tokensOf({ tokensPerNode }: ClusterParameters, capacity: number): number {
   return Math.min(TOKENS_MAX, tokensPerNode * capacity);
 }
 
 /** How a bucket keeps replaced records. */
 export interface HistoryPolicy {
-  /** How long they are kept, by the wall clock. */
+  /** How long replaced records are kept, in wall-clock time. */
   readonly keepMs: Millis;
 }
 
-/** Times and limits of one node. */
+/** The timeouts and limits of one node. */
 export interface Config {
   /** This node's share of the tokens relative to others (paper: heterogeneity); 0 for a seed without data. */
   readonly capacity: number;
   /** Failure domain (paper: data centre), 1 to 64 characters. By default, one browser profile is one zone. */
   readonly zone: string;
   /**
-   * How durably this node stores clients' writes. relaxed: as each write asks. strict: all of them strictly.
-   * buffered: in memory first, unless a write asks for strict (`write-buffer.ts`).
+   * How durably this node stores client writes. "relaxed": as each write requests. "strict": every write is flushed.
+   * "buffered": in memory first, unless the write requests "strict" (`write-buffer.ts`).
    */
   readonly durability: Durability;
-  /** A node without a cluster joins none that has other parameters than these. */
+  /** A node without a cluster only joins a cluster whose parameters match these. */
   readonly expects: Partial<ClusterParameters>;
 
   /**
-   * The newest protocol version that this node uses where all members must understand it, or where it writes to
-   * its disk, even if all members read a newer one. So older builds can still be reinstalled until an operator
-   * raises it (`protocol-versions.ts`). Infinity, the default: the newest version that all members read.
+   * The newest protocol version that this node uses for cluster-wide features and for its on-disk format, even if all
+   * members read a newer one. Until an operator raises it, nodes can be rolled back to older builds
+   * (`protocol-versions.ts`). The default, Infinity, uses the newest version that all members read.
    */
   readonly writesProtocol: number;
-  /** The newest protocol version that this node knows. Infinity: its build's. Simulations set an older one. */
+  /** The newest protocol version that this node supports. Infinity means that of its build; simulations lower it. */
   readonly protocolMax: number;
 
   /** A request without an answer fails after this time. */
   readonly requestTimeoutMs: Millis;
-  /** If an owner has not answered after this time, the next node is asked as well; later if most peers are late. */
+  /** If an owner has not replied after this time, a fallback is asked too. The wait grows if most peers are late. */
   readonly slowReplyMs: Millis;
   /**
-   * Whether the node measures reply times, and adapts to them how long it waits and when it hedges a request
-   * (`hedging.ts`). Off: waiting times are fixed, so the node's state does not depend on how fast replies were.
+   * Whether the node measures reply times and uses them to decide how long to wait and when to hedge a request
+   * (`hedging.ts`). If false, waiting times are fixed, so the node's state does not depend on reply times.
    */
   readonly hedges: boolean;
-  /** How long a get waits for further replies after its answer, to find stale replicas. */
+  /** How long a get that has been answered waits for further replies, in order to find stale replicas. */
   readonly readRepairMs: Millis;
   /** How often the node gossips with a random peer (paper, section 4.8: every second). */
   readonly gossipMs: Millis;
   /** Peers in a gossip round (paper: 1; other systems use up to 3). At least 1. */
   readonly gossipFanOut: number;
-  /** From this many requests a second on, a node gossips how busy it is (`load-gossip.ts`). Infinity: never. */
+  /** A node gossips its load at or above this many requests per second (`load-gossip.ts`). Infinity: never. */
   readonly loadFromPerSecond: number;
-  /** A linked peer is pinged after this long without a message; among many peers later (`failure-detector.ts`). */
+  /** A linked peer is pinged after this long without a message, or later with many peers (`failure-detector.ts`). */
   readonly pingMs: Millis;
-  /** After this long without a message from a peer, this node asks others whether they hear from it. */
+  /** After this long without a message from a peer, this node asks other nodes whether they hear from that peer. */
   readonly suspectAfterMs: Millis;
   /** After this long without a message, this node treats the peer as down and closes the link. */
   readonly downAfterMs: Millis;
-  /** How many others are asked before a peer is treated as down (SWIM and Lifeguard: k). */
+  /** How many other nodes are asked before a peer is treated as down (SWIM and Lifeguard: k). */
   readonly indirectProbes: number;
-  /** If this node was suspended for longer than this, it greets its peers again before it answers them. */
+  /** A node that was suspended for longer than this pings its peers with a new epoch before it answers them. */
   readonly clockJumpMs: Millis;
   /** The first delay before a lost link is dialled again. It doubles up to `redialMaxMs`. */
   readonly redialMs: Millis;
@@ -138,58 +141,59 @@ export interface Config {
   readonly hintScanMs: Millis;
   /** How many hints are delivered to one target at a time. */
   readonly hintsInFlightMax: number;
-  /** The most hints that are kept for others. A write that needs one more is refused. */
+  /** The maximum number of hints kept for other nodes. A write that needs another hint is rejected. */
   readonly hintsMax: number;
-  /** How long a transfer waits for a page before it asks again. */
+  /** How long a transfer waits for a page before it repeats the request. */
   readonly transferTimeoutMs: Millis;
   readonly transferPageBytesMax: number;
-  /** How many partitions are copied at once. */
+  /** How many partitions are copied concurrently. */
   readonly transfersInFlightMax: number;
-  /** The view must be unchanged this long before tokens are given away: nodes that have just joined may have few. */
+  /** How long the view must be stable before surplus tokens are given away. New nodes may still have few tokens. */
   readonly rebalanceAfterMs: Millis;
   /**
-   * A member that has not been reached for this long is removed, as if by an operator; see `auto-removal.ts`.
-   * Infinity, the default: only an operator removes members. Excludes `reapAfterMs`, under which nodes reject
-   * what a removed node brings back.
+   * A member that has been unreachable for this long is removed, as if by an operator; see `auto-removal.ts`. With the
+   * default, Infinity, only an operator removes members. Cannot be combined with `reapAfterMs`, because nodes that reap
+   * tombstones reject the data that a removed node brings back.
    */
   readonly removeAfterMs: Millis;
   /**
-   * How long a member may be absent before it becomes dormant; see `dormancy.ts`. A number is published, and then holds
-   * for this node whoever judges it. "auto", the default of stores, depends on what is at stake. Undefined, the default
-   * of simulations, is the paper's behaviour: this node declares nobody dormant.
+   * How long a member may be absent before it becomes dormant; see `dormancy.ts`. A number is published in this node's
+   * entry, and all members then apply it to this node. "auto", the default for stores, chooses the time by what the
+   * absent member holds or blocks. Undefined, the default in simulations, is the paper's behaviour: this node declares
+   * no member dormant.
    */
   readonly dormantAfterMs: Millis | "auto" | undefined;
-  /** The most dormant members that are remembered. Simulations set a lower number. */
+  /** The maximum number of dormant members that the view remembers. Simulations lower it. */
   readonly dormantMax: number;
-  /** A name for this node that people can read. It is published. */
+  /** A human-readable name for this node. It is published to the other members. */
   readonly label?: string;
-  /** How often Merkle trees are compared with one other holder, each in turn (paper, section 4.7). */
+  /** How often this node compares Merkle trees with another holder, in round-robin order (paper, section 4.7). */
   readonly antiEntropyMs: Millis;
   /**
-   * How many recently changed keys are logged, and how many bytes of them. A peer that was away for a short
-   * time catches up from this log. 0 keys: Merkle trees only. See `write-log.ts`.
+   * The limits of the log of recently changed keys, in keys and in bytes. A peer that was briefly away catches up from
+   * this log. With 0 keys, only Merkle trees are used. See `write-log.ts`.
    */
   readonly recentWritesMax: number;
   readonly recentWriteBytesMax: number;
-  /** How often a page of this node's own records is checked for damage and wrong sums. */
+  /** How often the scrub checks a page of this node's records for corruption and wrong Merkle sums. */
   readonly scrubMs: Millis;
   /**
-   * The target for the 99th percentile of request times, of disk reads, and of the delay of timers. If one of
-   * them is over it, background work slows down (`admission.ts`; paper, section 6.5). Infinity: it never does.
+   * The target for the 99th percentile of request latency, disk read latency and timer delay. If any of them exceeds
+   * it, background work slows down (`admission.ts`; paper, section 6.5). Infinity disables this.
    */
   readonly foregroundTargetMs: Millis;
-  /** Slices of background work (about a page) a second while clients are served: at full speed, and at the least. */
+  /** The maximum and minimum rate of background work while clients are served, in slices of about one page. */
   readonly backgroundPerSecond: number;
   readonly backgroundPerSecondMin: number;
   /**
-   * How long a record must consist only of tombstones before it is reaped. Reaping needs proof that no older
-   * version of the key exists anywhere; `reaping.ts` says what the proof assumes. Infinity, the default:
-   * tombstones are kept. It works only if all members have it on.
+   * How long a record must consist only of tombstones before it is reaped. Reaping needs proof that no older version of
+   * the key exists anywhere; `reaping.ts` states the proof's assumptions. With the default, Infinity, tombstones are
+   * kept. Reaping works only if all members enable it.
    */
   readonly reapAfterMs: Millis;
   /**
-   * Where tombstones are reaped, a clock is shortened by the same proof if it has more entries than this that
-   * stand only for overwritten versions. Each round asks every member, so a few such entries may stay.
+   * If reaping is enabled, the same proof shortens a clock that has more than this many entries covering only
+   * overwritten versions. Each round involves every member, so a few such entries are tolerated.
    */
   readonly spareClockEntriesMax: number;
   /**
@@ -197,49 +201,49 @@ export interface Config {
    * nodes of a cluster must have the same setting. See `history-ledger.ts`.
    */
   readonly history: Readonly<Record<string, HistoryPolicy>>;
-  /** The most bytes of replaced records. Beyond it the oldest are dropped, and the history becomes shorter. */
+  /** The maximum size of the history. Beyond it, the oldest replaced records are dropped early. */
   readonly historyBytesMax: number;
   /** How often a page of the history is checked for expired records. */
   readonly historyWalkMs: Millis;
-  /** The most links that the node keeps up. All members must have the same; see `overlay/overlay.ts`. */
+  /** The maximum number of links that the node keeps. Must be equal at all members; see `overlay/overlay.ts`. */
   readonly linksMax: number;
-  /** The most requests that this node coordinates or forwards at a time. Beyond it, callers get OverloadedError. */
+  /** The maximum number of requests that this node coordinates or forwards at a time. Others get OverloadedError. */
   readonly requestsMax: number;
-  /** Client requests that a peer may send here a second. Unused ones are saved up to the burst. Infinity: no limit. */
+  /** The rate limit for client requests from one peer: a token bucket with this rate and burst. Infinity: no limit. */
   readonly peerRequestsPerSecond: number;
   readonly peerRequestsBurst: number;
-  /** The same for its background work: repaired, handed-over and hinted records, and pages. See `peer-limits.ts`. */
+  /** The rate limit for one peer's background work: repairs, handoffs, hints and pages. See `peer-limits.ts`. */
   readonly peerBackgroundPerSecond: number;
   readonly peerBackgroundBurst: number;
-  /** How often a light client asks a random member for changes, give or take a quarter (paper, section 6.4: 10 s). */
+  /** How often a light client polls a random member for view changes, with 25% jitter (paper, section 6.4: 10 s). */
   readonly viewRefreshMs: Millis;
-  /** The most light clients that a member is linked to. The next one is turned away after a second. */
+  /** The maximum number of light clients linked to a member. Further ones are disconnected after a second. */
   readonly lightPeersMax: number;
-  /** Questions about the membership that are answered a second: of one light client, and of all. Others get "busy". */
+  /** The rate limits for view requests, from one light client and from all together. Excess requests get "busy". */
   readonly peerViewsPerSecond: number;
   readonly peerViewsBurst: number;
   readonly viewsPerSecond: number;
   readonly viewsBurst: number;
   /**
-   * How long the leader of the tables answers strong reads by itself after a round. 0: each read waits for a round.
-   * All members must have the same, because a new leader waits for as long as its own says.
+   * The lease of the tables' leader: how long it serves strong reads locally after a quorum round. With 0, each read
+   * waits for a round. Must be equal at all members, because a new leader waits out the lease by its own setting.
    */
   readonly tableLeaseMs: Millis;
-  /** How many operations the tables recognize when they are repeated. Simulations set a lower number. */
+  /** How many operation ids the tables remember in order to detect retries. Simulations lower it. */
   readonly tableOperationsMax: number;
-  /** The rule for the votes of tables that this node sets for the whole cluster, once after each start. */
+  /** The voting rule for tables. This node applies it to the whole cluster, once after each start. */
   readonly tableVotes?: "servers" | "shared";
-  /** A page runs this node only for its vote for the tables, and closes it as soon as its seat has moved. */
+  /** True if a page runs this node only for its vote for the tables, and closes it once that vote has moved. */
   readonly isSpare: boolean;
-  /** The most live values and lists that a node follows for its own callers. Its limits for others are multiples. */
+  /** The maximum number of live values and lists for local callers. The limits for peers are multiples of this. */
   readonly followedMax: number;
-  /** The most records cached in memory. */
+  /** The maximum number of records cached in memory. */
   readonly cachedRecordsMax: number;
-  /** The most bytes of values cached in memory. */
+  /** The maximum total size of the values cached in memory. */
   readonly cachedBytesMax: number;
 }
 
-/** What is wrong with a node's capacity and zone, as a sentence; undefined if they are valid. */
+/** Validates a node's capacity and zone. Returns an error message, or undefined if they are valid. */
 export function configFault({ capacity, zone }: Pick<Config, "capacity" | "zone">): string | undefined {
   if (!Number.isInteger(capacity) || capacity < 0 || capacity > 1_000)
     return `capacity is ${capacity}, but must be a whole number from 0 to 1,000`;
@@ -247,17 +251,17 @@ export function configFault({ capacity, zone }: Pick<Config, "capacity" | "zone"
   return undefined;
 }
 
-/** What a member's application has chosen for it, as part of its entry. Builds before protocol 4 do not pass it on. */
+/** Application settings that are published in a member's entry. Builds before protocol 4 do not propagate them. */
 export interface Profile {
   readonly label?: string;
   readonly dormantAfterMs?: Millis;
 }
 
 export const LABEL_CHARACTERS_MAX = 64;
-/** Shorter than this, every reload would move data. */
+/** With a shorter time, every page reload would move data. */
 const DORMANT_AFTER_MS_MIN: Millis = 1_000;
 
-/** What is wrong with the options that a member publishes, as a sentence; undefined if they are valid. */
+/** Validates the options that a member publishes. Returns an error message, or undefined if they are valid. */
 export function profileFault(chosen: {
   readonly label?: string | undefined;
   readonly dormantAfterMs?: Millis | undefined;
@@ -271,11 +275,11 @@ export function profileFault(chosen: {
   return undefined;
 }
 
-/** The field `profile` of this node's entry, if it has chosen anything. */
+/** The `profile` field for this node's entry, or an empty object if no profile option is set. */
 export function profileOf({ label, dormantAfterMs }: Config): { profile?: Profile } {
   const profile = {
     ...(label !== undefined && { label }),
-    // Whole numbers that are too large for the wire are longer than any cluster lives.
+    // A duration that is too large for the wire format exceeds the life of any cluster, so treat it as Infinity.
     ...(typeof dormantAfterMs === "number" && {
       dormantAfterMs: dormantAfterMs > Number.MAX_SAFE_INTEGER ? Infinity : Math.round(dormantAfterMs),
     }),
@@ -283,13 +287,13 @@ export function profileOf({ label, dormantAfterMs }: Config): { profile?: Profil
   return Object.keys(profile).length === 0 ? {} : { profile };
 }
 
-/** Links of a light client. Members forward its requests for keys that they do not own. */
+/** The maximum number of links of a light client. Members forward its requests for keys that they do not own. */
 export const LIGHT_LINKS_MAX = 16;
 
-/** A reload, or a laptop that is carried to the next room, must not remove a member. */
+/** A page reload, or carrying a laptop to the next room, must not get a member removed. */
 export const REMOVE_AFTER_MS_MIN: Millis = 5_000;
 
-/** What is wrong with `removeAfterMs`, as a sentence; undefined if it is valid. */
+/** Validates `removeAfterMs`. Returns an error message, or undefined if it is valid. */
 export function graceFault({
   removeAfterMs,
   reapAfterMs,
@@ -297,7 +301,7 @@ export function graceFault({
   if (!(removeAfterMs >= REMOVE_AFTER_MS_MIN))
     return `removeAfterMs is ${removeAfterMs}, but must be ${REMOVE_AFTER_MS_MIN} or more`;
   if (removeAfterMs < Number.POSITIVE_INFINITY && reapAfterMs < Number.POSITIVE_INFINITY)
-    return "removeAfterMs and reapAfterMs exclude each other: members that reap reject what a removed node has";
+    return "removeAfterMs and reapAfterMs cannot be combined: with reaping, a removed node's data is rejected";
   return undefined;
 }
 
@@ -364,7 +368,7 @@ export const defaultConfig: Config = {
   cachedBytesMax: 64 * 1_048_576,
 };
 
-/** How durably this node stores writes. Reaping requires strict: its proof fails if a disk goes back in time. */
+/** How durably this node stores writes. Reaping forces "strict", because its proof fails if a disk loses writes. */
 export function durabilityOf({ durability, reapAfterMs }: Config): Durability {
   return reapAfterMs < Number.POSITIVE_INFINITY ? "strict" : durability;
 }

@@ -1,6 +1,6 @@
 /**
- * What leaves a node. The host performs effects in order, and answers each storage effect with one event that
- * carries its ticket.
+ * The outputs of a node. The host performs effects in order, and answers each storage effect with one event that
+ * carries the effect's ticket.
  */
 
 import type { KeyRange } from "../ring/key-range.ts";
@@ -13,19 +13,20 @@ import type { Message, PutPurpose } from "./message.ts";
 import type { LogPosition } from "../repair/write-log.ts";
 import type { GroupChange } from "../tables/table-request.ts";
 
-/** Foreground: a client waits for it. Background: repair, hints and transfers, which may be delayed. */
+/** A message's priority. A client waits for foreground messages. Repairs, hints and transfers may be delayed. */
 export type Lane = "foreground" | "background";
 
 /** A record as it is stored on the disk. */
 export interface StoredRecord {
   readonly set: DvvSet;
-  /** The actor of this node's last dot in the record, and the unbroken memory in which it was minted; see `mint.ts`. */
+  /** The actor of this node's last dot in the record, and the period of unbroken memory it belongs to (`mint.ts`). */
   readonly minted: { readonly actor: Actor; readonly start: string } | undefined;
 }
 
 /**
- * What a read of the disk found. "failed": the disk did not answer, and the record may be sound. "damaged": the
- * checksum is wrong, so this copy is lost, but other nodes have theirs. Neither means that there is no record.
+ * The result of a disk read. "failed": the read did not succeed, but the record may be intact. "damaged": the record is
+ * corrupt (its checksum is wrong), so this copy is lost, though other nodes have theirs. Neither means that the record
+ * does not exist.
  */
 export type ReadRecord = StoredRecord | "failed" | "damaged";
 
@@ -47,27 +48,27 @@ export interface RecordRead {
 export type Write =
   /** null removes the record. */
   | { readonly store: RecordStore; readonly address: string; readonly record: StoredRecord | null }
-  /** Replaces what the node must know when it starts again. */
+  /** Replaces the metadata that the node needs at its next start. */
   | { readonly store: "meta"; readonly meta: NodeMeta }
-  /** A row of the tables, whose key begins with "table/"; null removes it. The host reads all of them at a start. */
+  /** A table row, whose key begins with "table/"; null removes it. The host reads all table rows at startup. */
   | { readonly store: "table"; readonly key: string; readonly text: string | null }
   /** Adds to the sum of a Merkle leaf, modulo 2^52, or sets it; see `merkle-forest.ts`. A leaf without a sum is 0. */
   | { readonly store: "leaves"; readonly leaf: Leaf; readonly change: "add" | "set"; readonly digest: Digest };
 
-/** What a node must know when it starts again. The host reads it before it creates the node. */
+/** The metadata that a node needs after a restart. The host reads it before it creates the node. */
 export interface NodeMeta {
   readonly incarnation: number;
-  /** Undefined until the node has met or founded a cluster. */
+  /** Undefined until the node has joined or created a cluster. */
   readonly view: View | undefined;
-  /** Partitions that this node holds but does not serve reads of yet; see `read-activation.ts`. Ascending. */
+  /** Partitions that this node holds but is not serving reads for yet, ascending; see `read-activation.ts`. */
   readonly unopened: readonly Partition[];
-  /** True while writes may exist in memory only. A node that starts from this may have lost some. */
+  /** True while acknowledged writes may exist only in memory. If set at startup, some writes may have been lost. */
   readonly buffering?: boolean | undefined;
-  /** How far this node has followed the logs of its peers; see `recent-writes.ts`. Ascending by peer, never empty. */
+  /** How far this node has read its peers' write logs; see `recent-writes.ts`. Sorted by peer, never empty. */
   readonly caughtUp?: readonly CaughtUp[];
 }
 
-/** What this node has of a peer's log: for these partitions, all that was durable at the peer at this position. */
+/** Progress in one peer's log: for each partition, this node has all that was durable there up to the position. */
 export interface CaughtUp {
   readonly peer: NodeId;
   readonly log: string;
@@ -86,11 +87,11 @@ export type Effect =
       readonly protocol?: number;
     }
   /**
-   * Asks for a link to this member. Answered by `peer-connected`, or not at all. Idempotent. With `ifPresent` the link
-   * is wanted only now: the host need not search for the peer, or dial it when it appears.
+   * Requests a link to this member. The host answers with `peer-connected`, or not at all. Idempotent. With `ifPresent`
+   * the link is only wanted now: the host need not search for the peer, or dial it when it appears later.
    */
   | { readonly kind: "connect"; readonly peer: NodeId; readonly ifPresent?: true }
-  /** Closes the link to this peer, which is dead or useless. */
+  /** Closes the link to this peer, which is dead or no longer wanted. */
   | { readonly kind: "disconnect"; readonly peer: NodeId }
   | { readonly kind: "load"; readonly ticket: Ticket; readonly reads: readonly RecordRead[] }
   /** One transaction. Transactions are applied in the order of the effects. */
@@ -98,12 +99,12 @@ export type Effect =
       readonly kind: "store";
       readonly ticket: Ticket;
       readonly writes: readonly Write[];
-      /** strict: flushed to the disk, with everything stored before. */
+      /** "strict" flushes this transaction and all earlier ones to the disk. */
       readonly durability: "relaxed" | "strict";
     }
   /**
-   * Reads the entries after `after` and before `before`, in order, until a limit is reached, but at least one
-   * if there is any. Sees every store that was emitted earlier.
+   * Reads the entries between `after` and `before` (both exclusive) in order, until a limit is reached. Returns at
+   * least one entry if any exists. Sees every store that was emitted earlier.
    */
   | {
       readonly kind: "scan";
@@ -115,35 +116,35 @@ export type Effect =
       readonly bytesMax: number;
     }
   /**
-   * Lists the keys of records in the order of the keys, and perhaps some whose record was removed. Sees every store
-   * that was emitted earlier. Answered by `keys-listed` or `storage-failed`.
+   * Lists record keys in key order. May include keys whose record was removed. Sees every store that was emitted
+   * earlier. Answered by `keys-listed` or `storage-failed`.
    */
   | { readonly kind: "list-keys"; readonly ticket: Ticket; readonly range: KeyRange }
-  /** Reads all durable sums of leaves that are not 0. Answered by `leaves-loaded` or `storage-failed`. */
+  /** Reads all durable, non-zero sums of Merkle leaves. Answered by `leaves-loaded` or `storage-failed`. */
   | { readonly kind: "load-leaves"; readonly ticket: Ticket }
   /**
-   * Answers the caller's event with this number, exactly once, unless the caller has abandoned it or the node ends
-   * before. Each page of `client-gather` has an answer of its own.
+   * Answers the caller's request with this id. Emitted exactly once, unless the caller abandons the request or the node
+   * stops first. Each page of `client-gather` has its own answer.
    */
   | { readonly kind: "answer"; readonly request: RequestId; readonly what: Answer }
-  /** This node has left the cluster, and others have all its data: the host may delete its disk. */
+  /** This node has left the cluster, and other members have all its data. The host may delete the node's disk. */
   | { readonly kind: "departed"; readonly standing: "left" | "removed"; readonly by: NodeId }
-  /** A message of a channel has arrived for this node. */
+  /** A channel message has arrived for this node. */
   | { readonly kind: "channel-heard"; readonly channel: string; readonly author: NodeId; readonly text: string }
-  /** An entry of the trace. Changes nothing. */
+  /** A trace event. It does not affect behaviour. */
   | { readonly kind: "note"; readonly note: Note };
 
-/** The trace. The lab draws it, transcripts print it, and the simulator counts its `sometimes` points in it. */
+/** A trace event. The lab renders these, transcripts print them, and the simulator's `sometimes` checks count them. */
 export type Note =
   | { readonly what: "phase"; readonly phase: NodePhase }
   | { readonly what: "view"; readonly members: number }
-  /** An operator has changed the membership here. */
+  /** An operator has changed the membership at this node. */
   | { readonly what: "membership-changed"; readonly change: "leave" | "remove"; readonly node: NodeId }
   /** This node removes a member that it has not reached for this long. */
   | { readonly what: "grace-over"; readonly node: NodeId; readonly silentMs: Millis }
   /** This node declares a member dormant that it has not reached for this long. */
   | { readonly what: "dormant"; readonly node: NodeId; readonly silentMs: Millis }
-  /** This node has learned that it was dormant, or that it may have been forgotten. */
+  /** This node has learned that it was declared dormant, or that the cluster may have forgotten it. */
   | { readonly what: "returned" }
   | { readonly what: "hint-entrusted"; readonly key: Key; readonly target: NodeId; readonly to: NodeId }
   | {
@@ -165,11 +166,11 @@ export type Note =
   | { readonly what: "hint-delivered"; readonly key: Key; readonly target: NodeId }
   | { readonly what: "hint-refused"; readonly key: Key; readonly target: NodeId }
   | { readonly what: "forwarded"; readonly key: Key; readonly to: NodeId }
-  /** The node that answered the preceding read first coordinates the write (paper, section 5), not another one. */
+  /** The write is coordinated by the node that was first to answer the preceding read (paper, section 5). */
   | { readonly what: "coordinator-preferred"; readonly key: Key; readonly node: NodeId }
-  /** A peer asked this node for a key that it does not own, or no longer owns. The request goes on to an owner. */
+  /** A peer sent a request for a key that this node does not own, or no longer owns. It is forwarded to an owner. */
   | { readonly what: "handed-on"; readonly key: Key; readonly from: NodeId }
-  /** This node is asked as well, because another one is slower than usual. */
+  /** A hedged request is sent to `to`, because another node is slower than usual. */
   | { readonly what: "hedged"; readonly key: Key; readonly to: NodeId }
   /** Too few owners that hold the partition can be reached for pr or pw. */
   | { readonly what: "owners-unreachable"; readonly key: Key }
@@ -178,28 +179,28 @@ export type Note =
   | { readonly what: "stand-in"; readonly key: Key }
   /** The buffer is full, so a write waits for the disk. */
   | { readonly what: "buffer-full"; readonly key: Key }
-  /** Writes acknowledged from memory may be lost: this node crashed (no key), or its disk refused this key. */
+  /** Writes acknowledged from memory may be lost: this node crashed (`key` is undefined), or storing `key` failed. */
   | { readonly what: "buffer-lost"; readonly key: Key | undefined }
   | { readonly what: "many-siblings"; readonly key: Key; readonly siblings: number }
   | { readonly what: "long-clock"; readonly key: Key; readonly entries: number }
-  /** A write replaced a version that is dated this much later: the clock of one of the two writers is wrong. */
+  /** A write replaced a version whose timestamp is `byMs` later, so one of the two writers has a wrong clock. */
   | { readonly what: "clocks-differ"; readonly key: Key; readonly byMs: Millis }
-  /** The share of its full speed that background work gets while clients are served, 0 to 1, and why it changed. */
+  /** The fraction (0 to 1) of full speed that background work gets while clients are served, and why it changed. */
   | { readonly what: "admission"; readonly share: number; readonly why: AdmissionReason }
   | { readonly what: "peer-up"; readonly peer: NodeId }
   /** The ring has become too large for links between all members, or small enough again; see `overlay/overlay.ts`. */
   | { readonly what: "routing"; readonly isOn: boolean }
-  /** Only while routing: the gossip says that a member is running, or no longer. Its link may say otherwise. */
+  /** Only while routing: gossip reports a member as running or absent. A direct link to it may indicate otherwise. */
   | { readonly what: "member-live"; readonly peer: NodeId }
   | { readonly what: "member-absent"; readonly peer: NodeId }
   | { readonly what: "no-route"; readonly to: NodeId; readonly message: Message["kind"] }
   | { readonly what: "unlinked"; readonly peer: NodeId; readonly why: "idle" | "full" }
-  /** This node cannot keep links to all members that share its partitions. Noted once after each start. */
+  /** This node cannot keep links to all members that share its partitions. Emitted at most once per start. */
   | { readonly what: "too-many-neighbours"; readonly count: number }
   | { readonly what: "peer-suspect"; readonly peer: NodeId }
-  /** This node gossips how busy it is, and which peers answer late; see `load.ts`. */
+  /** This node gossips its load level and the peers that reply late; see `load.ts`. */
   | { readonly what: "load"; readonly level: number; readonly slow: readonly NodeId[] }
-  /** By an operator's plan, this many tokens have changed owners to balance the load. */
+  /** An operator's load-balancing plan has moved this many tokens to other owners. */
   | { readonly what: "tokens-swapped"; readonly tokens: number }
   | { readonly what: "peer-gray"; readonly peer: NodeId }
   | { readonly what: "peer-down"; readonly peer: NodeId }
@@ -210,39 +211,41 @@ export type Note =
   | { readonly what: "peer-limited"; readonly peer: NodeId; readonly message: Message["kind"] }
   | { readonly what: "clock-jump"; readonly gapMs: number }
   | { readonly what: "rings-differ"; readonly peer: NodeId }
-  /** The peer has said that it is a light client. */
+  /** The peer has identified itself as a light client. */
   | { readonly what: "light-client"; readonly peer: NodeId }
-  /** Only at a light client: a member's answer shows that the view here is stale. */
+  /** Only at a light client: a member's reply shows that the client's view is stale. */
   | { readonly what: "view-stale"; readonly peer: NodeId }
-  /** Only at a light client: a member has confirmed or renewed its view. */
+  /** Only at a light client: a member has confirmed or updated the client's view. */
   | { readonly what: "view-refreshed"; readonly peer: NodeId; readonly news: boolean }
   /** The protocol version that all members read, and that this node may write, has changed. */
   | { readonly what: "protocol-shared"; readonly version: number }
-  /** An older build: this node does without such messages, for example by comparing trees without the log. */
+  /**
+   * The peer runs an older build, so this node works without this kind of message, e.g. by trees instead of the log.
+   */
   | { readonly what: "older-peer"; readonly peer: NodeId; readonly message: Message["kind"] }
-  /** The peer does not read such messages, so nothing was sent. The sender should have checked first. */
+  /** The peer cannot read this kind of message, so nothing was sent. The sender should have checked first. */
   | { readonly what: "not-read"; readonly by: NodeId; readonly message: Message["kind"] }
-  /** A peer belongs to a cluster with other parameters. Its gossip was ignored. */
+  /** A peer belongs to a cluster with different parameters. Its gossip was ignored. */
   | { readonly what: "parameters-differ"; readonly peer: NodeId; readonly difference: string }
   | { readonly what: "partition-held"; readonly partition: number }
   | { readonly what: "partition-opened"; readonly partition: number }
   | { readonly what: "partition-dropped"; readonly partition: number }
-  /** This node renews its epochs on all links. The old ones end when the peers use the new ones. */
+  /** This node renews its epochs on all links. Each old epoch ends when the peer uses the new one. */
   | { readonly what: "epochs-renewed" }
   /** A record that consisted only of tombstones was dropped, because no older version of the key exists anywhere. */
   | { readonly what: "tombstone-reaped"; readonly key: Key; readonly clock: Clock }
   /** These entries were removed from a clock, because no version that they cover exists anywhere. */
   | { readonly what: "clock-shortened"; readonly key: Key; readonly spare: Clock }
-  /** A round of reaping failed because of this member. */
+  /** A reaping round failed because of this member. */
   | { readonly what: "reap-blocked"; readonly by: NodeId; readonly why: ReapObstacle }
   | { readonly what: "table"; readonly change: GroupChange; readonly era: string; readonly term: number }
   | { readonly what: "storage-failed"; readonly reason: string }
   | { readonly what: "damaged"; readonly key: Key }
-  /** An attempt to collect all that the cluster has of a partition begins. */
+  /** An attempt to read a whole partition from the cluster begins. */
   | { readonly what: "gather-began"; readonly partition: number; readonly attempt: number }
   /** Merkle trees differed in this many records. */
   | { readonly what: "exchanged"; readonly peer: NodeId; readonly records: number }
-  /** The peer's log named this many changed keys, and this many records were fetched. No trees were compared. */
+  /** The peer's log listed `keys` changed keys, and `records` records were fetched. No trees were compared. */
   | { readonly what: "caught-up"; readonly peer: NodeId; readonly keys: number; readonly records: number }
   /** The peer's log does not reach back far enough for this many partitions, so their trees are compared. */
   | { readonly what: "log-gap"; readonly peer: NodeId; readonly partitions: number }
@@ -250,23 +253,23 @@ export type Note =
   | { readonly what: "leaf-corrected"; readonly leaf: Leaf };
 
 /**
- * What last changed the share of background work.
+ * The reason for the last change in the rate of background work.
  *
- *   requests  requests took longer than the target, at the 99th percentile
- *   disk      reads of the disk did
- *   queue     timers came late by more than that, so everything here waits
- *   failures  the disk failed
- *   steady    none of these
- *   idle      no client is served
+ *   requests  the 99th percentile of request latency exceeded the target
+ *   disk      the 99th percentile of disk read latency exceeded the target
+ *   queue     timers fired later than the target allows, so all work at this node is delayed
+ *   failures  disk operations failed
+ *   steady    none of the above
+ *   idle      no client is being served
  */
 export type AdmissionReason = "requests" | "disk" | "queue" | "failures" | "steady" | "idle";
 
 /**
- * What a node is doing.
+ * The lifecycle phase of a node.
  *
  *   starting  reads its list of hints
- *   waiting   has not met a member yet
- *   joining   is a member, and does not serve all its partitions yet
+ *   waiting   has not contacted a member yet
+ *   joining   is a member, but does not serve all its partitions yet
  *   member    serves all its partitions
  *   leaving   hands its data to other nodes
  *   gone      has left the cluster
@@ -275,18 +278,18 @@ export type AdmissionReason = "requests" | "disk" | "queue" | "failures" | "stea
 export type NodePhase = "starting" | "waiting" | "joining" | "member" | "leaving" | "gone" | "light";
 
 /**
- * Why a member blocks a round of reaping (`tombstones/reaping.ts`).
+ * Why a member blocks a reaping round (`tombstones/reaping.ts`).
  *
- *   unreachable  it cannot be reached
- *   dormant      it is dormant, and its disk may have the deleted value. The id of 32 zeros stands for all dormant
- *                members that were forgotten
- *   silent       it does not answer
- *   not-quiet    it has another record of a key, or work under way
- *   not-reaping  it was started without `reapAfterMs`
- *   older        its build does not know reaping, or not all members may use that protocol version
+ *   unreachable  the member cannot be reached
+ *   dormant      the member is dormant, and its disk may still have the deleted value. The id of 32 zeros represents
+ *                all dormant members that were forgotten
+ *   silent       the member does not reply
+ *   not-quiet    the member has a different record of a key, or work in flight for that key
+ *   not-reaping  the member was started without `reapAfterMs`
+ *   older        the member's build does not support reaping, or not all members may use that protocol version
  *                (`protocol-versions.ts`)
- *   too-large    it routes messages, and the proof cannot rule out that one is still on its way (`overlay.ts`)
- *   unknown      it wrote a deleted value, and is not a known member
+ *   too-large    the member routes messages, so the proof cannot rule out a message in flight (`overlay.ts`)
+ *   unknown      the node wrote a deleted value, but is not a known member
  */
 export type ReapObstacle =
   | "unreachable"

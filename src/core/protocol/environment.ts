@@ -1,8 +1,8 @@
 /**
- * What all mechanisms of a node share: its identity, the time, the ring, and where effects go.
+ * What all mechanisms of a node share: its identity, the time, the ring, and the destination of effects.
  *
- * The replica works asynchronously: a mechanism passes it an {@link Origin}, and `node.ts` carries the {@link
- * Completion} back to the mechanism that this origin names.
+ * The replica is asynchronous. A mechanism passes it an {@link Origin}, and `node.ts` delivers the resulting {@link
+ * Completion} to the mechanism that the origin names.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -15,22 +15,22 @@ import type { AddressRange } from "../ring/address.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { TimerTable } from "./timers.ts";
 
-/** Which mechanism asked the replica for something, so that the completion finds its way back. */
+/** Identifies the mechanism that called the replica, so that the completion can be routed back to it. */
 export type Origin =
   | { readonly kind: "put"; readonly request: RequestId }
   | { readonly kind: "get"; readonly request: RequestId }
-  /** A `replica-put` or `replica-get` of a peer. It expires at `until`, or when the link it came over is lost. */
+  /** A peer's `replica-put` or `replica-get`. It expires at `until`, or when the link that carried it is lost. */
   | {
       readonly kind: "peer";
       readonly from: NodeId;
       readonly epoch: Epoch;
       readonly request: RequestId;
       readonly until: Millis;
-      /** Of the ring that the peer saw when it asked. */
+      /** The digest of the peer's ring when it sent the request. */
       readonly ring: RingDigest;
-      /** Set if this node keeps the record as hints for its owners: how many hints are not durable yet. */
+      /** Set if this node keeps the record as hints for its owners. `left` counts hints that are not durable yet. */
       readonly hints: { left: number } | undefined;
-      /** The digest of the record that a reading peer has. */
+      /** For a read: the digest of the record that the peer already has. */
       readonly has?: number | undefined;
     }
   | { readonly kind: "handoff"; readonly target: NodeId; readonly key: Key }
@@ -41,19 +41,19 @@ export type Origin =
   | { readonly kind: "exchange"; readonly session: number; readonly key: Key }
   /** A write that was acknowledged from memory is merged again, because its store failed. */
   | { readonly kind: "buffer" }
-  /** A peer's log says that this record has changed there. */
+  /** A peer's write log reports that this record has changed at the peer. */
   | { readonly kind: "recent"; readonly key: Key }
   /** A peer asked this node to watch a key; see `reap-watch.ts`. */
   | { readonly kind: "reap-watch"; readonly watch: string; readonly key: Key }
-  /** A follower asks what has changed; see `follow-server.ts`. */
+  /** A follower requests changes; see `follow-server.ts`. */
   | { readonly kind: "follow"; readonly ticket: Ticket; readonly key: Key }
-  /** Nobody waits for it. */
+  /** No mechanism waits for the completion. */
   | { readonly kind: "nobody" };
 
-/** "moved": this node no longer stores the key. */
+/** Why the replica rejected a write. "moved" means that this node no longer stores the key. */
 export type Refusal = "storage" | "too-many-siblings" | "operation-reused" | "hints-full" | "moved";
 
-/** What the replica reports to the mechanism that asked. */
+/** The result that the replica reports to the calling mechanism. */
 export type Completion =
   | {
       readonly kind: "read";
@@ -62,7 +62,7 @@ export type Completion =
       readonly outcome: "found" | "same" | "missing" | "failed" | "moved";
       readonly set: DvvSet;
     }
-  /** The dot is minted, and the write is on its way to the disk. `dot` is undefined if it had been minted before. */
+  /** The write has its dot and is being stored. `dot` may be undefined if the write had been minted before. */
   | {
       readonly kind: "minted";
       readonly origin: Origin;
@@ -70,7 +70,7 @@ export type Completion =
       readonly set: DvvSet;
       readonly dot: Dot | undefined;
     }
-  /** The record is stored here as durably as it says; "buffered" means in memory only. */
+  /** The record is stored at this node with the given durability; "buffered" means in memory only. */
   | { readonly kind: "stored"; readonly origin: Origin; readonly key: Key; readonly durability: Durability }
   | {
       readonly kind: "refused";
@@ -80,7 +80,7 @@ export type Completion =
       readonly siblings: number;
     };
 
-/** Work that no client waits for, named after its mechanism. "pages" and "listings" are reads for peers' work. */
+/** Work that no client waits for, named after its mechanism. "pages" and "listings" are reads on behalf of peers. */
 export type BackgroundWork = "hints" | "transfer" | "exchange" | "hand-over" | "scrub" | "pages" | "listings";
 
 export interface Environment {
@@ -88,36 +88,36 @@ export interface Environment {
   readonly config: Config;
   readonly random: Prng;
   readonly timers: TimerTable;
-  /** The time of the present event. */
+  /** The time of the current event. */
   readonly now: Millis;
-  /** Undefined until the node has met the cluster. */
+  /** Undefined until the node has contacted the cluster. */
   readonly ring: Ring | undefined;
-  /** Whether this node believes that it can reach the peer now, by a link or through others. True for itself. */
+  /** Whether this node believes that it can reach `node` now, directly or through other members. True for itself. */
   reachable(node: NodeId): boolean;
   /**
-   * Whether this node is one of those that judge the member, so that not reaching it means that it is absent. Always
-   * true in a ring in which all members are linked to each other.
+   * Whether this node is one of the member's monitors, so that failing to reach the member means that it is absent.
+   * Always true in a ring in which all members are linked to each other.
    */
   watches(node: NodeId): boolean;
   /** The ring is too large for links between all members, so messages may pass through others (`overlay.ts`). */
   readonly isRouting?: boolean;
-  /** Whether a peer answers pings but not requests. It is still asked, but nothing waits for it (`slow-peers.ts`). */
+  /** Whether a peer answers pings but not requests. It still gets requests, but nothing waits (`slow-peers.ts`). */
   slow(node: NodeId): boolean;
   /** After this time a replica's reply is overdue: `slowReplyMs`, or longer while most peers are late. */
   overdueMs(): Millis;
-  /** Whether the peer reads such messages, by its greeting or, without a link, by gossip. Check it before you ask. */
+  /** Whether the peer reads this kind of message, by its handshake or else by gossip. Check this before sending. */
   reads(node: NodeId, kind: Message["kind"]): boolean;
   /** The newest protocol version that all members read and this node may write; see `protocol-versions.ts`. */
   readonly protocol: number;
   /**
-   * Must be asked before each piece of background work. `slices` is its cost: 1 is a page, or a question that
-   * the peer answers by reading a page. If the answer is no, the mechanism waits until its `onSlice` is called,
-   * which always happens. See `admission.ts`.
+   * Must be called before each piece of background work. `slices` is the cost: 1 for a page, or for a request that
+   * makes the peer read a page. If the result is false, the mechanism waits for a call to its `onSlice`, which is
+   * guaranteed to come. See `admission.ts`.
    */
   mayWork(work: BackgroundWork, slices?: number): boolean;
-  /** Whether records of the key may change here: this node owns it or counts for it, and is not handing it over. */
+  /** Whether this node may change the key's record: it is an owner or quorum member, and is not handing it over. */
   mayStore(key: Key): boolean;
-  /** Whether this node answers reads of the key: it counts, its copy is complete, and it is not handing it over. */
+  /** Whether this node serves reads of the key: it is a quorum member with a complete copy, not being handed over. */
   mayAnswer(key: Key): boolean;
   /** The key's preference list; undefined without a ring. */
   listOf(key: Key): PreferenceList | undefined;
@@ -126,20 +126,20 @@ export interface Environment {
   /** The epoch that messages to the peer must carry now; 0 without a link. */
   epochOf(peer: NodeId): Epoch;
   /**
-   * Sends to a peer that is reachable; otherwise drops the message and returns false. For an
-   * answer, `asked` is the peer's epoch when it asked: a peer with another epoch may have restarted and reuse
-   * request ids, so it gets no answer.
+   * Sends a message to a reachable peer; otherwise drops it and returns false. For a reply, `asked` is the peer's epoch
+   * at the time of its request. If the epoch has changed, the reply is dropped, because the peer may have restarted and
+   * reused the request id.
    */
   send(to: NodeId, message: Message, lane: Lane, asked?: Epoch): boolean;
   emit(effect: Effect): void;
   store(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void;
   complete(completion: Completion): void;
   note(note: Note): void;
-  /** Nobody listens to the notes that each write makes, so they may be left out. */
+  /** True if nothing consumes the trace events that every write produces, so they may be omitted. */
   readonly isQuiet?: boolean;
 }
 
-/** Asks the disk for the next page of a range. Returns the ticket of the answer. */
+/** Requests the next page of a range from the disk. Returns the ticket that the result will carry. */
 export function scan(
   env: Environment,
   store: RecordStore,

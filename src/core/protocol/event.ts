@@ -1,4 +1,4 @@
-/** What enters a node. The host delivers one event at a time; `at` never goes back. */
+/** The inputs of a node. The host delivers one event at a time, and `at` never decreases. */
 
 import type { BucketProperties } from "../membership/buckets.ts";
 import type { ClusterParameters } from "./config.ts";
@@ -14,13 +14,13 @@ import type { TableAsk } from "../tables/table-request.ts";
 
 export type NodeEvent = {
   readonly at: Millis;
-  /** The wall clock now. The history and departures need it at the start, and leases of tables at each step. */
+  /** The current wall-clock time. History and departures need it at startup, and table leases at every step. */
   readonly wall?: Millis | undefined;
 } &
-  /** The first event. The node reads its list of hints before it answers anybody. */
+  /** The first event. The node reads its list of hints before it answers any request. */
   (
     | { readonly kind: "started" }
-    /** Founds a cluster: this node alone, holding everything. Ignored by a node that has a view already. */
+    /** Bootstraps a cluster with this node as its only member. Ignored if the node already has a view. */
     | { readonly kind: "found-cluster"; readonly parameters: ClusterParameters }
     | {
         readonly kind: "client-get";
@@ -30,7 +30,7 @@ export type NodeEvent = {
         readonly pr?: number | undefined;
         readonly timeoutMs: Millis | undefined;
       }
-    /** `prefer`: the node that answered the preceding read first. It coordinates if it can (paper, section 5). */
+    /** `prefer` is the node that answered the preceding read first. It coordinates if it can (paper, section 5). */
     | {
         readonly kind: "client-put";
         readonly request: RequestId;
@@ -39,27 +39,27 @@ export type NodeEvent = {
         readonly prefer: NodeId | undefined;
         readonly timeoutMs: Millis | undefined;
       }
-    /** Asks for the sizes of these partitions (ascending), to preview a membership change. */
+    /** Requests the sizes of these partitions (ascending), to preview a membership change. */
     | {
         readonly kind: "client-sizes";
         readonly request: RequestId;
         readonly partitions: readonly Partition[];
         readonly timeoutMs: Millis;
       }
-    /** An operator's change of the membership. `wallMs`: milliseconds since 1970. */
+    /** A membership change by an operator. `wallMs` is in milliseconds since 1970. */
     | {
         readonly kind: "change-membership";
         readonly request: RequestId;
         readonly change: MembershipChange;
         readonly wallMs: Millis;
       }
-    /** Asks for all that the cluster has of a partition, page by page; see `partition-reader.ts`. */
+    /** Reads everything that the cluster has of a partition, page by page; see `partition-reader.ts`. */
     | { readonly kind: "client-gather"; readonly request: RequestId; readonly wanted: Gathering }
-    /** Asks for the next page. */
+    /** Requests the next page. */
     | { readonly kind: "client-gather-more"; readonly request: RequestId }
     /** Follows a window of keys; see `follower.ts`. */
     | ({ readonly kind: "client-follow"; readonly request: RequestId } & WantedKeys)
-    /** Waits for the next news. */
+    /** Waits for the next update. */
     | { readonly kind: "client-follow-more"; readonly request: RequestId }
     /** Answered by `table-result`. */
     | {
@@ -77,22 +77,22 @@ export type NodeEvent = {
         readonly name: string;
         readonly properties: BucketProperties;
       }
-    /** Asks for the statistics of all members; see `cluster-statistics.ts`. */
+    /** Requests the statistics of all members; see `cluster-statistics.ts`. */
     | { readonly kind: "client-statistics"; readonly request: RequestId; readonly timeoutMs: Millis | undefined }
-    /** The host will end this node soon, so buffered writes go to the disk now. */
+    /** The host is about to stop this node, so buffered writes are sent to the disk now. */
     | { readonly kind: "closing" }
-    /** The caller no longer waits. What was sent may still take effect. */
+    /** The caller has stopped waiting. A request that was already sent may still take effect. */
     | { readonly kind: "client-abandoned"; readonly request: RequestId }
     /** `epoch`: the epoch of this node that the sender addressed; 0 if it knew none. */
     | { readonly kind: "message-received"; readonly from: NodeId; readonly epoch: Epoch; readonly message: Message }
-    /** `protocol`: the versions that the peer reads, by its greeting. If absent, those of this build. */
+    /** `protocol`: the versions that the peer reads, from its handshake. Defaults to those of this build. */
     | { readonly kind: "peer-connected"; readonly peer: NodeId; readonly protocol?: ProtocolRange }
     | { readonly kind: "peer-lost"; readonly peer: NodeId }
     /** One entry for each read of the effect, in the same order; see `ReadRecord`. */
     | { readonly kind: "loaded"; readonly ticket: Ticket; readonly records: readonly (ReadRecord | undefined)[] }
     /** The transaction is durable. */
     | { readonly kind: "stored"; readonly ticket: Ticket }
-    /** It is unknown whether the transaction has reached the disk. */
+    /** The operation failed. A failed transaction may still have reached the disk. */
     | { readonly kind: "storage-failed"; readonly ticket: Ticket; readonly reason: string }
     | {
         readonly kind: "scanned";
@@ -101,7 +101,7 @@ export type NodeEvent = {
         readonly done: boolean;
       }
     | { readonly kind: "keys-listed"; readonly ticket: Ticket; readonly keys: readonly Key[] }
-    /** Missing leaves are 0. So are those whose sum was lost or is damaged; the scrub corrects them in time. */
+    /** Omitted leaves have the sum 0. So do leaves whose sum is lost or corrupt, until the scrub corrects them. */
     | {
         readonly kind: "leaves-loaded";
         readonly ticket: Ticket;
@@ -114,5 +114,5 @@ export type NodeEvent = {
   );
 
 export type DistributedOmit<Union, Field extends PropertyKey> = Union extends unknown ? Omit<Union, Field> : never;
-/** An event without its time, which is the time when the node takes it. */
+/** An event without its timestamp. The time is assigned when the node handles the event. */
 export type Happening = DistributedOmit<NodeEvent, "at">;

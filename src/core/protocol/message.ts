@@ -28,11 +28,11 @@ import type {
 import type { StatisticsSnapshot } from "../statistics/statistics.ts";
 import type { LogPosition, LoggedChange } from "../repair/write-log.ts";
 
-/** "Are you there?" Also greets on a new link: "from now on, address this epoch of mine." */
+/** Checks that the peer is alive. On a new link it is also the greeting that announces the sender's epoch. */
 export interface Ping {
   readonly kind: "ping";
   readonly sequence: number;
-  /** The sender drops messages to an earlier epoch of its own. */
+  /** The sender's current epoch. The sender drops messages that are addressed to an earlier one. */
   readonly epoch: Epoch;
 }
 export interface Pong {
@@ -40,7 +40,7 @@ export interface Pong {
   readonly sequence: number;
   readonly epoch: Epoch;
 }
-/** "I hear nothing of `target`; do you?" Detects one-sided failures (SWIM: ping-req). */
+/** Asks whether the receiver hears from `target`, which the sender does not. Detects link failures (SWIM: ping-req). */
 export interface Probe {
   readonly kind: "probe";
   readonly sequence: number;
@@ -50,16 +50,16 @@ export interface ProbeReply {
   readonly kind: "probe-reply";
   readonly sequence: number;
   readonly target: NodeId;
-  /** Whether the asked node heard from the target lately, or has no ping to it overdue. */
+  /** Whether the sender has heard from the target recently, or has no overdue ping to it. */
   readonly alive: boolean;
 }
 
-/** Opens a gossip round, which ends here if both see the same ring. `ring` is undefined from a node without one. */
+/** Opens a gossip round, which ends here if both have the same ring. `ring` is undefined if the sender has none. */
 export interface GossipDigest {
   readonly kind: "gossip-digest";
   readonly ring: RingDigest | undefined;
 }
-/** First message of a gossip exchange: the versions that the sender has. */
+/** The reply to a digest that differs: the versions of all entries in the sender's view. */
 export interface GossipVersions {
   readonly kind: "gossip-versions";
   readonly members: readonly { readonly node: NodeId; readonly incarnation: number; readonly version: number }[];
@@ -68,22 +68,22 @@ export interface GossipVersions {
   /** Digest of all bucket entries; undefined from a node that has no view. */
   readonly buckets: number | undefined;
 }
-/** "My own entry has changed." Sent to all linked members, so that none of them has to pass it on. */
+/** Announces a change of the sender's own entry. Sent to all linked members, so that none has to propagate it. */
 export interface GossipEntry {
   readonly kind: "gossip-entry";
   readonly parameters: ClusterParameters;
   /** The sender's entry, and no other. */
   readonly members: readonly Member[];
-  /** The sender's view. A receiver that lacks other parts of it starts a round instead. */
+  /** The versions in the sender's view. A receiver that lacks other parts of that view starts a round instead. */
   readonly known: Omit<GossipVersions, "kind">;
 }
-/** How busy members say they are. A rumour; nobody answers it. */
+/** Gossips the load that members report. Not answered. */
 export interface LoadNews {
   readonly kind: "load-news";
-  /** By node, ascending. */
+  /** Sorted by node. */
   readonly entries: readonly LoadEntry[];
 }
-/** Second and third message: what is newer at the sender, and what it wants in return. */
+/** The rest of a gossip round: the entries that are newer at the sender, and those that it wants in return. */
 export interface GossipNews {
   readonly kind: "gossip-news";
   readonly parameters: ClusterParameters;
@@ -96,36 +96,34 @@ export interface GossipNews {
   readonly wantsBuckets: boolean;
 }
 
-/** "I am a light client and no member, so do not gossip with me." Sent on a new link, and to any peer that gossips. */
+/** Declares the sender a light client, which takes no gossip. Sent on a new link, and to any peer that gossips. */
 export interface LightHello {
   readonly kind: "light-hello";
 }
-/** A light client asks: "Is your view different from mine?" If it is, it asks again: "What do I lack?" */
+/** A light client asks whether the receiver's view differs. If so, a second request fetches the newer entries. */
 export interface ViewRequest {
   readonly kind: "view-request";
   readonly request: RequestId;
-  /** Of the asker's view; undefined if it has none. */
+  /** The digest of the sender's view; undefined if it has none. */
   readonly digest: RingDigest | undefined;
-  /** The versions that the asker has; undefined in the first question. */
+  /** The versions in the sender's view; undefined in the first request. */
   readonly known: Omit<GossipVersions, "kind"> | undefined;
 }
 export interface ViewReply {
   readonly kind: "view-reply";
   readonly request: RequestId;
-  /** Of the sender's view; 0 when it has none. */
+  /** The digest of the sender's view; 0 if it has none. */
   readonly digest: RingDigest;
-  /**
-   * "differs": ask again, with versions. "busy": ask another member. "unknown": the sender has met none itself.
-   */
+  /** "differs": repeat the request with versions. "busy": ask another member. "unknown": the sender has no view. */
   readonly outcome: "same" | "differs" | "news" | "busy" | "unknown";
-  /** With "news": what is newer at the sender. */
+  /** With the outcome "news": the entries that are newer at the sender. */
   readonly news: Pick<GossipNews, "parameters" | "members" | "claims" | "buckets"> | undefined;
 }
 
 /** Why a record is sent. It does not change how the record is merged; the trace and the statistics use it. */
 export type PutPurpose = "write" | "repair" | "hint" | "transfer";
 
-/** "Merge this record into yours, and answer when it is durable." */
+/** Asks the receiver to merge this record into its own, and to reply when the result is durable. */
 export interface ReplicaPut {
   readonly kind: "replica-put";
   readonly request: RequestId;
@@ -136,7 +134,7 @@ export interface ReplicaPut {
   readonly set: DvvSet;
   /** Set if the receiver is to keep the record as a hint for this node. */
   readonly hintFor: NodeId | undefined;
-  /** How durably a client's write must be stored at least. All other records are strict: senders may drop theirs. */
+  /** The minimum durability for a client's write. Other records are stored strictly, as senders may drop theirs. */
   readonly durability: AskedDurability;
 }
 export interface ReplicaPutReply {
@@ -144,15 +142,15 @@ export interface ReplicaPutReply {
   readonly request: RequestId;
   readonly ring: RingDigest;
   /**
-   * Sent only once the record is durable. "stored": merged. "early": merged, but the sender does not serve reads of
-   * the key yet. "hinted": the sender does not count for the key, and keeps the record as hints for its owners.
+   * Sent only once the record is durable. "stored": merged. "early": merged, but the sender is not serving reads of the
+   * key yet. "hinted": the sender is not a quorum member for the key, and keeps the record as hints for the owners.
    */
   readonly outcome: "stored" | "early" | "hinted" | "refused";
-  /** True if the sender owns the key and holds its partition, by its own ring. Only such answers count for pw. */
+  /** True if, in its own ring, the sender owns the key and holds its partition. Only such replies count for pw. */
   readonly owner: boolean;
-  /** How durably the record is stored now, unless it was refused. */
+  /** How durably the record is stored. Meaningless if the outcome is "refused". */
   readonly durability: Durability;
-  /** Whose replies count for the key, if the sender sees another ring than the request; otherwise empty. */
+  /** The key's quorum members, if the sender's ring differs from that of the request; otherwise empty. */
   readonly counted: readonly NodeId[];
 }
 
@@ -162,9 +160,9 @@ export interface ReplicaGet {
   readonly ring: RingDigest;
   readonly ttlMs: Millis;
   readonly key: Key;
-  /** The asker counts the receiver for its quorum. */
+  /** True if the coordinator treats the receiver as a quorum member. */
   readonly counts: boolean;
-  /** The digest of what the asker has of the key, record and hints joined, if that is in its memory. */
+  /** The digest of the coordinator's record of the key, merged with its hints, if it has that in memory. */
   readonly has?: number | undefined;
 }
 export interface ReplicaGetReply {
@@ -172,8 +170,9 @@ export interface ReplicaGetReply {
   readonly request: RequestId;
   readonly ring: RingDigest;
   /**
-   * "failed": the disk did not answer. "moved": the asker counts the sender for its quorum, but it does not
-   * serve reads of the key, or not yet. Neither means "missing". "same": found, with the digest that the asker has.
+   * "failed": the disk read failed. "moved": the coordinator treats the sender as a quorum member, but the sender is
+   * not serving reads of the key, or not yet. Neither means "missing". "same": found, with the digest that the
+   * coordinator sent.
    */
   readonly outcome: "found" | "same" | "missing" | "failed" | "moved";
   /** As in {@link ReplicaPutReply}, for pr. The sender must also serve reads of the key already. */
@@ -232,8 +231,9 @@ export interface TransferPage {
 }
 
 /**
- * "I no longer own these partitions. Do you own and hold them? May I drop my copies?" Valid only if both see the same
- * tokens. Otherwise two former owners with different views could each drop its copy because of the other.
+ * A former owner asks whether the receiver owns and holds these partitions, so that it may drop its copies. Valid only
+ * if both nodes see the same tokens. Otherwise two former owners with different views could each drop their copy,
+ * relying on the other.
  */
 export interface ReleaseRequest {
   readonly kind: "release-request";
@@ -250,11 +250,11 @@ export interface ReleaseReply {
   readonly partitions: readonly Partition[];
 }
 
-/** "Have you stored, durably, my own entry up to this version?" */
+/** Asks whether the receiver has durably stored the sender's own entry, at this version or a later one. */
 export interface KnownRequest {
   readonly kind: "known-request";
   readonly request: RequestId;
-  /** Of the sender's own entry. */
+  /** The incarnation and version of the sender's own entry. */
   readonly incarnation: number;
   readonly version: number;
 }
@@ -262,11 +262,11 @@ export interface KnownReply {
   readonly kind: "known-reply";
   readonly request: RequestId;
   readonly known: boolean;
-  /** Partitions that the sender holds but does not serve reads of yet; ascending. */
+  /** Partitions that the sender holds but is not serving reads for yet; ascending. */
   readonly unopened: readonly Partition[];
 }
 
-/** "My Merkle trees have these digests. Where do yours differ, and what is below?" All nodes are of one level. */
+/** Sends Merkle tree digests, all of one level. The receiver replies with the children of the nodes that differ. */
 export interface TreeRequest {
   readonly kind: "tree-request";
   readonly request: RequestId;
@@ -279,16 +279,16 @@ export interface TreeReply {
   readonly kind: "tree-reply";
   readonly request: RequestId;
   readonly level: number;
-  /** Partitions of these nodes that the sender does not hold; ascending. */
+  /** The partitions of the requested tree nodes that the sender does not hold; ascending. */
   readonly refused: readonly Partition[];
   /**
-   * Nodes whose digest differs at the sender, with its digests of their children, in order; undefined where
-   * something below is not durable yet. Nodes in neither list are equal and durable.
+   * The tree nodes whose digest differs at the sender, each with the digests of its children in order. A child is
+   * undefined if a write below it is not durable yet. Nodes in neither array are equal and durable.
    */
   readonly differing: readonly { readonly index: number; readonly children: readonly (Digest | undefined)[] }[];
 }
 
-/** "What do you have in this leaf?" */
+/** Requests the keys and digests of the records in a Merkle leaf. */
 export interface LeafRequest {
   readonly kind: "leaf-request";
   readonly request: RequestId;
@@ -301,12 +301,12 @@ export interface LeafReply {
   readonly request: RequestId;
   /** "refused": the sender does not hold the partition, or could not read all of it. */
   readonly outcome: "listed" | "refused";
-  /** The digest is 0 if the record is damaged there. */
+  /** The digest is 0 if the sender's record is corrupt. */
   readonly records: readonly { readonly key: Key; readonly digest: Digest }[];
   readonly next: string | undefined;
 }
 
-/** "Send me your records of these keys." */
+/** Requests the receiver's records of these keys. */
 export interface FetchRequest {
   readonly kind: "fetch-request";
   readonly request: RequestId;
@@ -315,13 +315,13 @@ export interface FetchRequest {
 export interface FetchReply {
   readonly kind: "fetch-reply";
   readonly request: RequestId;
-  /** In the order asked. Records that are missing, cannot be read now, or no longer fit in the page are left out. */
+  /** In request order. Omits records that are missing, cannot be read now, or do not fit in the page. */
   readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
-  /** How many keys, from the first on, this answer covers. The others must be asked for again. */
+  /** How many of the requested keys, from the first, this reply covers. The rest must be requested again. */
   readonly answered: number;
 }
 
-/** "How much is in these partitions?" For the preview of a membership change; nothing depends on the answer. */
+/** Requests the sizes of partitions, to preview a membership change. Correctness does not depend on the reply. */
 export interface SizesRequest {
   readonly kind: "sizes-request";
   readonly request: RequestId;
@@ -336,15 +336,15 @@ export interface SizesReply {
 }
 export interface PartitionSize {
   readonly partition: Partition;
-  /** Records, tombstones included. */
+  /** The number of records, including tombstones. */
   readonly keys: number;
-  /** Of keys and values, without the overhead of records. */
+  /** The total size of keys and values, without record overhead. */
   readonly bytes: number;
   /** Requests for the partition that the sender has served in about a minute. */
   readonly servedPerMinute: number;
 }
 
-/** "What has changed on your disk since then?" Without `log`: where is its end? See `recent-writes.ts`. */
+/** Requests the changes since a log position or, without `log`, the end of the log. See `recent-writes.ts`. */
 export interface RecentRequest {
   readonly kind: "recent-request";
   readonly request: RequestId;
@@ -359,24 +359,27 @@ export interface RecentReply {
   readonly log: string;
   /** Partitions that the sender does not hold, or for which its log does not reach back so far; ascending. */
   readonly uncovered: readonly Partition[];
-  /** Changed keys of the other partitions, with their digests at that time. */
+  /** The changed keys of the remaining partitions, each with its digest at the time of the change. */
   readonly changes: readonly LoggedChange[];
-  /** The changes are complete up to here. With `more`, later ones follow. */
+  /** The changes are complete up to this position. If `more` is true, there are later changes. */
   readonly upTo: LogPosition;
   readonly more: boolean;
 }
 
-/** A key whose record was to be reaped when it was asked about. */
+/** Identifies a record that is proposed for reaping. */
 export interface ReapedRecord {
   readonly key: Key;
-  /** The `recordDigest` of that record, over its dots, operations and clock. */
+  /** The `recordDigest` of the record, which covers its dots, operations and clock. */
   readonly digest: Digest;
 }
-/** "Watch these keys. Do you have exactly this record of each, or none, no hints, and nothing under way?" */
+/**
+ * Starts a watch on these keys. A key is quiet if the receiver has exactly this record or none, has no hints for the
+ * key, and has no work in flight for it.
+ */
 export interface ReapWatchRequest {
   readonly kind: "reap-watch-request";
   readonly request: RequestId;
-  /** The `membersDigest` of the sender's view: it asks all these members, and the receiver must know no others. */
+  /** The `membersDigest` of the sender's view. The sender asks all these members; the receiver must know no others. */
   readonly members: number;
   readonly records: readonly ReapedRecord[];
 }
@@ -385,10 +388,13 @@ export interface ReapWatchReply {
   readonly request: RequestId;
   /** The name of this watch, 0 to 16 hexadecimal digits. Empty if the node watches nothing. */
   readonly watch: string;
-  /** The indices of the records to which the answer is yes; ascending. */
+  /** The indices of the records that are quiet; ascending. */
   readonly quiet: readonly number[];
 }
-/** "All members watch. Ignore what was sent before now, then say which keys nothing has touched since you began." */
+/**
+ * Sent once all members are watching. The receiver fences off older messages, then reports which keys have not been
+ * touched since its watch began.
+ */
 export interface ReapProofRequest {
   readonly kind: "reap-proof-request";
   readonly request: RequestId;
@@ -399,7 +405,7 @@ export interface ReapProofReply {
   readonly request: RequestId;
   readonly quiet: readonly number[];
 }
-/** "The proof is complete: drop these records, unless they have changed." Not answered. */
+/** Sent once the proof is complete. The receiver drops these records unless they have changed. Not answered. */
 export interface ReapDrop {
   readonly kind: "reap-drop";
   readonly watch: string;
@@ -409,7 +415,7 @@ export interface ReapDrop {
 /** What a node stores of a partition: hints for others, its records, and replaced records. */
 export type ArchiveStore = "hints" | "records" | "history";
 
-/** "What do you have of this partition?" For an archive or a point-in-time read; see `partition-reader.ts`. */
+/** Requests a page of a partition, for an archive or a point-in-time read; see `partition-reader.ts`. */
 export interface ArchiveRequest {
   readonly kind: "archive-request";
   readonly request: RequestId;
@@ -425,7 +431,7 @@ export interface ArchiveRequest {
   /** The last address to send; undefined for the end of the partition. */
   readonly through: string | undefined;
   readonly bytesMax: number;
-  /** Records whose digest the asker already has are not sent. */
+  /** Records that the requester already has. They are omitted from the reply if the digest matches. */
   readonly known: readonly { readonly key: Key; readonly digest: Digest }[];
 }
 export interface ArchivePage {
@@ -434,13 +440,13 @@ export interface ArchivePage {
   readonly ring: RingDigest;
   /** "refused": the sender does not serve reads of the partition, or could not read it. */
   readonly outcome: "page" | "refused";
-  /** Whose replies count for the partition, if the sender sees another ring than the request; otherwise empty. */
+  /** The partition's quorum members, if the sender's ring differs from that of the request; otherwise empty. */
   readonly counted: readonly NodeId[];
   readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
-  /** How many records in the range of this page are damaged there. */
+  /** The number of corrupt records that the sender found in the range of this page. */
   readonly damaged: number;
   readonly next: string | undefined;
-  /** For the history: the wall-clock time from which on it is complete. */
+  /** For the history: the wall-clock time from which the sender's history is complete. */
   readonly coveredFrom: Millis;
 }
 
@@ -460,36 +466,39 @@ export interface FollowedWindow {
   readonly window: WindowBounds | undefined;
 }
 /**
- * "Send me your records of these keys, and then each change, for half a minute." With `since`: only what has changed
- * after that position of your log.
+ * Requests the receiver's records of these keys, and then each change for 30 seconds. With `since`, only the records
+ * that changed after that position in the receiver's log are sent.
  */
 export interface FollowRequest extends FollowedWindow {
   readonly kind: "follow-request";
   readonly request: RequestId;
-  /** The `next` of the page before; empty at the start. */
+  /** The `next` cursor of the previous page; empty at the start. */
   readonly after: string;
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;
 }
 export interface FollowPage {
   readonly kind: "follow-page";
   readonly request: RequestId;
-  /** "restart": the log does not reach back so far; ask for all records. "refused": ask again later. */
+  /** "restart": the log does not reach back far enough, so request all records. "refused": retry later. */
   readonly outcome: "page" | "restart" | "refused";
   readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
   /** Where the next page begins; undefined after the last one. */
   readonly next: string | undefined;
-  /** The partitions whose reads the sender serves; ascending. Protocol 3 has them with the last page only. */
+  /** The partitions for which the sender serves reads; ascending. Protocol 3 sends them with the last page only. */
   readonly serves: readonly Partition[];
   readonly log: string;
-  /** Later changes are not in these pages. */
+  /** The log position that these pages reflect. Later changes are not included. */
   readonly upTo: LogPosition;
   /** From a relay, since protocol 4: where its window ends, and the holders that it lacks for a complete answer. */
   readonly until: Key | undefined;
   readonly unreached: readonly NodeId[];
-  /** Since protocol 4: it is refused because the sender has as many leases as it can. */
+  /** Since protocol 4: the request was refused because the sender has reached its limit of leases. */
   readonly isFull: boolean;
 }
-/** "Renew these leases, and name what has changed after their positions. Send me values of these partitions only." */
+/**
+ * Renews these leases and requests the changes after their log positions. The receiver sends values only for the
+ * partitions in `values`.
+ */
 export interface FollowRenew {
   readonly kind: "follow-renew";
   readonly request: RequestId;
@@ -502,24 +511,24 @@ export interface FollowRenew {
 }
 export interface FollowRenewed {
   readonly kind: "follow-renewed";
-  /** 0 if a relay sends it unasked. */
+  /** 0 if a relay sends this message without a request. */
   readonly request: RequestId;
   readonly changes: readonly { readonly key: Key; readonly digest: number }[];
-  /** The ids of the windows whose changes are not named. The follower has to ask for each of them. */
+  /** The ids of the windows whose changes are not listed. The follower must request each of them again. */
   readonly stale: readonly number[];
   readonly serves: readonly Partition[];
   readonly upTo: LogPosition;
 }
-/** "This record has changed here, and another holder sends you its value." Not answered. */
+/** Announces a changed record whose value another holder sends. Not answered. */
 export interface FollowVersion {
   readonly kind: "follow-version";
   readonly key: Key;
   readonly clock: Clock;
 }
-/** "This record has changed here." Not answered. */
+/** Sends a changed record to a follower. Not answered. */
 export interface FollowNews {
   readonly kind: "follow-news";
-  /** Followers of protocol 3 find their window by it. Later ones go by the key. */
+  /** Followers of protocol 3 find their window by this prefix. Later versions use the key. */
   readonly prefix: string;
   readonly key: Key;
   readonly set: DvvSet;
@@ -529,21 +538,21 @@ export interface FollowNews {
 export interface ChannelPost {
   readonly channel: string;
   readonly text: string;
-  /** Undefined: for all nodes. */
+  /** The recipients; undefined for all nodes. */
   readonly to: readonly NodeId[] | undefined;
 }
-/** "Tell your listeners, and pass it on." Neither answered nor stored. */
+/** A message that the receiver delivers to its listeners and relays to its peers. Neither answered nor stored. */
 export interface ChannelMessage extends ChannelPost {
   readonly kind: "channel-message";
   readonly author: NodeId;
-  /** Names one start of the author, within which `sequence` grows. */
+  /** Identifies one run of the author. `sequence` increases within that run. */
   readonly stream: number;
   readonly sequence: number;
-  /** Nodes to which it need not be passed on, beside the author. */
+  /** Nodes, other than the author, to which the message need not be relayed. */
   readonly covered: readonly NodeId[];
 }
 
-/** "What have you counted since you started?" Nothing depends on the answer. */
+/** Requests the receiver's statistics since it started. Correctness does not depend on the reply. */
 export interface StatisticsRequest {
   readonly kind: "statistics-request";
   readonly request: RequestId;
@@ -616,9 +625,9 @@ export type RoutableMessage = Exclude<Message, Ping | Pong | LightHello | Livene
 /** Whether a member is running; see `overlay/liveness.ts`. */
 export interface LivenessEntry {
   readonly node: NodeId;
-  /** The member raises it to refute a report of its absence. */
+  /** The member increments the version to refute a report of its absence. */
   readonly version: number;
-  /** Names the member's present start; 0 if it is reported as absent. */
+  /** Identifies the member's current run; 0 if the member is reported as absent. */
   readonly epoch: Epoch;
 }
 
@@ -626,18 +635,18 @@ export interface LivenessEntry {
 export interface LivenessNews {
   readonly kind: "liveness";
   readonly entries: readonly LivenessEntry[];
-  /** Of all the sender's entries. A receiver with another digest replies with all of its own. */
+  /** The digest of all the sender's entries. A receiver with a different digest replies with all its entries. */
   readonly digest: number | undefined;
 }
 
-/** A message on its way between two members that have no link; see `overlay/router.ts`. */
+/** A message in transit between two members that have no direct link; see `overlay/router.ts`. */
 export interface Routed {
   readonly kind: "routed";
   readonly to: NodeId;
-  /** Of the receiver's start, as the sender knows it. */
+  /** The epoch of the receiver's current run, as far as the sender knows. */
   readonly epoch: Epoch;
   readonly sender: LivenessEntry;
-  /** The members that have passed it on so far. */
+  /** The members that have relayed the message so far. */
   readonly relays: readonly NodeId[];
   readonly lane: "foreground" | "background";
   readonly message: RoutableMessage;
@@ -656,51 +665,55 @@ export interface ClientWrite {
   readonly context: Clock;
   readonly operation: OperationId;
   /**
-   * The actor of the new dot, whose counter follows those that the context covers. Undefined: the coordinator
-   * uses its own. Set whenever the put may reach several coordinators; see `operation-dots.ts`.
+   * The actor of the new dot. The dot's counter is the next one after those that the context covers. If undefined, the
+   * coordinator uses its own actor. Set whenever the put may reach several coordinators; see `operation-dots.ts`.
    */
   readonly actor?: Actor | undefined;
   /**
-   * The coordinator refuses a new write that would leave more siblings. With 1 it must replace all that the
-   * coordinator has. With 0 it must be there already, and is only replicated again. Older builds ignore it.
+   * The coordinator rejects a new write that would leave more siblings than this. With 1, the write must replace all
+   * versions that the coordinator has. With 0, the write must already be stored, and is only replicated again. Older
+   * builds ignore this field.
    */
   readonly siblingsMax?: number | undefined;
   /** Wall-clock time at the client's node. */
   readonly at: Millis;
   /** How many durable acknowledgements to wait for; undefined for the default of the bucket or the cluster. */
   readonly w: number | undefined;
-  /** How many of them must come from owners that hold the partition; 0 for none, undefined for the default. */
+  /** How many acknowledgements must come from owners that hold the partition; undefined for the default. */
   readonly pw?: number | undefined;
-  /** How many of them must be strict, which survives a power failure; 0 for none, undefined for the default. */
+  /** How many acknowledgements must be strict, i.e. survive a power failure; undefined for the default. */
   readonly dw?: number | undefined;
   /**
-   * "last-write-wins": replaces all versions that the coordinator knows, unless one is newer by the wall clock
-   * (paper, section 6: session data). Undefined: as the bucket says, as far as the coordinator knows.
+   * "last-write-wins": replaces all versions that the coordinator knows, unless one is newer by the wall clock (paper,
+   * section 6: session data). Undefined: the bucket's policy in the coordinator's view.
    */
   readonly policy?: "siblings" | "last-write-wins" | undefined;
 }
 
-/** How a request went, for status lines, lessons and error texts. Lists are in the order of the preference list. */
+/** How a request was served, for status lines, lessons and error messages. Arrays are in preference list order. */
 export interface RequestReport {
   readonly coordinator: NodeId;
-  /** How many replies were needed, capped by the nodes that count. */
+  /** How many replies were needed, capped by the number of quorum members. */
   readonly needed: number;
-  /** How many nodes count for this key; 0 if no coordinator has answered, so that it is unknown. */
+  /** The number of quorum members for this key; 0 if it is unknown because no coordinator replied. */
   readonly counted: number;
-  /** How many replies had to come from owners that hold the partition (pr or pw); 0 if not asked for. */
+  /** How many replies had to come from owners that hold the partition (pr or pw); 0 if not requested. */
   readonly ownersNeeded: number;
-  /** How many did come from them. */
+  /** How many replies did come from such owners. */
   readonly ownersAnswered: number;
   /** How many acknowledgements of a put had to be strict (dw). */
   readonly strictNeeded: number;
-  /** How many were strict when the client was answered. `inMemory`: in memory only, and lost if that tab crashes. */
+  /**
+   * How many acknowledgements were strict when the client was answered. `inMemory` counts those that were in memory
+   * only, which are lost if the acknowledging tab crashes.
+   */
   readonly strictAnswered: number;
   readonly inMemory: number;
-  /** The nodes that had answered by then, including the coordinator. */
+  /** The nodes that had replied when the client was answered, including the coordinator. */
   readonly answered: readonly NodeId[];
-  /** The nodes that count and had not answered; without a coordinator's answer, those that were to coordinate. */
+  /** The quorum members that had not replied or, if no coordinator replied, the nodes asked to coordinate. */
   readonly silent: readonly NodeId[];
-  /** The silent nodes that did answer, but whose disk refused. */
+  /** The nodes in `silent` that did reply, but with a disk failure. */
   readonly refused: readonly NodeId[];
   /** Owners for which another node keeps a hint. */
   readonly hintedFor: readonly NodeId[];
@@ -710,7 +723,7 @@ export interface RequestReport {
 
 export type ClientResult =
   | { readonly outcome: "got"; readonly set: DvvSet; readonly first: NodeId; readonly report: RequestReport }
-  /** `clock`: what the client may now overwrite: its own write if it stands alone, or else only what it had read. */
+  /** `clock` covers what the client may now overwrite: its own write if that has no siblings, else what it had read. */
   | { readonly outcome: "put"; readonly clock: Clock; readonly siblings: number; readonly report: RequestReport }
   | { readonly outcome: "failed"; readonly failure: RequestFailure; readonly report: RequestReport | undefined };
 
@@ -722,7 +735,7 @@ export type RequestFailure =
   | { readonly code: "storage" }
   | { readonly code: "operation-reused" };
 
-/** In the order of their bytes. `tables/group-message.ts` explains them. */
+/** The order defines the wire encoding. `tables/group-message.ts` explains each topic. */
 export const TABLE_TOPICS = [
   "vote",
   "vote-reply",
@@ -741,7 +754,7 @@ export const TABLE_TOPICS = [
 ] as const;
 export type TableTopic = (typeof TABLE_TOPICS)[number];
 
-/** Its body is JSON, so that a page needs the code of tables only when one comes. */
+/** A message of the tables' Raft group. The body is JSON, so a page loads the code for tables only when one arrives. */
 export interface TableMessage {
   readonly kind: "table-message";
   readonly topic: TableTopic;

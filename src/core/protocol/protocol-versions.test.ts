@@ -16,8 +16,8 @@ import {
 const kinds = Object.keys(FORMS) as Message["kind"][];
 const version = fc.integer({ min: 1, max: 9 });
 
-describe("forms", () => {
-  test("ascend, within the versions of this build", () => {
+describe("message formats", () => {
+  test("are listed in ascending order, within the versions of this build", () => {
     for (const kind of kinds) {
       const forms = FORMS[kind];
       expect([...forms].sort((a, b) => a - b)).toEqual(forms);
@@ -27,18 +27,18 @@ describe("forms", () => {
     }
   });
 
-  test("every version adds a form", () => {
+  test("every version adds a format", () => {
     const versions = new Set(kinds.flatMap((kind) => FORMS[kind]));
     for (let version = 1; version <= PROTOCOL_VERSION; version++) expect(versions).toContain(version);
   });
 
-  test("greetings and gossip are in the first version, so that builds of any age can tell each other theirs", () => {
+  test("pings and gossip exist in version 1, so that any two builds can exchange their versions", () => {
     for (const kind of ["ping", "pong", "gossip-digest", "gossip-versions", "gossip-news"] as const)
       expect(FORMS[kind][0]).toBe(1);
   });
 
   // Paper: E18.
-  test("a message is written in the newest form that its reader knows", () => {
+  test("a message is written in the newest format that its reader supports", () => {
     fc.assert(
       fc.property(fc.constantFrom(...kinds), version, (kind, most) => {
         const known = FORMS[kind].filter((form) => form <= most);
@@ -56,7 +56,7 @@ describe("the version between two nodes", () => {
     members: view.members.map((member) => ({ ...member, protocolMax })),
   });
 
-  test("is the older one of both; a greeting counts before gossip", () => {
+  test("is the lower of their versions, and the handshake takes precedence over gossip", () => {
     fc.assert(
       fc.property(version, fc.option(version, { nil: undefined }), version, (own, greeted, gossiped) => {
         const between = versionBetween(own, greeted, gossiping(gossiped), nodeNamed(1));
@@ -65,12 +65,12 @@ describe("the version between two nodes", () => {
     );
   });
 
-  test("is this build's own with a stranger", () => {
+  test("is this build's version for an unknown peer", () => {
     expect(versionBetween(Infinity, undefined, undefined, nodeNamed(1))).toBe(PROTOCOL_VERSION);
     expect(versionBetween(Infinity, undefined, gossiping(1), nodeNamed(2))).toBe(PROTOCOL_VERSION);
   });
 
-  test("is named in an effect only if it is not this build's own", () => {
+  test("appears in a send effect only if it is older than this build's version", () => {
     expect(olderProtocol(1)).toEqual({ protocol: 1 });
     expect(olderProtocol(PROTOCOL_VERSION)).toEqual({});
   });

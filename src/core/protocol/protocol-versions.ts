@@ -1,23 +1,22 @@
 /**
- * The versions of the protocol, and what each of them added. Old tabs live for days beside new ones. So a build
- * reads several versions, tells its peers which, and writes to each peer only what that peer reads: first
- * upgrade the readers, then the writers (DynamoDB, ATC 2022: read-write deployments).
+ * The protocol versions, and what each one added. Old tabs can run for days alongside new ones. A build therefore reads
+ * several versions, announces them to its peers, and sends each peer only what that peer can read. Readers are upgraded
+ * before writers (DynamoDB, ATC 2022: read-write deployments).
  *
- *   1   records, hints, transfers, Merkle trees, buckets, departures, sizes, statistics: the version of the
+ *   1   records, hints, transfers, Merkle trees, buckets, departures, sizes, statistics. This is the version of the
  *       recorded build in `sim/older-builds`
- *   2   the log of recent writes; reaping by proof; archives and point-in-time reads; light clients; forwarded
- *       requests count their hops; durability of writes (dw, buffers); load in the gossip and beside sizes; one
- *       more count in the statistics
- *   3   a forwarded put names the actor of its dot, so that all retries have the same dot; the report of a
- *       request says whose disk refused; long clocks are shortened by proof; keys can be followed; channels;
- *       a put may limit the siblings that it leaves; keepers own every key; servers tell tabs of each other;
- *       a replica answers "same" in place of a record that the asker has; durability "soon"; tables
- *   4   reused operation ids are refused. In the JSON of tables: term histories, paths, key types and `tableVotes`.
- *       A member sends a change of its own entry to its peers in one message.
- *       Followers ask for windows of keys, renew their leases together, and get each value from one holder.
- *       The version of a member's entry says what it knows of tables (`membership/acquaintance.ts`).
- *       Dormant members (`membership/dormant-entries.ts`), and the label and waiting time in a member's entry.
- *       Large rings route messages, and gossip which members are running (`overlay/overlay.ts`)
+ *   2   the log of recent writes; reaping by proof; archives and point-in-time reads; light clients; hop counts in
+ *       forwarded requests; write durability (dw, buffers); load in gossip and in size replies; one more counter in the
+ *       statistics
+ *   3   a forwarded put names the actor of its dot, so that all retries get the same dot; request reports list disk
+ *       failures; long clocks are shortened by proof; following keys; channels; a sibling limit per put; servers that
+ *       keep data own every key; servers introduce tabs to each other; a replica replies "same" instead of a record
+ *       that the coordinator has; durability "soon"; tables
+ *   4   reused operation ids are rejected; term histories, paths, key types and `tableVotes` in the JSON of tables; a
+ *       member sends a change of its own entry to its peers in one message; followers request windows of keys, renew
+ *       their leases together, and get each value from one holder; the version of a member's entry encodes what it
+ *       knows of tables (`membership/acquaintance.ts`); dormant members (`membership/dormant-entries.ts`); `label` and
+ *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`)
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -26,7 +25,7 @@ import type { Message, RoutableMessage } from "./message.ts";
 
 /** The newest version that this build reads and writes. */
 export const PROTOCOL_VERSION = 4;
-/** The oldest version that this build reads. A build that raises it refuses older ones, and names both ranges. */
+/** The oldest version that this build reads. Older peers are rejected with an error that names both ranges. */
 export const PROTOCOL_MIN = 1;
 
 /** The versions that a build reads, lowest and highest. */
@@ -38,8 +37,8 @@ export interface ProtocolRange {
 export const PROTOCOL: ProtocolRange = { min: PROTOCOL_MIN, max: PROTOCOL_VERSION };
 
 /**
- * For each kind of message, the versions that gave its body a new form, ascending. The first one introduced the
- * kind. An existing form never changes.
+ * For each kind of message, the versions that changed its body format, ascending. The first version introduced the
+ * kind. An existing format never changes.
  */
 export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number[]]>> = {
   ping: [1],
@@ -100,8 +99,8 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
 };
 
 /**
- * What goes over one link is written in the newest form that both ends read. Returns the form of this kind for
- * a peer that reads up to `version`; undefined if that peer does not read the kind.
+ * Each link uses the newest format that both ends read. Returns the format of this kind of message for a peer that
+ * reads up to `version`, or undefined if that peer cannot read the kind at all.
  */
 export function formOf(kind: Message["kind"], version: number): number | undefined {
   let form: number | undefined;
@@ -115,16 +114,16 @@ export function reads(version: number, kind: Message["kind"]): boolean {
 }
 
 /**
- * The version in which a node that knows versions up to `own` talks to a peer. The peer's own version is known
- * from its greeting or, without a link, from gossip. For a stranger it is this build's version; nothing can be
- * sent to it anyway.
+ * The version that a node supporting versions up to `own` uses with a peer. The peer's version comes from its handshake
+ * or, without a link, from gossip. For an unknown peer the result is this build's version, which is harmless because
+ * nothing can be sent to that peer.
  */
 export function versionBetween(own: number, greeted: number | undefined, view: View | undefined, peer: NodeId): number {
   const gossiped = greeted !== undefined || view === undefined ? undefined : memberOf(view, peer)?.protocolMax;
   return Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped ?? PROTOCOL_VERSION);
 }
 
-/** These concern one link, so they are never routed. */
+/** These messages apply to a single link, so they are never routed. */
 const LINK_KINDS: readonly Message["kind"][] = ["ping", "pong", "light-hello", "liveness", "unlink", "routed"];
 
 export function isRoutable(message: Pick<Message, "kind">): message is RoutableMessage {
@@ -137,11 +136,11 @@ export function olderProtocol(version: number): { readonly protocol?: number } {
 }
 
 /**
- * The newest version, up to `ceiling`, that all members read, reachable or not. It decides what needs all
- * members (reaping), and what an older build could not read from its disk. So a new feature starts when the
- * last member has been upgraded, and stops while an older one is present.
+ * The newest version, up to `ceiling`, that all members read, reachable or not. It gates features that need all members
+ * (reaping) and on-disk formats that an older build could not read. A new feature therefore starts when the last member
+ * has been upgraded, and pauses while an older member is present.
  *
- * `writesProtocol` of the configuration lowers the ceiling until an operator is sure that nobody will downgrade.
+ * The `writesProtocol` setting lowers the ceiling until an operator is sure that no node will be downgraded.
  */
 export function sharedVersion(view: View, ceiling: number): number {
   let shared = ceiling;

@@ -4,7 +4,7 @@ import { fitting, integer, list, object, or, text, variant } from "./shapes.ts";
 const order = { items: list(2, object({ count: integer(1, 9) })), note: or(undefined, text(1, 3, /^a*$/)) };
 const good = { type: "order", items: [{ count: 1 }, { count: 9 }] };
 
-test("what fits is copied without its unknown fields", () => {
+test("a valid value is copied without its unknown fields", () => {
   const copy = fitting(variant({ order }), { ...good, more: 1 });
   expect(copy).toStrictEqual(good);
   expect(copy?.items[0]).not.toBe(good.items[0]);

@@ -1,12 +1,12 @@
 /**
- * Checks parsed JSON against a declaration, as `wire/fields.ts` does for bytes. Objects and lists are rebuilt from
- * their declared parts, so `__proto__` and other unknown fields are never passed on. A page needs this at its start,
- * where valibot would cost 2 kB more.
+ * Validates parsed JSON against a declared shape, as `wire/fields.ts` does for bytes. Objects and arrays are rebuilt
+ * from their declared parts, so `__proto__` and other unknown fields are never passed on. This code is in a page's
+ * initial bundle, where valibot would cost 2 kB more.
  */
 
 import { isNodeId, type NodeId } from "./identifiers.ts";
 
-/** Returns a checked copy of what is at `path` in the whole. @throws Misfit */
+/** Returns a validated copy of `given`, which is found at `path` in the document. @throws Misfit */
 export type Shape<T> = (given: unknown, path: readonly string[]) => T;
 type Shapes = Readonly<Record<string, Shape<unknown>>>;
 type Shaped<Fields extends Shapes> = { [Name in keyof Fields]: ReturnType<Fields[Name]> };
@@ -14,7 +14,7 @@ type Variant<Types extends Record<string, Shapes>> = {
   [Type in keyof Types]: { type: Type } & Shaped<Types[Type]>;
 }[keyof Types];
 
-/** The first place that does not fit. Parsers turn it into their own error. */
+/** Reports the first path that does not match its shape. Parsers convert it into their own error. */
 export class Misfit extends Error {
   readonly path: readonly string[];
   readonly isTooLong: boolean;
@@ -26,7 +26,7 @@ export class Misfit extends Error {
   }
 }
 
-/** The checked copy, or undefined if it does not fit. */
+/** Returns a validated copy, or undefined if `given` does not match the shape. */
 export function fitting<T>(shape: Shape<T>, given: unknown): T | undefined {
   try {
     return shape(given, []);
@@ -73,7 +73,7 @@ export function list<T>(max: number, item: Shape<T>): Shape<T[]> {
   return upTo(max, (given, path) => Array.from(items(given, path), (each, i) => item(each, [...path, `${i}`])));
 }
 
-/** Unknown fields are left out, unless `others` refuses them. */
+/** Unknown fields are dropped, or rejected if `others` is "refused". */
 export function object<Fields extends Shapes>(fields: Fields, others?: "refused"): Shape<Shaped<Fields>> {
   return (given, path) => {
     const whole = anyObject(given, path);
@@ -88,7 +88,7 @@ export function object<Fields extends Shapes>(fields: Fields, others?: "refused"
   };
 }
 
-/** One of several objects, chosen by its field `type`. */
+/** A union of object shapes, discriminated by the field `type`. */
 export function variant<Types extends Record<string, Shapes>>(types: Types, others?: "refused"): Shape<Variant<Types>> {
   const type = oneOf(...Object.keys(types));
   const head = object({ type });

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type TimerName, TimerTable, parseTimerName } from "./timers.ts";
 
-test("a name gives its kind, and the request if the timer belongs to one", () => {
+test("a timer name parses into its kind and, for a request timer, its request id", () => {
   expect(parseTimerName("gossip-soon")).toEqual({ kind: "gossip-soon", request: 0 });
   expect(parseTimerName("put-timeout:4294967301")).toEqual({ kind: "put-timeout", request: 4_294_967_301 });
 });

@@ -7,7 +7,7 @@
 
 import type { Millis, RequestId } from "./identifiers.ts";
 
-/** Timers of one request. */
+/** Timers that exist once per request. */
 export type RequestTimer =
   | "forward-slow"
   | "forward-timeout"
@@ -19,7 +19,7 @@ export type RequestTimer =
   | "sizes-timeout"
   | "survey-timeout";
 
-/** Timers that a node has once. */
+/** Timers that exist once per node. */
 export type NodeTimer =
   | "admission"
   | "announce"
@@ -60,7 +60,7 @@ export type NodeTimer =
 
 export type TimerName = NodeTimer | `${RequestTimer}:${RequestId}`;
 
-/** What a timer's name says. `request` is 0 for a {@link NodeTimer}. */
+/** Splits a timer name into its kind and request id. `request` is 0 for a {@link NodeTimer}. */
 export function parseTimerName(name: TimerName): {
   readonly kind: NodeTimer | RequestTimer;
   readonly request: RequestId;
@@ -75,7 +75,7 @@ export interface Timer {
   readonly at: Millis;
   readonly order: number;
   readonly name: TimerName | RequestTimer;
-  /** Set if the timer was made by `replace`. */
+  /** Set if the timer was created by `replace`. */
   readonly request: RequestId | undefined;
   isSet: boolean;
 }
@@ -118,7 +118,7 @@ export class TimerTable {
     return this.#current.has(name);
   }
 
-  /** For a request that keeps its one timer itself. Most never expire, so that their names are never made. */
+  /** For a request that holds its own timer handle. Most such timers never expire, so no name string is built. */
   replace(old: Timer | undefined, kind: RequestTimer, request: RequestId, at: Millis): Timer {
     this.stop(old);
     return this.#start(kind, request, at);

@@ -1,8 +1,7 @@
 /**
- * A damaged record is never served: wherever a record leaves a node, or counts for something, a record that the
- * disk reports as damaged is refused, left out or fetched again. Tree exchange and the scrub have such tests in
- * tree-exchange.test.ts and scrub.test.ts, the wire format in wire/codec.test.ts and the disk format in
- * wire/record.test.ts.
+ * A corrupt record is never served. Wherever a record leaves a node or counts towards a quorum, a record that the disk
+ * reports as corrupt is refused, omitted or fetched again. Similar tests cover tree exchange (tree-exchange.test.ts),
+ * the scrub (scrub.test.ts), the wire format (wire/codec.test.ts) and the disk format (wire/record.test.ts).
  */
 
 import { beforeEach, describe, expect, test } from "vitest";
@@ -61,10 +60,10 @@ beforeEach(() => {
   f = new Fixture();
 });
 
-describe("a damaged record", () => {
+describe("a corrupt record", () => {
   const damaged = (store: string): ReadRecord | undefined => (store === "records" ? "damaged" : undefined);
 
-  test("fails reads, of a get and of a peer's exchange, and never looks missing", () => {
+  test("fails reads for gets and for tree exchanges, and never looks missing", () => {
     f.replica.read(key, origin);
     f.replica.readRecord(key, origin);
     f.load(damaged);
@@ -101,8 +100,8 @@ describe("a damaged record", () => {
   });
 });
 
-describe("a damaged hint", () => {
-  test("is not delivered, but dropped: other replicas have the write", () => {
+describe("a corrupt hint", () => {
+  test("is dropped rather than delivered, because other replicas have the write", () => {
     f.hints.add(key, owner);
     f.replica.readHint(key, owner, { kind: "handoff", target: owner, key });
     f.load((store) => (store === "hints" ? "damaged" : undefined));
@@ -126,7 +125,7 @@ describe("a page of a transfer", () => {
     return sent?.message;
   };
 
-  test("leaves out damaged records", () => {
+  test("omits corrupt records", () => {
     expect(ask(["damaged", { set: sound, minted: undefined }])).toMatchObject({
       outcome: "page",
       records: [{ key: other, set: sound }],

@@ -1,8 +1,9 @@
 /**
- * The deadline of a value that expires. It is stored behind the value, so nodes, archives and older builds carry it
- * without acting on it. It consists of JSON's four kinds of white space: an older build still reads a JSON value.
+ * Encodes the deadline of a value that expires. The deadline is appended to the value, so nodes, archives and older
+ * builds carry it without interpreting it. It uses only JSON's four whitespace characters, so that an older build can
+ * still parse a JSON value.
  *
- * Format: the value, MARK, then the deadline in milliseconds since 1970 as DIGITS digits of base 4.
+ * Format: the value, MARK, then the deadline in milliseconds since 1970 as DIGITS digits in base 4.
  */
 
 import { bytesEqual } from "../../base/bytes.ts";
@@ -15,7 +16,7 @@ const DIGITS = 24;
 const TRAILER_BYTES = MARK.length + DIGITS;
 export const NEVER = 4 ** DIGITS - 1;
 
-/** The bytes to store. A value that happens to end like a deadline gets a real one that never comes. */
+/** Returns the bytes to store. A value that happens to end like a deadline is escaped with the deadline NEVER. */
 export function withDeadline(value: Uint8Array, deadline: Millis | undefined): Uint8Array {
   if (deadline === undefined && deadlineOf(value) === undefined) return value;
   const digits = Math.min(Math.ceil(deadline ?? NEVER), NEVER).toString(4);
@@ -33,12 +34,12 @@ export function deadlineOf(stored: Uint8Array | null): Millis | undefined {
   return digits.includes(-1) ? undefined : Number.parseInt(digits.join(""), 4);
 }
 
-/** The value as its writer gave it. It shares the bytes of `stored`. */
+/** Returns the original value, as a view of the bytes of `stored`. */
 export function withoutDeadline(stored: Uint8Array): Uint8Array {
   return deadlineOf(stored) === undefined ? stored : stored.subarray(0, -TRAILER_BYTES);
 }
 
-/** Whether both are deletes or the same value. Deadlines do not count, because each retry computes its own. */
+/** Whether both are deletes or the same value. Deadlines are ignored, because each retry computes a new one. */
 export function isSameValue(a: Uint8Array | null, b: Uint8Array | null): boolean {
   return a === null || b === null ? a === b : bytesEqual(withoutDeadline(a), withoutDeadline(b));
 }

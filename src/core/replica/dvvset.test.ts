@@ -100,7 +100,7 @@ describe("dvvset", () => {
     );
   });
 
-  test("less is the order that sync joins", () => {
+  test("less is the partial order whose join is sync", () => {
     fc.assert(
       fc.property(related, ([a, b]) => {
         const both = sync(a, b);
@@ -156,7 +156,7 @@ describe("dvvset", () => {
     expect(sync(sync(viaA, viaB), onlyA)).toEqual(sync(viaA, sync(viaB, onlyA)));
   });
 
-  test("a shortened clock keeps what a sibling needs, and a merge with the longer one gives the longer one", () => {
+  test("a shortened clock keeps the entries that siblings need, and a merge restores the other entries", () => {
     const [a, b, c] = actors as [Actor, Actor, Actor];
     let set = update(EMPTY, [], a, version(1)).set;
     set = update(set, join(set), b, version(2)).set;

@@ -12,10 +12,10 @@
 
 import type { Actor, Millis, OperationId } from "../protocol/identifiers.ts";
 
-/** In a clock: the first `counter` dots of `actor`. On its own: exactly the last of them. */
+/** In a clock, the first `counter` dots of `actor`. On its own, only the dot with that counter. */
 export interface Dot {
   readonly actor: Actor;
-  /** From 1. */
+  /** Starts at 1. */
   readonly counter: number;
 }
 
@@ -34,7 +34,7 @@ export interface Sibling {
   readonly at: Millis;
   /** The value; null for a tombstone (a delete). */
   readonly value: Uint8Array | null;
-  /** The CRC-32 of the value (0 for a tombstone), made where it was put and checked whenever it is read or received. */
+  /** The CRC-32 of the value (0 for a tombstone). Computed at the put, and verified on every read and receipt. */
   readonly checksum: number;
 }
 
@@ -45,8 +45,8 @@ export interface Sibling {
  */
 export interface DvvSet {
   /**
-   * Never truncated by age, as the paper does it (section 4.4): that loses ancestry, and made Riak repair for
-   * ever. It is shortened only by proof (`reaping.ts`).
+   * Never truncated by age as in the paper (section 4.4): truncation loses ancestry, and caused endless repairs in
+   * Riak. The clock is shortened only by proof (`reaping.ts`).
    */
   readonly clock: Clock;
   /** Sorted by operation. Empty only if nothing was ever written. */
@@ -77,7 +77,7 @@ export function covers(clock: Clock, dot: Dot): boolean {
 /** True if `b` covers every dot that `a` covers. */
 export function descends(b: Clock, a: Clock): boolean {
   if (a === b) return true;
-  // Both are sorted by actor, so the next entry is always behind the last one.
+  // Both clocks are sorted by actor, so the search continues from the previous match.
   let at = 0;
   for (const { actor, counter } of a) {
     while (at < b.length && b[at]!.actor !== actor) at++;
@@ -108,7 +108,7 @@ export function joinClocks(a: Clock, b: Clock): Clock {
       j++;
     }
   }
-  // An array that has grown has room for 17 entries, and the cache would keep that for each key.
+  // An array that has grown by `push` has capacity for 17 entries, which the cache would retain for every key.
   return joined.slice();
 }
 
@@ -134,7 +134,7 @@ export function isDeleted(set: DvvSet): boolean {
   return set.siblings.length > 0 && set.siblings.every((sibling) => sibling.value === null);
 }
 
-/** Clock entries of actors that have no dot among the siblings. They only say that other versions were overwritten. */
+/** The clock entries of actors that have no dot among the siblings. They cover only overwritten versions. */
 export function spareEntries({ clock, siblings }: DvvSet): Clock {
   const needed = new Set(siblings.flatMap((sibling) => sibling.dots.map((dot) => dot.actor)));
   return clock.filter(({ actor }) => !needed.has(actor));
@@ -154,8 +154,9 @@ function hasDot(sibling: Sibling, dot: Dot): boolean {
 }
 
 /**
- * Joins two copies of one operation under the given dots. If they differ, every node chooses the same one. Their values
- * differ if a retry has a later deadline, or if a client has reused the id: an overwritten value must not win then.
+ * Joins two copies of one operation under the given dots. If the copies differ, every node chooses the same one. Their
+ * values differ if a retry has a later deadline, or if a client has reused the operation id. In the second case, an
+ * overwritten value must not win.
  */
 function withDots(a: Sibling, b: Sibling | undefined, dots: readonly Dot[]): Sibling {
   const overwritten = (copy: Sibling) => Number(!dots.some((dot) => hasDot(copy, dot)));
@@ -171,7 +172,7 @@ function withDots(a: Sibling, b: Sibling | undefined, dots: readonly Dot[]): Sib
     : { ...chosen, dots };
 }
 
-/** The usual case of a merge: `b` has overwritten all versions of `a`, and `a` has seen none of those of `b`. */
+/** The common case of a merge: `b` has overwritten all versions in `a`, and `a` has seen none of those in `b`. */
 function replaces(b: DvvSet, a: DvvSet): boolean {
   const isNew = ({ dots, operation }: Sibling) =>
     dots.every((dot) => !covers(a.clock, dot)) && a.siblings.every((old) => old.operation !== operation);

@@ -1,11 +1,11 @@
 /**
- * What the replica has in memory of each key: its record, its hints, and the reads and writes under way.
- * `replica.ts` changes the states; this file says which of them are forgotten, least recently used first. A key
- * that is being read or written is never forgotten. The digest of a forgotten record stays longer: it takes a
- * thirtieth of the memory, and is enough to answer "same".
+ * The replica's in-memory state for each key: its record, its hints, and the reads and writes in flight. `replica.ts`
+ * changes these states; this file evicts them, least recently used first. A key that is being read or written is never
+ * evicted. The digest of an evicted record is kept longer, because it takes a thirtieth of the memory and is enough to
+ * reply "same".
  *
- * Limits: `cachedRecordsMax` keys and `cachedBytesMax` bytes of values, plus what is being read or written;
- * four times as many digests.
+ * Limits: `cachedRecordsMax` keys and `cachedBytesMax` bytes of values, plus the keys being read or written; four times
+ * as many digests.
  */
 
 import { positionOf } from "../ring/address.ts";
@@ -21,31 +21,31 @@ export type Place = "record" | NodeId;
 export interface KeyState<Work> {
   readonly key: Key;
   readonly position: Position;
-  /** Work that waits until the disk has answered; undefined afterwards. */
+  /** Work that is queued until the key has been loaded; undefined afterwards. */
   waiting: Work[] | undefined;
   record: StoredRecord | undefined;
-  /** The record on the disk is damaged. `record` is undefined then, and its actor is not used again. */
+  /** The record on disk is corrupt. `record` is then undefined, and its actor is not used again. */
   damaged: boolean;
-  /** The record's digest as the Merkle forest counts it. */
+  /** The record's digest as it is included in the Merkle forest. */
   digest: Digest;
-  /** Undefined until the key has a hint: two empty maps would take more memory than all the rest. */
+  /** Undefined until the key has a hint, because two empty maps would take more memory than the rest of the state. */
   hints: Map<NodeId, StoredRecord> | undefined;
-  storesUnderWay: number;
-  /** The latest relaxed or failed store before the key was loaded: what was loaded may not be flushed yet. */
+  storesInFlight: number;
+  /** The latest relaxed or failed store before the key was loaded. The loaded data may not be flushed yet. */
   loadedAfter: Ticket;
-  /** The latest store of the record and of each hint, under way or done. */
+  /** The latest store of the record and of each hint, in flight or complete. */
   lastStore: Ticket | undefined;
   lastHintStores: Map<NodeId, Ticket> | undefined;
-  /** A store failed, and none has replaced the place since: memory and disk may differ, so the key is read again. */
-  doubtful: boolean;
-  /** The size of its values, as it is counted now. */
+  /** A store failed and no later store has replaced it. Memory and disk may differ, so the key must be reloaded. */
+  needsReload: boolean;
+  /** The size that this state currently contributes to the cache's total. */
   bytes: number;
-  /** Its neighbours in the order of use. */
+  /** The neighbours in the LRU list. */
   older: KeyState<Work> | undefined;
   newer: KeyState<Work> | undefined;
 }
 
-/** The size of a record in memory, roughly. */
+/** The approximate size of a record in memory. */
 export function bytesOf(record: StoredRecord | undefined): number {
   return record === undefined
     ? 0
@@ -55,11 +55,11 @@ export function bytesOf(record: StoredRecord | undefined): number {
 export class KeyCache<Work> {
   readonly #limits: Pick<Config, "cachedRecordsMax" | "cachedBytesMax">;
   readonly #states = new Map<Key, KeyState<Work>>();
-  /** A list keeps the order of use. A map could, but to find its first entry it passes all that were deleted. */
+  /** The LRU order is a linked list. A Map would be slow, because finding its first entry skips all deleted ones. */
   #oldest: KeyState<Work> | undefined;
   #newest: KeyState<Work> | undefined;
   #bytes = 0;
-  /** When the first is full, it replaces the second. */
+  /** Two generations of digests. When the first map is full, it replaces the second. */
   #digests = new Map<Key, Digest>();
   #olderDigests = new Map<Key, Digest>();
 
@@ -79,17 +79,17 @@ export class KeyCache<Work> {
     return [this.all().map(({ older: _, newer: __, ...state }) => state), this.#digests, this.#olderDigests];
   }
 
-  /** Does not count as a use. */
+  /** Looks a key up without changing the LRU order. */
   get(key: Key): KeyState<Work> | undefined {
     return this.#states.get(key);
   }
 
-  /** The digest of a record that was forgotten for lack of room. Its key has no state and no hints. */
+  /** The digest of a record that was evicted. Such a key has no cached state and no hints. */
   digestOf(key: Key): Digest | undefined {
     return this.#digests.get(key) ?? this.#olderDigests.get(key);
   }
 
-  /** The disk may not have what they say. */
+  /** Call this when the disk may no longer match the remembered digests. */
   forgetDigests(): void {
     this.#digests.clear();
     this.#olderDigests.clear();
@@ -111,7 +111,7 @@ export class KeyCache<Work> {
     return state;
   }
 
-  /** A new state, whose work waits for the disk. */
+  /** Adds a state that is not loaded yet, so work on it is queued. */
   add(key: Key): KeyState<Work> {
     if (!this.#digests.delete(key)) this.#olderDigests.delete(key);
     const state: KeyState<Work> = {
@@ -122,11 +122,11 @@ export class KeyCache<Work> {
       damaged: false,
       digest: UNKNOWN_DIGEST,
       hints: undefined,
-      storesUnderWay: 0,
+      storesInFlight: 0,
       loadedAfter: 0,
       lastStore: undefined,
       lastHintStores: undefined,
-      doubtful: false,
+      needsReload: false,
       bytes: 0,
       older: undefined,
       newer: undefined,
@@ -151,13 +151,13 @@ export class KeyCache<Work> {
     this.#bytes -= state.bytes;
   }
 
-  /** Forgets keys until the rest is within the limits. */
+  /** Evicts keys until the cache is within its limits. */
   shrink(): void {
     const { cachedRecordsMax, cachedBytesMax } = this.#limits;
     let state = this.#oldest;
     while (state !== undefined && (this.#states.size > cachedRecordsMax || this.#bytes > cachedBytesMax)) {
       const { newer } = state;
-      if (state.waiting === undefined && state.storesUnderWay === 0) this.#evict(state);
+      if (state.waiting === undefined && state.storesInFlight === 0) this.#evict(state);
       state = newer;
     }
   }

@@ -1,9 +1,9 @@
 /**
- * Keeps the Merkle forest and the log of recent writes in step with this node's records, so that anti-entropy
- * compares what is really on the disk (paper, section 4.7). Each store of a record also changes the sum of its
- * leaf, in the same transaction; the log gets the record once it is durable.
+ * Keeps the Merkle forest and the log of recent writes consistent with this node's records, so that anti-entropy
+ * compares what is really on disk (paper, section 4.7). Each store of a record also updates the sum of its leaf in the
+ * same transaction. The record is appended to the log once it is durable.
  *
- * Without a ring there are no partitions and no leaves: nothing is counted then.
+ * Without a ring there are no partitions or leaves, so nothing is tracked.
  */
 
 import type { StoredRecord, Write } from "../protocol/effect.ts";
@@ -15,7 +15,7 @@ import type { WriteLog } from "../repair/write-log.ts";
 /** The digest of a record that has not been read yet. */
 export const UNKNOWN_DIGEST: Digest = -1;
 
-/** What is counted of a key; see `key-cache.ts`. */
+/** The part of a key's state that the sums depend on; see `key-cache.ts`. */
 interface Counted {
   readonly key: Key;
   readonly position: Position;
@@ -24,11 +24,11 @@ interface Counted {
   digest: Digest;
 }
 
-/** A store of a record that has begun. */
+/** The effect of a record store that is in flight. */
 export interface LeafChange {
-  /** Names the store in the forest; undefined without a ring. */
+  /** Identifies the store in the forest; undefined without a ring. */
   readonly counted: number | undefined;
-  /** Of the record that is stored; 0 if it is removed. */
+  /** The digest of the record being stored; 0 if the record is being removed. */
   readonly digest: Digest;
   /** The change of the leaf's sum, to be stored with the record. */
   readonly writes: readonly Write[];
@@ -39,7 +39,7 @@ export class LeafSums {
   readonly #log: WriteLog;
   readonly #partitions: () => number | undefined;
 
-  /** `partitions` says how many the ring has; undefined without a ring. */
+  /** `partitions` returns the number of partitions in the ring, or undefined without a ring. */
   constructor(forest: MerkleForest, log: WriteLog, partitions: () => number | undefined) {
     this.#forest = forest;
     this.#log = log;
@@ -56,7 +56,7 @@ export class LeafSums {
     const leaf = this.leafOf(state);
     const actual = digestOf(state);
     if (leaf !== undefined && state.digest !== UNKNOWN_DIGEST) this.#forest.recount(leaf, state.digest, actual);
-    // The leaf's sum still has the digest from before the damage, which is not known here.
+    // The leaf's sum still includes the record's digest from before the corruption, which is unknown here.
     if (leaf !== undefined && state.damaged) this.#forest.doubt(leaf);
     state.digest = actual;
   }
@@ -85,8 +85,7 @@ export class LeafSums {
   onFailed(state: Counted, { counted }: LeafChange): void {
     if (counted !== undefined) this.#forest.end(counted, "failed");
     const leaf = this.leafOf(state);
-    // The store may be on the disk all the same, and the log does not have it: readers of the log must know of
-    // the gap.
+    // The failed store may have reached the disk without being logged, so readers of the log must see a gap.
     if (leaf !== undefined) this.#log.breakOff(partitionOfLeaf(leaf));
   }
 }

@@ -39,7 +39,7 @@ describe("a new version", () => {
   });
 });
 
-describe("where the last write wins", () => {
+describe("under last-write-wins", () => {
   const policy = "last-write-wins";
 
   test("a later write replaces what its caller never read", () => {
@@ -48,7 +48,7 @@ describe("where the last write wins", () => {
     expect(aheadMs).toBe(0);
   });
 
-  test("an earlier write loses, and its dot is known all the same", () => {
+  test("an earlier write loses, but the clock still covers its dot", () => {
     const { set, dot, aheadMs } = mint(first.set, write(2, { policy, at: 0 }), BOB, 0);
     expect(valuesOf(set)).toEqual([1]);
     expect(counterOf(set.clock, BOB)).toBe(dot.counter);
@@ -81,7 +81,7 @@ describe("a repeated put", () => {
   });
 });
 
-describe("a node continues under the actor of its record", () => {
+describe("a node reuses the actor of its record", () => {
   const own = { set: first.set, minted: { actor: ADA, start: "now" } };
 
   test("while its memory is unbroken", () => {
@@ -94,7 +94,7 @@ describe("a node continues under the actor of its record", () => {
     expect(actorToContinue(undefined, first.set, write(2), "now")).toBeUndefined();
   });
 
-  test("but not if a hint or the context knows more dots of that actor", () => {
+  test("but not if a hint or the context covers more dots of that actor", () => {
     const more = mint(first.set, write(2), ADA, 0).set;
     expect(actorToContinue(own, more, write(3), "now")).toBeUndefined();
     expect(actorToContinue(own, first.set, write(3, { context: more.clock }), "now")).toBeUndefined();

@@ -1,12 +1,12 @@
 /**
- * Minting: how a client's write becomes a new version of its key. The version gets a dot of its own, and
- * replaces what the write's context covers (paper, section 4.4). All functions are pure: `replica.ts` passes in
- * what it knows of the key, and stores the result.
+ * Minting turns a client's write into a new version of its key. The version gets its own dot, and replaces what the
+ * write's context covers (paper, section 4.4). All functions are pure: `replica.ts` passes in what it knows of the key,
+ * and stores the result.
  *
- * **The actor rule.** A clock entry (actor, n) claims all of the actor's first n dots of the key. So a node may
- * continue under an actor only while it remembers every dot that it minted under it. Otherwise it would use a
- * dot twice, the new write would look old, and replicas would delete it (basho/riak_kv issue 679). {@link
- * actorToContinue} decides this; if it finds no actor, the node draws a fresh one.
+ * **The actor rule.** A clock entry (actor, n) claims all of the actor's first n dots of the key. A node may therefore
+ * keep using an actor only while it remembers every dot that it minted under that actor. Otherwise it would reuse a
+ * dot, the new write would look old, and replicas would delete it (basho/riak_kv issue 679). {@link actorToContinue}
+ * applies this rule; if it returns no actor, the node generates a new one.
  */
 
 import { isSameValue } from "./deadline.ts";
@@ -20,13 +20,14 @@ export interface Minted {
   /** The record with the new version in it. */
   readonly set: DvvSet;
   readonly dot: Dot;
-  /** Where the last write wins: by how much a replaced version is dated later than the new one. */
+  /** Under last-write-wins: how much later the timestamp of a replaced version is than that of the new version. */
   readonly aheadMs: Millis;
 }
 
 /**
- * Whether the key has a different write under the same operation id. Taking the put for a retry would acknowledge it
- * without storing it. A put with `siblingsMax` 0 stores no value of its own: it only has the present one replicated.
+ * Whether the key has a different write with the same operation id. Treating such a put as a retry would acknowledge it
+ * without storing it. A put with `siblingsMax` 0 is exempt, because it stores no value and only replicates the existing
+ * one.
  */
 export function reusesOperation(all: DvvSet, { operation, value, siblingsMax }: ClientWrite): boolean {
   const earlier = all.siblings.find((sibling) => sibling.operation === operation);
@@ -34,8 +35,8 @@ export function reusesOperation(all: DvvSet, { operation, value, siblingsMax }: 
 }
 
 /**
- * Whether this very put was minted before: it is a retry, or another coordinator was faster. `dot` is known
- * only if the node where the put entered chose it (`operation-dots.ts`).
+ * Whether this put was minted before, because it is a retry or another coordinator was faster. `dot` is known only if
+ * the node that accepted the put from the client chose it (`operation-dots.ts`).
  */
 export function earlierMint(all: DvvSet, write: ClientWrite): { readonly dot: Dot | undefined } | undefined {
   const { actor, context } = write;
@@ -47,8 +48,9 @@ export function earlierMint(all: DvvSet, write: ClientWrite): { readonly dot: Do
 }
 
 /**
- * The actor of `own` if this node may mint the next dot under it, by the actor rule. `own` is the record that the write
- * goes into, `all` everything that the node knows of the key, and `start` names the node's present unbroken memory.
+ * Returns the actor of `own` if the actor rule allows this node to mint the next dot under it. `own` is the record that
+ * the write goes into, `all` is everything that the node knows of the key, and `start` identifies the node's current
+ * period of unbroken memory.
  */
 export function actorToContinue(
   own: StoredRecord | undefined,
@@ -73,12 +75,12 @@ export function mint(all: DvvSet, write: ClientWrite, actor: Actor, checksum: nu
   return { set: latest(all, set, write), dot, aheadMs };
 }
 
-/** The clock of what the write replaces: what its caller has read or, where the last write wins, all that is known. */
+/** The clock of what the write replaces: what its caller has read or, under last-write-wins, all known versions. */
 function replacedBy(write: ClientWrite, all: DvvSet): Clock {
   return write.policy === "last-write-wins" ? joinClocks(all.clock, write.context) : write.context;
 }
 
-/** Where the last write wins, a write is later than what its caller has read, unless one of the clocks is wrong. */
+/** Under last-write-wins, a write is dated later than the versions that its caller read, unless a clock is wrong. */
 function timeOf({ policy, at: own, context }: ClientWrite, all: DvvSet): Millis {
   if (policy !== "last-write-wins") return own;
   const seen = all.siblings.filter(
@@ -88,9 +90,9 @@ function timeOf({ policy, at: own, context }: ClientWrite, all: DvvSet): Millis 
 }
 
 /**
- * Keeps only the version with the latest wall-clock time. A known version that is later than the new one by
- * more than CLOCKS_DIFFER_MS loses all the same: one of the two clocks is wrong, and a clock that is ahead must
- * not block all further writes.
+ * Keeps only the version with the latest wall-clock time. An existing version that is more than CLOCKS_DIFFER_MS later
+ * than the new one still loses: one of the two clocks is wrong, and a clock that runs ahead must not block all further
+ * writes.
  */
 function latest(before: DvvSet, updated: DvvSet, write: ClientWrite): DvvSet {
   let newest = updated.siblings.find((sibling) => sibling.operation === write.operation)!;

@@ -47,7 +47,7 @@ describe("the dots of a node's puts", () => {
     );
   });
 
-  test("need one actor if each put has seen the last one", () => {
+  test("share one actor if each put has seen the previous one", () => {
     const dots = make();
     let context: Clock = [];
     for (let i = 0; i < 50; i++) context = joinClocks(context, [dotOf(dots.assign(key, write(context), "siblings"))]);
@@ -55,7 +55,7 @@ describe("the dots of a node's puts", () => {
     expect(context[0]?.counter).toBe(50);
   });
 
-  test("need one actor for blind puts where the last write wins, and each covers those before", () => {
+  test("share one actor for blind puts under last-write-wins, and each covers the earlier ones", () => {
     const dots = make();
     const puts = Array.from({ length: 5 }, () => dots.assign(key, write([]), "last-write-wins"));
     expect(puts.map((put) => dotOf(put).counter)).toEqual([1, 2, 3, 4, 5]);

@@ -1,16 +1,16 @@
 /**
  * Chooses the dots of puts that this node forwards to a coordinator.
  *
- * If a coordinator does not answer, the put goes to the next one while the first may still be working. If each
- * minted a dot of its own, a context that covers one dot would not cover the other, and the value would come
- * back after it was replaced. So the node where a put enters chooses its actor, and every coordinator mints the
- * same dot: the one after those that the context covers.
+ * If a coordinator does not reply, the put goes to the next one while the first may still be working. If each minted
+ * its own dot, a context that covers one dot would not cover the other, and the value would reappear after it was
+ * replaced. The node that accepts a put from the client therefore chooses its actor, and every coordinator mints the
+ * same dot: the next one after those that the context covers.
  *
- * A clock entry (actor, n) claims all of the actor's first n dots. So an actor is used again only if the
- * context of the next put covers its last dot; otherwise the put gets a new actor. Actors are kept in memory
- * only, so a restart always begins with new ones.
+ * A clock entry (actor, n) claims all of the actor's first n dots. An actor is therefore reused only if the context of
+ * the next put covers its last dot; otherwise the put gets a new actor. Actors are kept in memory only, so a restart
+ * always begins with new ones.
  *
- * Limits: KEYS_MAX keys, the least recently written forgotten first, and SIBLINGS_MAX actors for each.
+ * Limits: KEYS_MAX keys, evicting the least recently written first, and SIBLINGS_MAX actors per key.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -36,11 +36,12 @@ export class OperationDots {
     return this.#last;
   }
 
-  /** The write with the actor of its dot. `policy` applies to the write, as far as this node knows. */
+  /** Returns the write with an actor assigned. `policy` is the write's conflict policy in this node's view. */
   assign(key: Key, write: ClientWrite, policy: ClientWrite["policy"]): ClientWrite {
     const last = this.#last.get(key) ?? [];
     const lastWins = policy === "last-write-wins";
-    // The write replaces all earlier writes of this node, answered or not. Its coordinator must use the same policy.
+    // Under last-write-wins, the write replaces all earlier writes of this node, acknowledged or not. Its coordinator
+    // must then use the same policy.
     const context = lastWins ? last.reduce((clock, dot) => joinClocks(clock, [dot]), write.context) : write.context;
     const used = last.find(({ actor, counter }) => counterOf(context, actor) === counter);
     const actor = used?.actor ?? ((this.#self + this.#random.hex(8)) as Actor);

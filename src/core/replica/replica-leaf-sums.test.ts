@@ -1,6 +1,7 @@
 /**
- * The sums of Merkle leaves: whatever is merged, dropped, lost, damaged or read again, each leaf counts what is on
- * the disk, or is in doubt. Stores and scans keep their order here; reads of single records may finish at any time.
+ * Tests the sums of Merkle leaves. After any merge, drop, loss, corruption or reload, each leaf's sum either matches
+ * the disk or is marked as suspect. Stores and scans keep their order here, but reads of single records may finish at
+ * any time.
  */
 
 import fc from "fast-check";
@@ -67,7 +68,7 @@ class Fixture {
     this.replica = new Replica(this.env, new HintIndex(), this.forest);
   }
 
-  /** The sum of the sound records of the leaf on the disk. */
+  /** The sum of the leaf's intact records on the disk. */
   actual(leaf: Leaf): Digest {
     let sum = 0;
     for (const { key, record } of this.disk.all())
@@ -144,7 +145,7 @@ class Fixture {
     this.replica.read(key, { kind: "nobody" });
   }
 
-  /** Nothing is under way, so every leaf that is not in doubt must be right. */
+  /** With nothing in flight, every leaf that is not marked as suspect must match the disk. */
   expectCounted(): void {
     const { doubtful } = this.forest.memory as { readonly doubtful: ReadonlySet<Leaf> };
     for (const leaf of leaves.filter((one) => !doubtful.has(one)))
@@ -183,7 +184,7 @@ describe("a record", () => {
     expect(fixture.corrected).toEqual([]);
   });
 
-  test("that changes replaces its old count, and one that is dropped no longer counts", () => {
+  test("that changes replaces its old digest in the sum, and a dropped record is subtracted", () => {
     const first = record();
     const fixture = new Fixture([
       [key, first],
@@ -208,7 +209,7 @@ describe("a record", () => {
     fixture.expectCounted();
   });
 
-  test("whose store failed puts its leaf in doubt, whatever the disk has", () => {
+  test("whose store failed marks its leaf as suspect, whether or not the store reached the disk", () => {
     for (const how of ["lost", "kept"] as const) {
       const fixture = new Fixture([[second, record()]]);
       fixture.merge(key, record());
@@ -221,7 +222,7 @@ describe("a record", () => {
     }
   });
 
-  test("that is damaged does not count, and its successor is counted in full", () => {
+  test("that is corrupt is excluded from the sum, and its replacement is added in full", () => {
     const first = record();
     const fixture = new Fixture([[key, first]]);
     fixture.disk.replace(key, "damaged");
@@ -284,7 +285,7 @@ describe("a record", () => {
   });
 });
 
-test("in random runs, each leaf counts what is on the disk, or is in doubt", () => {
+test("in random runs, each leaf's sum matches the disk or is marked as suspect", () => {
   type Step =
     | {
         readonly what: "merge" | "read" | "hint" | "drop hint" | "drop" | "mend";

@@ -1,4 +1,4 @@
-/** How node 1 of four answers peers. N is 3, and nodes 1, 2 and 3 own the key. The test plays the replica. */
+/** Tests how node 1 of four replies to peers. N is 3, and nodes 1, 2 and 3 own the key. The replica is a stub. */
 
 import { describe, expect, test } from "vitest";
 import { partitionOf, positionOf } from "../ring/address.ts";
@@ -87,7 +87,7 @@ describe("a put", () => {
     expect(told.replies).toHaveLength(2);
   });
 
-  test("for a key of others is kept as hints for all owners if it is a client's write, and otherwise refused", () => {
+  test("at a non-owner is kept as hints for all owners if it is a client's write, and is otherwise refused", () => {
     const { around, answers, told } = setUp();
     around.mayStoreAnything = false;
     answers.onPut(fourth, put(around));
@@ -96,7 +96,7 @@ describe("a put", () => {
     expect(told.replies).toMatchObject([{ outcome: "refused" }]);
   });
 
-  test("for a key of others is acknowledged once all hints are durable, and refused once one hint is refused", () => {
+  test("at a non-owner is acknowledged once all hints are durable, and refused as soon as one hint is refused", () => {
     for (const refused of [[], [0], [1], [2], [0, 2]]) {
       const { around, answers, told } = setUp();
       around.mayStoreAnything = false;
@@ -112,7 +112,7 @@ describe("a put", () => {
     }
   });
 
-  test("from a peer with another ring goes on to joining nodes, and the answer names all counted nodes", () => {
+  test("from a peer with a different ring is passed to joining nodes, and the reply lists the quorum members", () => {
     const { around, answers, told } = setUp();
     around.ring = new Ring(viewOf({ ...SHAPE, holds: (node) => node <= 2 }));
     answers.onPut(second, put(around));
@@ -128,7 +128,7 @@ describe("a put", () => {
 });
 
 describe("a get", () => {
-  test("is refused by a node that does not serve reads of the key yet, unless its answer does not count", () => {
+  test("is refused by a node that is not serving reads of the key yet, unless it is asked as a fallback", () => {
     const { around, answers, told } = setUp();
     around.mayAnswerAnything = false;
     answers.onGet(second, get(true));
@@ -145,8 +145,8 @@ describe("a get", () => {
   });
 });
 
-describe("where tombstones are reaped", () => {
-  test("a node that might be forgotten after a crash gets no records", () => {
+describe("with reaping enabled", () => {
+  test("a node that is not in the durable view gets no records", () => {
     const { around, answers, told } = setUp(0);
     told.forgotten.add(fourth);
     answers.onGet(fourth, get(false));

@@ -1,11 +1,11 @@
 /**
- * Answers peers that read or write this node's replica: `replica-put` and `replica-get`. A request is answered when
- * the replica has read, or has stored durably, what it asks for. After its time to live it is not answered any more.
+ * Serves `replica-put` and `replica-get` requests from peers. The reply is sent once the replica has read the key or
+ * stored the record durably. No reply is sent after the request's time to live.
  *
- * A peer chooses replicas by the ring that it sees. If this node sees another ring, its answer names the nodes
- * that count by its own view, so that every coordinator learns of all of them.
+ * A peer chooses replicas by its own ring. If this node has a different ring, the reply lists the quorum members in
+ * this node's view, so that every coordinator learns of all of them.
  *
- * Limits: nothing is kept here; the replica keeps what is under way.
+ * Limits: this class keeps no state; the replica tracks the work in flight.
  */
 
 import { type DvvSet, EMPTY } from "./dvvset.ts";
@@ -20,7 +20,7 @@ import type { Replica } from "./replica.ts";
 type PeerOrigin = Origin & { readonly kind: "peer" };
 
 export interface ReplicaServerActions {
-  /** Answers a peer that asked by this epoch, unless it has restarted since. */
+  /** Replies to a peer that sent its request in epoch `asked`, unless the peer has restarted since. */
   answer(to: NodeId, message: Message, asked: Epoch): void;
 }
 
@@ -63,12 +63,12 @@ export class ReplicaServer {
       return;
     }
     if (!this.#env.mayStore(key)) {
-      // The sender sees another ring. A node that wants to drop its copy must give it to an owner: otherwise
-      // two nodes that take each other for owners would both drop theirs. A client's write is kept for the
-      // present owners.
+      // The sender has a different ring. A node that wants to drop its copy must hand it to a real owner; otherwise two
+      // nodes that each consider the other an owner would both drop theirs. Only a client's write is accepted, as hints
+      // for the current owners.
       if (purpose !== "write") this.#replyPut(origin, "refused", "relaxed", key);
       else {
-        // One hint for each owner. A single hint would end when its target has the write; if that target has
+        // Keep one hint per owner. A single hint would be dropped once its target has the write, and if that target had
         // acknowledged the write itself, one copy would be missing.
         const hints = { left: list.owners.length };
         for (const owner of list.owners) this.#replica.keepHint(key, owner, set, { ...origin, hints }, durability);
@@ -76,8 +76,8 @@ export class ReplicaServer {
       return;
     }
     this.#replica.merge(key, set, purpose, origin, durability);
-    // A sender that sees another ring may not know the joining nodes, and they may have copied this page before
-    // the write arrived.
+    // A sender with a different ring may not know the joining nodes, which may have copied this key's page before the
+    // write arrived. Pass the write on to them.
     if (purpose === "write" && message.ring !== ring.digest)
       for (const node of list.joining) if (node !== from && node !== self) this.#pass(node, message);
   }
@@ -90,7 +90,7 @@ export class ReplicaServer {
     else this.#replica.read(key, origin);
   }
 
-  /** A get that this node coordinates also reads its own replica, by the same rules. */
+  /** Reads the local replica for a get that this node coordinates, by the same rules as for a peer. */
   readOwn(key: Key, request: RequestId): void {
     const origin = { kind: "get", request } as const;
     if (this.#env.listOf(key)?.counted.includes(this.#env.self) === true && !this.#env.mayAnswer(key))
@@ -107,7 +107,7 @@ export class ReplicaServer {
       const outcome = origin.hints !== undefined ? "hinted" : this.#isEarly(key) ? "early" : "stored";
       this.#replyPut(origin, outcome, completion.durability, key);
     } else if (completion.kind === "refused") {
-      // One refusal is enough. The other hints stay, but do not count.
+      // Send only one refusal. The other hints are kept, but do not count as an acknowledgement.
       if (origin.hints !== undefined && origin.hints.left < 0) return;
       if (origin.hints !== undefined) origin.hints.left = -1;
       this.#replyPut(origin, "refused", "relaxed", key);
@@ -115,14 +115,14 @@ export class ReplicaServer {
   }
 
   /**
-   * Where tombstones are reaped, records go only to members that this node still knows after a crash. Any other
-   * node might not be asked for the proof, and could bring an old record back.
+   * If reaping is enabled, records are sent only to members that are in this node's durable view. Any other node might
+   * be left out of a reaping proof, and could later bring back an old record.
    */
   isStranger(node: NodeId): boolean {
     return this.#env.config.reapAfterMs < Number.POSITIVE_INFINITY && !this.#membership.remembers(node);
   }
 
-  /** A departed node was not asked when tombstones were reaped, so its records may be older than that. */
+  /** A departed node took no part in reaping, so its records may predate tombstones that have been reaped. */
   #isBeyondProof(node: NodeId): boolean {
     const { ring, config } = this.#env;
     const member = ring === undefined ? undefined : memberOf(ring.view, node);
@@ -162,17 +162,17 @@ export class ReplicaServer {
     this.#node.answer(from, { kind: "replica-get-reply", request, ring, outcome, owner, counted, set }, epoch);
   }
 
-  /** The counted nodes, if the peer saw another ring and may not know them. */
+  /** The key's quorum members, if the peer has a different ring and may not know them. */
   #countedUnknownTo(origin: PeerOrigin, key: Key): readonly NodeId[] {
     return origin.ring === this.#env.ring?.digest ? [] : (this.#env.listOf(key)?.counted ?? []);
   }
 
-  /** True if this node holds the partition but does not serve reads of it yet. */
+  /** True if this node holds the partition but is not serving reads for it yet. */
   #isEarly(key: Key): boolean {
     return this.#membership.unopened.has(this.#env.ring?.partitionOf(key) ?? 0);
   }
 
-  /** Whether this node's answers count for pr and pw. */
+  /** Whether this node's replies count for pr and pw. */
   #ownsAndHolds(key: Key): boolean {
     const { self } = this.#env;
     const list = this.#env.listOf(key);

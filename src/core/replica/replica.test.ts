@@ -1,4 +1,4 @@
-/** The replica with a disk that is slow, fails and forgets: acknowledgements, the actor rule, hints. */
+/** Tests acknowledgements, the actor rule and hints, with a disk that is slow, fails and loses writes. */
 
 import { describe, expect, test } from "vitest";
 import type { Config } from "../protocol/config.ts";
@@ -36,7 +36,7 @@ const foreign = (n: number): DvvSet =>
     checksum: 0,
   }).set;
 
-/** A replica whose disk the test plays. */
+/** A replica whose disk is controlled by the test. */
 class Fixture extends StubEnvironment {
   readonly index = new HintIndex();
   readonly disk = new Map<string, StoredRecord>();
@@ -56,7 +56,7 @@ class Fixture extends StubEnvironment {
     this.replica = this.#make();
   }
 
-  /** Answers the oldest effect, with success or not. */
+  /** Completes the oldest disk operation with the given outcome. */
   answer(how: "well" | "lost" | "failed but written" = "well"): void {
     const effect = this.effects.shift();
     if (effect?.kind === "load") {
@@ -90,7 +90,7 @@ class Fixture extends StubEnvironment {
 }
 
 describe("acknowledgements", () => {
-  test("a new write can be read at once, and is acknowledged when its store is durable", () => {
+  test("a new write can be read immediately, and is acknowledged when its store is durable", () => {
     const f = new Fixture();
     f.replica.mint(key, write(1), 0, "record", origin(1));
     expect(f.take()).toEqual([]);
@@ -154,7 +154,7 @@ describe("acknowledgements", () => {
     expect([...f.disk.keys()].filter((address) => address.startsWith("records"))).toHaveLength(1);
   });
 
-  test("a read without an answer of the disk fails instead of finding nothing, and the next one tries again", () => {
+  test("a failed disk read is reported as failed rather than missing, and the next read tries again", () => {
     const f = new Fixture();
     f.replica.read(key, origin(1));
     f.replica.merge(key, foreign(1), "write", origin(2));
@@ -167,7 +167,7 @@ describe("acknowledgements", () => {
 });
 
 describe("actors", () => {
-  test("one actor continues while the memory of the key is unbroken, whatever others write meanwhile", () => {
+  test("the same actor is used while the memory of the key is unbroken, whatever other nodes write meanwhile", () => {
     const f = new Fixture();
     for (const n of [1, 2]) f.replica.mint(key, write(n), 0, "record", origin(n));
     f.settle();
@@ -177,7 +177,7 @@ describe("actors", () => {
     expect(f.minted().map(({ counter, fresh }) => `${counter} ${fresh}`)).toEqual(["1 true", "2 false", "3 false"]);
   });
 
-  test("a restart brings a fresh actor", () => {
+  test("a restart causes a new actor", () => {
     const f = new Fixture();
     f.replica.mint(key, write(1), 0, "record", origin(1));
     f.settle();
@@ -187,25 +187,22 @@ describe("actors", () => {
     expect(f.minted().map(({ counter, fresh }) => `${counter} ${fresh}`)).toEqual(["1 true", "1 true"]);
   });
 
-  test.each(["lost", "failed but written"] as const)(
-    "a failed store (%s) brings a fresh actor for every key",
-    (how) => {
-      const f = new Fixture();
-      const second = "carts/bob" as Key;
-      for (const k of [key, second]) f.replica.mint(k, write(1), 0, "record", origin(1));
-      f.settle();
-      f.replica.mint(key, write(2), 0, "record", origin(2));
-      f.answer(how);
-      f.replica.mint(key, write(3), 0, "record", origin(3));
-      f.replica.mint(second, write(3), 0, "record", origin(4));
-      f.settle();
-      const actors = f.minted();
-      expect(actors.map(({ fresh }) => fresh)).toEqual([true, true, false, true, true].slice(0, actors.length));
-      expect(new Set(actors.map(({ actor, counter }) => `${actor} ${counter}`)).size).toBe(actors.length);
-    },
-  );
+  test.each(["lost", "failed but written"] as const)("a failed store (%s) causes a new actor for every key", (how) => {
+    const f = new Fixture();
+    const second = "carts/bob" as Key;
+    for (const k of [key, second]) f.replica.mint(k, write(1), 0, "record", origin(1));
+    f.settle();
+    f.replica.mint(key, write(2), 0, "record", origin(2));
+    f.answer(how);
+    f.replica.mint(key, write(3), 0, "record", origin(3));
+    f.replica.mint(second, write(3), 0, "record", origin(4));
+    f.settle();
+    const actors = f.minted();
+    expect(actors.map(({ fresh }) => fresh)).toEqual([true, true, false, true, true].slice(0, actors.length));
+    expect(new Set(actors.map(({ actor, counter }) => `${actor} ${counter}`)).size).toBe(actors.length);
+  });
 
-  test("a fresh actor follows a dropped record and a context with unknown dots, and each hint has its own", () => {
+  test("a new actor is used after a dropped record, after a context with unknown dots, and for each hint", () => {
     const f = new Fixture();
     f.replica.mint(key, write(1), 0, "record", origin(1));
     f.settle();
@@ -248,7 +245,7 @@ describe("client writes", () => {
     expect([...f.disk.values()][0]!.set.siblings).toHaveLength(101);
   });
 
-  test("the 25th sibling is the first to be noted, and the 100th is still accepted", () => {
+  test("trace warnings start at the 25th sibling, and the 100th is still accepted", () => {
     const f = new Fixture();
     const warned = () => f.notes.flatMap((note) => (note.what === "many-siblings" ? [note.siblings] : []));
     for (let n = 1; n <= 24; n++) f.replica.mint(key, write(n), 0, "record", origin(n));
@@ -262,7 +259,7 @@ describe("client writes", () => {
   });
 
   // Paper: D25.
-  test("the 64th entry of a clock is the first to be noted, and none is ever cut", () => {
+  test("trace warnings start at the 64th clock entry, and the clock is never truncated", () => {
     const f = new Fixture();
     const warned = () => f.notes.flatMap((note) => (note.what === "long-clock" ? [note.entries] : []));
     for (let n = 1; n <= 65; n++) {
@@ -284,7 +281,7 @@ describe("client writes", () => {
     expect([...f.disk.values()][0]!.set.siblings.map((sibling) => sibling.at)).toEqual([9]);
   });
 
-  test("where the last write wins, the next write replaces a version that a wrong clock dated an hour ahead", () => {
+  test("under last-write-wins, the next write replaces a version that a wrong clock dated an hour ahead", () => {
     const f = new Fixture();
     for (const at of [3_600_005, 7, 8])
       f.replica.mint(key, write(at, { policy: "last-write-wins" }), 0, "record", origin(at));
@@ -320,7 +317,7 @@ describe("a put that names the actor of its dot", () => {
     expect(f.completions.filter((done) => done.kind === "stored")).toHaveLength(3);
   });
 
-  test("does not let this replica's own actor continue where it must not", () => {
+  test("leaves the replica's own actor in use for later puts", () => {
     const f = new Fixture();
     f.replica.mint(key, write(1), 0, "record", origin(1));
     f.replica.mint(key, write(2, { actor }), 0, "record", origin(2));
@@ -353,7 +350,7 @@ describe("hints", () => {
       f.replica.mint(key, write(4), 0, third, origin(4));
       f.settle();
       expect(f.take().filter((kind) => kind !== "minted")).toEqual(Array(3).fill(isKept ? "stored" : "refused:moved"));
-      // It leaves while the disk is being read.
+      // The node leaves while the key is being loaded.
       const fresh = new Fixture();
       fresh.replica.keepHint(key, other, foreign(1), origin(1));
       fresh.ring = departed(standing);
@@ -375,7 +372,7 @@ describe("hints", () => {
     expect(read?.kind === "read" ? read.set.siblings.map((sibling) => sibling.at) : []).toEqual([1, 2]);
   });
 
-  test("a hint that has changed since it was sent stays", () => {
+  test("a hint that has changed since it was sent is kept", () => {
     const f = new Fixture();
     f.replica.keepHint(key, other, foreign(1), origin(1));
     f.replica.mint(key, write(2), 0, other, origin(2));
@@ -393,7 +390,7 @@ describe("hints", () => {
     const f = new Fixture();
     f.replica.keepHint(key, other, foreign(1), origin(1));
     f.answer();
-    // The hint is delivered while it is still on its way to the disk.
+    // The hint is delivered while its store is still in flight.
     f.replica.dropHint(key, other, foreign(1));
     f.answer();
     expect(f.take()).toEqual(["stored"]);
@@ -418,7 +415,7 @@ describe("hints", () => {
   });
 });
 
-test("memory is limited, and forgotten keys are read from the disk again", () => {
+test("the cache is bounded, and evicted keys are read from the disk again", () => {
   const f = new Fixture({ cachedRecordsMax: 10 });
   for (let n = 0; n < 100; n++) {
     f.replica.mint(`k${n}` as Key, write(n), 0, "record", origin(n));
@@ -466,7 +463,7 @@ describe("a clock that is shortened", () => {
   });
 });
 
-test('a peer that has the record is told "same", but not once a hint adds to it', () => {
+test('a peer that has the record gets "same", unless a hint adds another version', () => {
   const fixture = new Fixture();
   const { replica } = fixture;
   const has = recordDigest(key, foreign(1));
@@ -484,9 +481,9 @@ test('a peer that has the record is told "same", but not once a hint adds to it'
 
 test.each([
   ["it is written", (replica: Replica) => replica.mint(key, write(2), 0, "record", origin(2))],
-  ["the scrub finds damage", (replica: Replica) => replica.mendDamaged(key)],
+  ["the scrub finds corruption", (replica: Replica) => replica.mendDamaged(key)],
   ["a leaf's sum was wrong", (replica: Replica) => replica.reread(0)],
-])('a forgotten record is "same" without the disk until %s', (_, change) => {
+])('an evicted record is answered with "same" without a disk read until %s', (_, change) => {
   const fixture = new Fixture({ cachedRecordsMax: 1 });
   const has = recordDigest(key, foreign(1));
   const peer: Origin = { kind: "peer", from: other, epoch: 1, request: 1, until: 1, ring: 0, hints: undefined, has };

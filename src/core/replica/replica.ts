@@ -1,17 +1,17 @@
 /**
- * This node's own records, and the hints that it keeps for others (paper, sections 4.3 to 4.6). All reads and writes of
- * them pass through here, one key at a time. States of a key, in order:
+ * This node's own records, and the hints that it keeps for other nodes (paper, sections 4.3 to 4.6). All reads and
+ * writes of them pass through here, serialized per key. States of a key, in order:
  *
- *   loading    the disk is asked for it, and work waits
- *   ready      work is done at once, in memory; each change is also stored
- *   forgotten  least recently used first (`key-cache.ts`)
+ *   loading  the key is being read from disk, and work on it is queued
+ *   ready    work is performed immediately in memory, and each change is also stored
+ *   evicted  least recently used first (`key-cache.ts`)
  *
- * A write is acknowledged when its store is as durable as the write asked for. A key with a damaged record fails all
- * reads until another replica's record has been merged in. Limits: `hintsMax` hints, and SIBLINGS_MAX siblings after a
- * client's write. Clocks are never cut by age; `dvvset.ts` says why.
+ * A write is acknowledged when its store has reached the requested durability. Reads of a key with a corrupt record
+ * fail until another replica's record has been merged in. Limits: `hintsMax` hints, and SIBLINGS_MAX siblings after a
+ * client's write. Clocks are never truncated by age; `dvvset.ts` explains why.
  */
 
-import { assert } from "../../base/assert.ts";
+import { assert, unreachable } from "../../base/assert.ts";
 import { SIBLINGS_MAX } from "../../base/limits.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
@@ -60,12 +60,12 @@ type Work =
 type State = KeyState<Work>;
 
 export interface KnownVersion {
-  /** Undefined if only the disk has it. */
+  /** Undefined if the record has been evicted and only its digest is in memory. */
   readonly set: DvvSet | undefined;
   readonly digest: Digest;
 }
 
-interface StoreUnderWay {
+interface StoreInFlight {
   readonly state: State;
   readonly place: Place;
   /** What changes in the Merkle tree; undefined for a hint. */
@@ -73,14 +73,14 @@ interface StoreUnderWay {
   readonly durability: Durability;
   /** Set for a buffered write, which is merged again if its store fails. */
   readonly record: StoredRecord | undefined;
-  /** When the replaced record stored alongside stopped being current; 0 if there is none. */
+  /** If the transaction also stores a replaced record in the history, when that record was replaced; otherwise 0. */
   readonly pastUntil: Millis;
   readonly waiters: { readonly origin: Origin }[];
 }
 
-/** Called around acknowledging from memory. The disk records it, so that a crash cannot lose writes unnoticed. */
+/** Called around acknowledgements from memory. Buffering is recorded on disk, so that a loss in a crash is detected. */
 export interface Buffering {
-  /** True if the note is on the disk. If not, it soon will be, and the present write is not buffered. */
+  /** True if the disk records that buffering is on. Otherwise it soon will, and the current write is not buffered. */
   begin(): boolean;
   /** The buffer is empty again. */
   ended(): void;
@@ -99,7 +99,7 @@ export class Replica {
   readonly #hints: HintIndex;
   readonly #node: ReplicaEvents;
   readonly #buffer = new WriteBuffer();
-  /** Writes that were acknowledged from memory and failed to reach the disk once. They are being merged again. */
+  /** Writes that were acknowledged from memory, failed to reach the disk once, and are being merged again. */
   readonly #retries: { readonly key: Key; readonly set: DvvSet }[] = [];
   readonly sharedFlush: SharedFlush;
   /** The latest store that was relaxed or failed. */
@@ -109,11 +109,11 @@ export class Replica {
   readonly #history: HistoryLedger;
   readonly #keys: KeyCache<Work>;
   readonly #loads = new Map<Ticket, { readonly state: State; readonly reads: readonly Place[] }>();
-  readonly #stores = new Map<Ticket, StoreUnderWay>();
-  /** Names the present unbroken memory (`mint.ts`). Drawn anew at each start, and after each failed store. */
+  readonly #stores = new Map<Ticket, StoreInFlight>();
+  /** Identifies the current period of unbroken memory (`mint.ts`). Regenerated at each start and failed store. */
   #start: string;
 
-  /** `touched` is called for each record that is merged or minted, before anything is done with it. */
+  /** `touched` is called with the key before each merge or mint. */
   constructor(
     env: Environment,
     hints: HintIndex,
@@ -155,7 +155,7 @@ export class Replica {
     return set === EMPTY ? undefined : { set, digest: digestOf(state, set) };
   }
 
-  /** After a failed read: true if the record is damaged, false if the disk did not answer. */
+  /** After a failed read: true if the record is corrupt, false if the disk read itself failed. */
   isDamaged(key: Key): boolean {
     return this.#keys.get(key)?.damaged === true;
   }
@@ -183,8 +183,8 @@ export class Replica {
   }
 
   /**
-   * Coordinates a client's write: adds it under a new dot to the record or, if this node stands in for `place`,
-   * to the hint for that node. Completes with "minted" and then with "stored" or "refused", or with "refused"
+   * Coordinates a client's write: adds it under a new dot to the record or, if this node is a fallback for the node
+   * `place`, to the hint for that node. Completes with "minted" and then with "stored" or "refused", or with "refused"
    * alone. `checksum` is the CRC-32 of the value.
    */
   mint(
@@ -205,12 +205,12 @@ export class Replica {
     for (const [ticket, writes] of this.#buffer.take()) this.#env.store(ticket, writes, "relaxed");
   }
 
-  /** Treats all stores so far as if they had asked for "soon". */
+  /** Schedules a flush of all stores so far, as if they had requested "soon". */
   flushSoon(): void {
     if (!this.sharedFlush.covers(this.#softTo)) this.sharedFlush.owe(this.#softTo, this.#env.now);
   }
 
-  /** Writes that were acknowledged from memory and are not on the disk yet, for the simulator's checks. */
+  /** Writes that were acknowledged from memory and are not on the disk yet, for the simulator's checkers. */
   *buffered(): Generator<readonly [Key, DvvSet]> {
     for (const { state, durability, record } of this.#stores.values())
       if (durability === "buffered" && record !== undefined) yield [state.key, record.set];
@@ -223,17 +223,17 @@ export class Replica {
     if (at >= 0) this.#retries.splice(at, 1);
   }
 
-  /** Drops the hint for `target` if it is still equal to `set`. Completes with nothing. */
+  /** Drops the hint for `target` if it is still equal to `set`. Has no completion. */
   dropHint(key: Key, target: NodeId, set: DvvSet): void {
     this.#enter(key, { kind: "drop", place: target, set });
   }
 
-  /** Drops the record if it is still equal to `set`. Completes with nothing. */
+  /** Drops the record if it is still equal to `set`. Has no completion. */
   dropRecord(key: Key, set: DvvSet): void {
     this.#enter(key, { kind: "drop", place: "record", set });
   }
 
-  /** The record was found damaged on the disk. Stores it again if a sound one is in memory. Completes with nothing. */
+  /** Repairs a record that was found corrupt on disk, if an intact copy is in memory. Has no completion. */
   mendDamaged(key: Key): void {
     this.#keys.forgetDigests();
     const state = this.#keys.get(key);
@@ -242,45 +242,45 @@ export class Replica {
   }
 
   /**
-   * The record on the disk is damaged, and this node no longer needs it. Drops it, or stores it again if a
-   * sound one is in memory. Completes with nothing.
+   * Handles a corrupt record that this node no longer needs. Drops it, or rewrites it if an intact copy is in memory.
+   * Has no completion.
    */
   dropDamaged(key: Key): void {
     this.#enter(key, { kind: "drop-damaged" });
   }
 
   /**
-   * It is proved that no version which the record covers is left anywhere (`reaping.ts`). Drops a record that
-   * consists only of tombstones, and shortens the clock of any other; both only if its digest is still this
-   * one. Completes with nothing.
+   * Called once it is proved that no version overwritten by the record exists anywhere (`reaping.ts`). If the record
+   * still has this digest, drops it if it consists only of tombstones, and otherwise shortens its clock. Has no
+   * completion.
    */
   reap(key: Key, digest: Digest): void {
     this.#enter(key, { kind: "reap", digest });
   }
 
-  /** True if no work of the key is waiting or under way, its memory is sound, and no hint of it is kept. */
+  /** True if the key has no queued or in-flight work, no pending reload, and no hint. */
   isIdle(key: Key): boolean {
     if (this.#hints.targetsOf(key).size > 0) return false;
     const state = this.#keys.get(key);
-    return state === undefined || (state.waiting === undefined && state.storesUnderWay === 0 && !state.doubtful);
+    return state === undefined || (state.waiting === undefined && state.storesInFlight === 0 && !state.needsReload);
   }
 
   /**
-   * The records of this leaf in memory may differ from those on the disk, so they are read again when they are next
-   * needed. The forest already counts what is on the disk, and no store of a record in this leaf is under way.
+   * The cached records of this leaf may differ from those on disk, so they are reloaded when next needed. The forest
+   * must already reflect the disk, and no store of a record in this leaf may be in flight.
    */
   reread(leaf: Leaf): void {
     this.#keys.forgetDigests();
     for (const state of this.#keys.all()) {
       if (this.#sums.leafOf(state) !== leaf) continue;
-      if (state.waiting === undefined && state.storesUnderWay === 0) {
+      if (state.waiting === undefined && state.storesInFlight === 0) {
         this.#keys.forget(state);
         continue;
       }
-      // It is being read, or will be once its hints are stored. The forest no longer counts its old digest.
+      // The key is loading, or will be once its hints are stored. The forest no longer includes its old digest.
       state.digest = UNKNOWN_DIGEST;
       if (state.waiting !== undefined) continue;
-      state.doubtful = true;
+      state.needsReload = true;
       state.waiting = [];
     }
   }
@@ -307,7 +307,7 @@ export class Replica {
         this.#sums.onLoaded(state);
       } else if (record !== undefined) (state.hints ??= new Map()).set(place, record);
       else if (found === undefined) this.#hints.remove(state.key, place);
-      // A damaged hint is of no use to its target.
+      // A corrupt hint is of no use to its target, so delete it.
       else this.#write(state, place, null, undefined, "relaxed");
     });
     state.waiting = undefined;
@@ -322,12 +322,12 @@ export class Replica {
     if (store === undefined) return;
     this.#stores.delete(ticket);
     const { state, place, leafChange, durability } = store;
-    state.storesUnderWay--;
+    state.storesInFlight--;
     if (this.#buffer.settle(ticket) && this.#buffer.size === 0) this.#node.ended();
     if (leafChange !== undefined) this.#sums.onStored(state, leafChange);
     const stored = at(state, place);
     if (stored !== undefined) this.#node.stored(state.key, stored.set);
-    // The index drops a hint only once its removal is durable. A store from before the removal proves nothing.
+    // The index drops a hint only once its removal is durable, so stores from before the removal are ignored.
     const latest = lastStoreOf(state, place) === ticket;
     if (place !== "record" && latest && state.waiting === undefined && at(state, place) === undefined)
       this.#hints.remove(state.key, place);
@@ -339,8 +339,8 @@ export class Replica {
   }
 
   /**
-   * It is unknown whether the store has reached the disk. So this node does not continue under its earlier
-   * actors, and reads the key again unless a later store replaces the same place.
+   * A failed store may or may not have reached the disk. This node therefore stops using its earlier actors, and
+   * reloads the key unless a later store overwrites the same record or hint.
    */
   onStorageFailed(ticket: Ticket): void {
     const store = this.#stores.get(ticket);
@@ -352,16 +352,16 @@ export class Replica {
     }
     this.#stores.delete(ticket);
     this.#start = this.#env.random.hex(8);
-    // A strict store that failed may be on the disk all the same, but not flushed.
+    // A failed strict store may still have reached the disk without being flushed.
     this.#softTo = Math.max(this.#softTo, ticket);
     const { state, place, leafChange, pastUntil } = store;
-    state.storesUnderWay--;
+    state.storesInFlight--;
     if (pastUntil > 0) this.#history.failed(pastUntil);
     if (leafChange !== undefined) this.#sums.onFailed(state, leafChange);
     // If a removal failed, the hint is probably still on the disk and must be delivered again.
     if (place !== "record" && this.#hints.has(state.key, place)) this.#hints.add(state.key, place);
     if (lastStoreOf(state, store.place) === ticket) {
-      state.doubtful = true;
+      state.needsReload = true;
       state.waiting ??= [];
     }
     for (const { origin } of store.waiters) this.#refuse(state.key, origin, "storage");
@@ -369,7 +369,7 @@ export class Replica {
     this.#settle(state);
   }
 
-  /** Gives a buffered write that did not reach the disk one more attempt. If that fails, it is noted as lost. */
+  /** Retries a buffered write that did not reach the disk, once. If the retry fails, the write is reported as lost. */
   #mergeAgain(state: State, set: DvvSet): void {
     const origin = { kind: "buffer" } as const;
     const work: Work = { kind: "merge", place: "record", set, purpose: "write", origin, durability: "relaxed" };
@@ -379,7 +379,7 @@ export class Replica {
     if (this.#buffer.size === 0) this.#node.ended();
   }
 
-  /** How much is under way and in memory, for `inspect` and the bounds test. */
+  /** The amount of cached and in-flight state, for `inspect` and the bounds test. */
   get sizes(): { readonly keys: number; readonly loads: number; readonly stores: number; readonly bytes: number } {
     return { keys: this.#keys.size, loads: this.#loads.size, stores: this.#stores.size, bytes: this.#keys.bytes };
   }
@@ -410,14 +410,14 @@ export class Replica {
     else this.#perform(state, work);
   }
 
-  /** Reads a doubtful key again, once no store of it is under way: it must not read what is about to change. */
+  /** Reloads a key after a failed store. Waits for its stores in flight, so as not to read data about to change. */
   #settle(state: State): void {
-    if (!state.doubtful || state.storesUnderWay > 0) return;
+    if (!state.needsReload || state.storesInFlight > 0) return;
     if (state.waiting?.length === 0) {
       this.#keys.forget(state);
       return;
     }
-    state.doubtful = false;
+    state.needsReload = false;
     state.record = undefined;
     state.damaged = false;
     state.hints = state.lastStore = state.lastHintStores = undefined;
@@ -484,13 +484,15 @@ export class Replica {
         if (state.damaged) this.#write(state, "record", null, undefined, "relaxed");
         else if (state.record !== undefined) this.#write(state, "record", state.record, undefined, "relaxed");
         break;
+      default:
+        unreachable(work);
     }
   }
 
   #shorten(state: State, before: DvvSet): void {
     const set = shortened(before);
     this.#env.note({ what: "clock-shortened", key: state.key, spare: spareEntries(before) });
-    // Without its entry in the clock an actor would count from 1 again, and old contexts would cover its new dots.
+    // Without its clock entry the actor would count from 1 again, and old contexts would cover its new dots.
     const minted = state.record?.minted;
     const stays = minted !== undefined && counterOf(set.clock, minted.actor) > 0;
     this.#write(state, "record", { set, minted: stays ? minted : undefined }, undefined, "strict");
@@ -508,15 +510,15 @@ export class Replica {
     const changed = before === undefined || !equal(merged, before.set);
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "merged", key: state.key, purpose, siblings: merged.siblings.length, changed });
-    // A record that arrives after it was replaced was still current elsewhere, and its sender may drop it now.
-    // The history keeps it.
+    // An incoming record that is already superseded here was still current at its sender, which may now drop it. Keep
+    // it in the history.
     const came = before === undefined || equal(merged, set) ? undefined : { was: set, now: merged };
     const past = this.#pastOf(state, came);
     if (!changed && past.writes.length === 0) this.#whenDurable(state, place, origin, durability);
     else this.#write(state, place, { set: merged, minted: before?.minted }, origin, durability, past);
   }
 
-  /** Coordinates a write: see `mint.ts` for its dot and for what it replaces. */
+  /** Coordinates a write. `mint.ts` decides which dot it gets and which versions it replaces. */
   #mint(state: State, work: Work & { kind: "mint" }): void {
     const { place, write, checksum, origin, durability } = work;
     if (!this.#mayKeep(state.key, place)) {
@@ -559,10 +561,10 @@ export class Replica {
   }
 
   /**
-   * Records change only while this node owns the key or counts for it. This is asked when the work is done, not
-   * when it arrives: once the node hands a partition over, its copy must stay as the new owners got it. Hints
-   * may change until the node has left the cluster. After that nobody looks for them here, and tombstones are
-   * reaped without asking this node.
+   * A record may change only while this node is an owner or quorum member for the key. This is checked when the work is
+   * performed, not when it arrives, because a copy that has been handed over must stay as the new owners received it.
+   * Hints may change until the node has left the cluster. After that, no member looks for hints here, and tombstones
+   * are reaped without consulting this node.
    */
   #mayKeep(key: Key, place: Place): boolean {
     if (place === "record") return this.#env.mayStore(key);
@@ -578,8 +580,8 @@ export class Replica {
   }
 
   /**
-   * How durably a client's write is stored here: as it asks, or as this node's configuration demands. Records that
-   * other nodes send for any other purpose are always stored strictly, because their senders may drop their own copies.
+   * The durability of a client's write at this node: what it requests, adjusted by this node's configuration. Records
+   * that peers send for other purposes are always stored strictly, because the senders may drop their copies.
    */
   #kept(asked: AskedDurability): AskedDurability {
     const durability = durabilityOf(this.#env.config);
@@ -604,8 +606,8 @@ export class Replica {
     alongside = NO_PAST,
   ): void {
     const before = at(state, place)?.set;
-    // A dropped hint has been delivered. A dropped record may have been replaced at the new owners before it
-    // arrived there, so its past is kept here.
+    // A dropped hint has been delivered, so it needs no history entry. A dropped record may have been replaced at the
+    // new owners before it arrived there, so it is kept in the history here.
     const replaced = before !== undefined && before !== record?.set && (record !== null || place === "record");
     const past = this.#pastOf(state, replaced ? { was: before, now: record?.set } : undefined);
     const kept = [...past.writes, ...alongside.writes];
@@ -614,7 +616,7 @@ export class Replica {
       state.record = record ?? undefined;
       state.damaged = false;
     } else if (record === null) {
-      // The index keeps it until the removal is durable: until then the hint may still be on the disk.
+      // The index keeps the hint until the removal is durable, because until then the hint may still be on disk.
       state.hints?.delete(place);
       this.#hints.leave(state.key, place);
     } else {
@@ -624,7 +626,7 @@ export class Replica {
     }
     this.#keys.weigh(state);
     const ticket = this.#env.nextTicket();
-    state.storesUnderWay++;
+    state.storesInFlight++;
     if (place === "record") state.lastStore = ticket;
     else (state.lastHintStores ??= new Map()).set(place, ticket);
     if (asked === "soon") this.sharedFlush.owe(ticket, this.#env.now);
@@ -672,7 +674,7 @@ export class Replica {
     return false;
   }
 
-  /** An operation that changes nothing is acknowledged when the record that it relies on is as durable as asked. */
+  /** Acknowledges a write that changes nothing, once the existing record has reached the requested durability. */
   #whenDurable(state: State, place: Place, origin: Origin, asked: AskedDurability): void {
     const ticket = lastStoreOf(state, place);
     const store = ticket === undefined ? undefined : this.#stores.get(ticket);
@@ -716,7 +718,7 @@ function known(state: State): DvvSet {
   return set;
 }
 
-/** The digest of what is known of a key. The forest has counted that of its record already. */
+/** The digest of `set`. Reuses the cached digest if `set` is the key's record. */
 function digestOf(state: State, set: DvvSet): Digest {
   return set === state.record?.set && state.digest > 0 ? state.digest : recordDigest(state.key, set);
 }

@@ -1,14 +1,15 @@
 /**
- * Durability "soon": a write that nobody waits for is stored as relaxed, and one strict store flushes all such writes
- * a moment later. A flush for each would make nearly every transaction strict, and hold up those that callers wait for.
+ * Implements the durability "soon". A write whose flush no caller waits for is stored as relaxed, and one strict store
+ * flushes all such writes shortly afterwards. Flushing each write would make nearly every transaction strict, and would
+ * delay the transactions that callers do wait for.
  *
- * States: nothing owed; owed, and the timer runs; flushing. Limits: one timer, and a ticket for each flush under way.
+ * States: idle; flush scheduled; flushing. Limits: one timer, and one ticket per flush in flight.
  */
 
 import type { TimerTable } from "../protocol/timers.ts";
 import type { Millis, Ticket } from "../protocol/identifiers.ts";
 
-/** Leaves the disk a quarter of the 100 ms that are promised. */
+/** Leaves the disk a quarter of the promised 100 ms to complete the flush. */
 export const FLUSH_AFTER_MS: Millis = 75;
 const FLUSH_AGAIN_MS: Millis = 1_000;
 
@@ -16,14 +17,14 @@ export class SharedFlush {
   readonly #timers: TimerTable;
   readonly #flush: () => Ticket;
   /**
-   * Stores up to here are flushed. The disk has one log, so a strict store flushes all stores before it. Those
-   * of earlier starts are flushed because each start is stored strictly.
+   * All stores up to this ticket are flushed. The disk has one log, so a strict store flushes all earlier stores.
+   * Stores from previous runs are flushed, because each run begins with a strict store.
    */
   #flushedTo: Ticket = 0;
-  /** The latest store that waits for the timer; 0 if none does. */
+  /** The latest store that is waiting for the flush timer; 0 if there is none. */
   #owedTo: Ticket = 0;
   #isRetrying = false;
-  readonly #underWay = new Set<Ticket>();
+  readonly #inFlight = new Set<Ticket>();
 
   /** `flush` begins a strict store without writes. */
   constructor(timers: TimerTable, flush: () => Ticket) {
@@ -32,35 +33,35 @@ export class SharedFlush {
   }
 
   get memory(): unknown {
-    return [this.#flushedTo, this.#owedTo, this.#isRetrying, this.#underWay];
+    return [this.#flushedTo, this.#owedTo, this.#isRetrying, this.#inFlight];
   }
 
   covers(ticket: Ticket): boolean {
     return ticket <= this.#flushedTo;
   }
 
-  /** The stores up to this one must be flushed soon. */
+  /** Schedules a flush of all stores up to `ticket`. */
   owe(ticket: Ticket, now: Millis): void {
     if (this.#owedTo === 0 || this.#isRetrying) this.#timers.set("flush", now + FLUSH_AFTER_MS);
     this.#isRetrying = false;
     this.#owedTo = Math.max(this.#owedTo, ticket);
   }
 
-  /** Flushes what is owed. */
+  /** Starts the scheduled flush now, if it is still needed. */
   begin(): void {
     const isOwed = !this.covers(this.#owedTo);
     this.#owedTo = 0;
     this.#timers.clear("flush");
-    if (isOwed) this.#underWay.add(this.#flush());
+    if (isOwed) this.#inFlight.add(this.#flush());
   }
 
-  /** A store has ended. `isStrict`: it was a strict one of a record or a hint. */
+  /** A store has succeeded. `isStrict` is true for a strict store of a record or a hint. */
   onStored(ticket: Ticket, isStrict: boolean): void {
-    if (isStrict || this.#underWay.delete(ticket)) this.#flushedTo = Math.max(this.#flushedTo, ticket);
+    if (isStrict || this.#inFlight.delete(ticket)) this.#flushedTo = Math.max(this.#flushedTo, ticket);
   }
 
   onFailed(ticket: Ticket, now: Millis): void {
-    if (!this.#underWay.delete(ticket) || this.#owedTo > 0) return;
+    if (!this.#inFlight.delete(ticket) || this.#owedTo > 0) return;
     this.#owedTo = ticket;
     this.#isRetrying = true;
     this.#timers.set("flush", now + FLUSH_AGAIN_MS);

@@ -1,6 +1,6 @@
 /**
- * The write buffer, compared with a simple list; and a replica with a buffer whose disk is slow, fails and
- * forgets: what each acknowledgement promises.
+ * Compares the write buffer with a simple array, and tests what each acknowledgement of a buffering replica guarantees
+ * when its disk is slow, fails or loses writes.
  */
 
 import fc from "fast-check";
@@ -36,7 +36,7 @@ describe("a buffer", () => {
         (steps) => {
           const buffer = new WriteBuffer();
           const waiting: number[] = [];
-          const underWay: number[] = [];
+          const inFlight: number[] = [];
           let next = 0;
           for (const step of steps) {
             if (step === "add") {
@@ -44,20 +44,20 @@ describe("a buffer", () => {
               buffer.add(next, [], 10);
             } else if (step === "take") {
               expect(buffer.take().map(([ticket]) => ticket)).toEqual(waiting);
-              underWay.push(...waiting.splice(0));
+              inFlight.push(...waiting.splice(0));
             } else {
-              const ticket = underWay.shift();
+              const ticket = inFlight.shift();
               if (ticket === undefined) expect(buffer.settle(next + 1)).toBe(false);
               else expect(buffer.settle(ticket)).toBe(true);
             }
-            expect(buffer.size).toBe(waiting.length + underWay.length);
+            expect(buffer.size).toBe(waiting.length + inFlight.length);
           }
         },
       ),
     );
   });
 
-  test("limits the objects and bytes that are not settled, and wants to be written when it is half full", () => {
+  test("limits unsettled writes and bytes, and requests a flush when it is half full", () => {
     const many = new WriteBuffer();
     for (let i = 1; i <= BUFFERED_OBJECTS_MAX; i++) {
       expect(many.hasRoomFor(1)).toBe(true);
@@ -75,7 +75,7 @@ describe("a buffer", () => {
   });
 });
 
-/** A replica with a buffer, whose disk the test plays. */
+/** A buffering replica whose disk is controlled by the test. */
 class Fixture extends StubEnvironment {
   readonly forest = new MerkleForest();
   /** All applied stores, in order. A power failure loses those after `flushed`. */
@@ -168,7 +168,7 @@ describe("a replica", () => {
     expect([[...f.replica.buffered()], f.ended, f.take()]).toEqual([[], 1, []]);
   });
 
-  test("waits for the disk until the use of the buffer is noted there", () => {
+  test("does not acknowledge from memory until the disk records that buffering is on", () => {
     const f = ready();
     f.marked = false;
     f.merge(keys[0]!, 1, "buffered");
@@ -178,7 +178,7 @@ describe("a replica", () => {
   });
 
   // Paper: D39.
-  test("writes directly to the disk if the buffer is full, and notes it", () => {
+  test("writes directly to the disk if the buffer is full, and emits a trace event", () => {
     const f = ready();
     for (let n = 1; n <= BUFFERED_OBJECTS_MAX; n++) f.merge(keys[0]!, n, "buffered");
     expect(f.take()).toHaveLength(BUFFERED_OBJECTS_MAX);
@@ -242,7 +242,7 @@ describe("a replica", () => {
     expect(f.take()).toEqual([[1, "strict"]]);
   });
 
-  test("tries a buffered write once more if the disk refuses it, and then reports it as lost", () => {
+  test("retries a buffered write once if its store fails, and then reports it as lost", () => {
     const f = ready();
     f.merge(keys[0]!, 1, "buffered");
     f.replica.flush();
@@ -287,7 +287,7 @@ describe("a replica", () => {
   });
 
   // Paper: D39.
-  test("keeps the promise of every acknowledgement in random runs", () => {
+  test("honours the durability of every acknowledgement in random runs", () => {
     const step = fc.oneof(
       {
         weight: 4,
@@ -312,7 +312,7 @@ describe("a replica", () => {
         const f = ready({ cachedRecordsMax: 1 });
         const written = new Map<number, Key>();
         const refused = new Set<number>();
-        const judge = (): void => {
+        const check = (): void => {
           for (const one of f.completions.splice(0)) {
             const n = one.origin.kind === "put" ? one.origin.request : 0;
             if (one.kind === "refused" && n === 0)
@@ -333,11 +333,11 @@ describe("a replica", () => {
           else if (each.do === "mark") f.marked = !f.marked;
           else if (each.do === "unsure" && f.effects[0]?.kind === "store") f.answerUnsure();
           else f.answer(each.do !== "fail");
-          judge();
+          check();
         }
         f.replica.flush();
         while (f.answer()) {
-          judge();
+          check();
           f.replica.flush();
         }
         // In the end, every acknowledged write is on the disk, unless it was reported as lost.

@@ -1,14 +1,14 @@
 /**
- * The write buffer of a node (paper, section 6.1): writes are acknowledged from memory and go to the disk a little
- * later. That makes slow puts faster, but a crash loses what is in the buffer. So it is off unless a bucket or the host
- * turns it on, and one of the N copies of a put is still written strictly. States of each write, in order:
+ * The write buffer of a node (paper, section 6.1). Writes are acknowledged from memory and reach the disk shortly
+ * afterwards. This speeds up slow puts, but a crash loses the buffer's contents. Buffering is therefore off unless a
+ * bucket or the host enables it, and one of the N copies of a put is still flushed. States of a write, in order:
  *
  *   waiting    acknowledged, but not sent to the disk yet
- *   under way  sent to the disk: after BUFFER_MS, with half of the buffer full, or before anything else is stored
- *   settled    the disk has answered
+ *   in flight  sent to the disk: after BUFFER_MS, when the buffer is half full, or before any other store
+ *   settled    the disk has reported success or failure
  *
- * Limits: BUFFERED_OBJECTS_MAX writes and BUFFERED_BYTES_MAX that are not settled. If the buffer is full, writes wait
- * for the disk, so a slow disk slows its writers down.
+ * Limits: BUFFERED_OBJECTS_MAX unsettled writes, with BUFFERED_BYTES_MAX in total. If the buffer is full, writes wait
+ * for the disk, so a slow disk applies backpressure.
  */
 
 import type { Write } from "../protocol/effect.ts";
@@ -28,16 +28,16 @@ interface Buffered {
 export class WriteBuffer {
   /** By ticket, ascending. */
   #waiting = new Map<Ticket, Buffered>();
-  readonly #underWay = new Map<Ticket, number>();
+  readonly #inFlight = new Map<Ticket, number>();
   #bytes = 0;
 
   /** How many writes are not settled. */
   get size(): number {
-    return this.#waiting.size + this.#underWay.size;
+    return this.#waiting.size + this.#inFlight.size;
   }
 
   get memory(): unknown {
-    return { waiting: this.#waiting, underWay: this.#underWay };
+    return { waiting: this.#waiting, inFlight: this.#inFlight };
   }
 
   hasRoomFor(bytes: number): boolean {
@@ -49,25 +49,25 @@ export class WriteBuffer {
     this.#bytes += bytes;
   }
 
-  /** True if waiting writes fill half of the buffer: they should go to the disk now. */
+  /** True if the buffer is more than half full, so the waiting writes should be sent to the disk now. */
   get pressing(): boolean {
     return this.#waiting.size > BUFFERED_OBJECTS_MAX / 2 || this.#bytes > BUFFERED_BYTES_MAX / 2;
   }
 
-  /** Takes out the waiting writes, which must now go to the disk in this order. */
+  /** Removes and returns the waiting writes. The caller must send them to the disk in this order. */
   take(): readonly (readonly [Ticket, readonly Write[]])[] {
     if (this.#waiting.size === 0) return [];
     const taken = [...this.#waiting];
     this.#waiting = new Map();
-    for (const [ticket, { bytes }] of taken) this.#underWay.set(ticket, bytes);
+    for (const [ticket, { bytes }] of taken) this.#inFlight.set(ticket, bytes);
     return taken.map(([ticket, { writes }]) => [ticket, writes]);
   }
 
-  /** The disk has answered. True if the write came from this buffer. */
+  /** Called when a store has succeeded or failed. Returns true if the write came from this buffer. */
   settle(ticket: Ticket): boolean {
-    const bytes = this.#underWay.get(ticket);
+    const bytes = this.#inFlight.get(ticket);
     if (bytes === undefined) return false;
-    this.#underWay.delete(ticket);
+    this.#inFlight.delete(ticket);
     this.#bytes -= bytes;
     return true;
   }

@@ -9,7 +9,7 @@ const versionAt = (at: number): DvvSet => ({
   siblings: [{ dots: [], operation: "x" as OperationId, at, value: null, checksum: 0 }],
 });
 
-test("writes of one millisecond keep their order", () => {
+test("writes within one millisecond keep their order", () => {
   const clock = new WriteClock();
   expect([1_000, 1_000, 1_000, 1_500].map((wall) => clock.stamp(KEY, wall))).toEqual([1_000, 1_001, 1_002, 1_500]);
 });
@@ -45,7 +45,7 @@ test("a key keeps its order after more keys were written or read than the clock 
   expect(clock.stamp("key 0" as Key, 1_000)).toBeGreaterThan(1_600);
 });
 
-test("a key that has run too far ahead returns to the clock only when its last version counts as wrongly dated", () => {
+test("a key's timestamps reset to the wall clock only once they are more than CLOCKS_DIFFER_MS ahead", () => {
   const clock = new WriteClock();
   const times = Array.from({ length: CLOCKS_DIFFER_MS + 3 }, () => clock.stamp(KEY, 0));
   expect(times.slice(-2)).toEqual([CLOCKS_DIFFER_MS + 1, 0]);

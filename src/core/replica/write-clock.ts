@@ -1,28 +1,28 @@
 /**
- * The times of this node's writes: the wall clock, but always later than the node's last write of the key and than
- * what its clients have read of it. So where the last write wins, the writes of a tab keep their order,
- * even within a millisecond, and a write replaces what it has seen.
+ * Timestamps for this node's writes. A timestamp follows the wall clock, but is always later than the node's last write
+ * of the key and than any version of the key that its clients have read. Under last-write-wins, a tab's writes
+ * therefore keep their order even within one millisecond, and a write replaces what its author has seen.
  *
- * A wrong clock must not spread: times that are more than CLOCKS_DIFFER_MS ahead are ignored. `mint.ts` lets a
+ * A wrong clock must not spread, so timestamps that are more than CLOCKS_DIFFER_MS ahead are ignored. `mint.ts` lets a
  * write replace such a version.
  *
- * Limits: the times of KEYS_MAX keys.
+ * Limits: the timestamps of KEYS_MAX keys.
  */
 
 import type { DvvSet } from "./dvvset.ts";
 import type { Key, Millis } from "../protocol/identifiers.ts";
 
-/** No write takes this long to arrive. If two writes differ by more, one of their clocks is wrong. */
+/** No write takes this long to arrive, so a version that is further ahead than this indicates a wrong clock. */
 export const CLOCKS_DIFFER_MS: Millis = 10_000;
 
 const KEYS_MAX = 1_024;
 
 export class WriteClock {
-  /** No write is dated earlier: the wall clock at the last write, or a time after those of forgotten keys. */
+  /** The lower bound for new timestamps: the wall clock at the last write, or a time after those of evicted keys. */
   #floor: Millis = 0;
   /**
-   * The latest time of each key, unless it is below the floor. With one time for all keys, a node that writes more than
-   * once a millisecond would run ahead of the clock, and its writes would win over later ones.
+   * The latest timestamp of each key, unless it is below `#floor`. With a single timestamp for all keys, a node that
+   * writes more than once per millisecond would run ahead of the wall clock, and its writes would beat later ones.
    */
   readonly #latest = new Map<Key, Millis>();
 
@@ -30,7 +30,7 @@ export class WriteClock {
     return [this.#floor, this.#latest];
   }
 
-  /** The time for a new write. `wall` is the present wall-clock time. */
+  /** Returns the timestamp for a new write. `wall` is the current wall-clock time. */
   stamp(key: Key, wall: Millis): Millis {
     if (this.#floor < wall || this.#floor - wall > CLOCKS_DIFFER_MS) this.#floor = wall;
     const latest = this.#latest.get(key) ?? -1;

@@ -1,4 +1,4 @@
-/** What happens to the requests of clients and peers at node 1 of three. The test decides what it may coordinate. */
+/** Tests requests from clients and peers at node 1 of three. The test decides whether the node may coordinate. */
 
 import { describe, expect, test } from "vitest";
 import { ClientRequests } from "./client-requests.ts";
@@ -18,7 +18,7 @@ const failed = (code: "storage" | "not-ready" | "quorum"): ClientResult => ({
   report: undefined,
 });
 
-/** What the requests have asked of the node. */
+/** The node's stubbed state, and the calls that `ClientRequests` has made to it. */
 interface Told {
   ready: boolean;
   counts: boolean;
@@ -61,7 +61,7 @@ function setUp({ isLight = false, requestsMax = 10 } = {}) {
     },
     isLight,
   );
-  /** What clients were told. */
+  /** The replies that clients have received. */
   const replies = () => env.effects.map(observed).flatMap((effect) => (effect.kind === "reply" ? [effect] : []));
   const codes = () => replies().map(({ result }) => codeOf(result));
   return { env, requests, told, counted, ended, replies, codes };
@@ -70,7 +70,7 @@ function setUp({ isLight = false, requestsMax = 10 } = {}) {
 const codeOf = (result: ClientResult | undefined) => (result?.outcome === "failed" ? result.failure.code : undefined);
 
 describe("a client's request", () => {
-  test("is refused while the node is not ready, and when too many are under way", () => {
+  test("is refused while the node is not ready, and when too many are in flight", () => {
     const { requests, told, counted, replies } = setUp({ requestsMax: 1 });
     told.ready = false;
     requests.onClient(70, what, undefined);
@@ -97,7 +97,7 @@ describe("a client's request", () => {
     expect(told.coordinated).toHaveLength(3);
   });
 
-  test("is forwarded by a node that is no quorum member", () => {
+  test("is forwarded by a node that is not a quorum member", () => {
     const { requests, told, counted } = setUp();
     told.counts = false;
     requests.onClient(5, what, undefined, 700);
@@ -118,7 +118,7 @@ describe("a client's request", () => {
       expect(codes()).toEqual([code]);
       expect(ended).toEqual([{ kind: "get", startedAt: 0, deadline: 1_000 }]);
       expect(told.served).toEqual([]);
-      // It has ended: a further answer changes nothing.
+      // The request has ended, so a further answer changes nothing.
       requests.onAnswer(request, failed(code));
       expect(codes()).toHaveLength(1);
       requests.onClient(2, what, undefined, 1_000);
@@ -136,7 +136,7 @@ describe("a client's request", () => {
     expect([replies(), told.dropped, counted]).toEqual([[], told.coordinated, ["abandoned"]]);
   });
 
-  test("at a light client is forwarded with no hop counted yet, and not tried twice", () => {
+  test("at a light client is forwarded with a hop count of 0, and is not retried", () => {
     const { requests, told, codes } = setUp({ isLight: true });
     requests.onClient(1, what, undefined);
     expect(told.coordinated).toEqual([]);
@@ -179,7 +179,7 @@ describe("a request that a peer has forwarded", () => {
     expect(env.notes).toEqual([{ what: "handed-on", key: KEY, from: third }]);
   });
 
-  test("is refused when too many are under way", () => {
+  test("is refused when too many are in flight", () => {
     const { requests, told } = setUp({ requestsMax: 0 });
     requests.onCoordinate(third, asked(0));
     expect(told.answers.map(({ message }) => codeOf(message.result))).toEqual(["overloaded"]);

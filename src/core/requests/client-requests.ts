@@ -1,12 +1,12 @@
 /**
- * Requests that wait for an answer at this node: those of its own clients, and those that peers have
- * forwarded. A quorum member coordinates a request itself, except for a put whose context names another
- * coordinator (paper, section 5). Any other node forwards it.
+ * Tracks the requests that wait for an answer at this node, from local clients and from peers that forwarded them. A
+ * quorum member coordinates a request itself, except for a put whose context names another coordinator (paper, section
+ * 5). Any other node forwards the request.
  *
- * States of a request: refused, or accepted; waiting for its turn (`request-queue.ts`); coordinated here, or forwarded;
- * forwarded once more if this node's disk refuses or the key has moved; answered, or abandoned by the client.
+ * States of a request: rejected or accepted; queued (`request-queue.ts`); coordinated here or forwarded; forwarded once
+ * more if the local disk fails or the key has moved; answered, or abandoned by the client.
  *
- * Limits: `requestsMax` requests, and fewer if they could not be answered in time (`backlog.ts`).
+ * Limits: `requestsMax` requests, or fewer if they could not be answered in time (`backlog.ts`).
  */
 
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
@@ -23,16 +23,16 @@ import { WriteClock } from "../replica/write-clock.ts";
 export interface ClientRequestsActions {
   /** Whether this node can accept requests for the key. */
   isReady(key: Key): boolean;
-  /** Whether this node coordinates the request as a quorum member, not as a stand-in. */
+  /** Whether this node can coordinate the request as a quorum member rather than as a fallback. */
   mayCoordinate(what: ForwardedRequest): boolean;
   coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void;
   forward(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void;
-  /** The client no longer waits for a request that was forwarded. */
+  /** The client has stopped waiting for a forwarded request. */
   drop(request: RequestId): void;
   answerPeer(to: NodeId, message: CoordinateReply, asked: Epoch): void;
-  /** A request was accepted: background work must give way. */
+  /** A request was accepted, so background work must yield. */
   taken(): void;
-  /** How long a successful request took. Failures are left out: they show which peer was silent, not the load here. */
+  /** Reports the latency of a successful request. Failures reflect unresponsive peers, not local load. */
   served(tookMs: Millis): void;
 }
 
@@ -41,14 +41,14 @@ type Caller = {
   readonly request: RequestId;
   readonly startedAt: Millis;
   readonly timeoutMs: Millis;
-  /** Undefined while it waits for its turn. */
+  /** Undefined while the request is queued. */
   begunAt: Millis | undefined;
 } & (
   | { readonly kind: "client"; readonly prefer: NodeId | undefined; retried: boolean }
   | { readonly kind: "peer"; readonly from: NodeId; readonly epoch: Epoch; readonly hops: number }
 );
 
-/** Gets and puts have one each, so that a node still reads while its disk is behind. */
+/** Gets and puts have separate lanes, so that a node still serves reads while its disk is behind with writes. */
 interface Lane {
   readonly backlog: Backlog;
   readonly queue: RequestQueue;
@@ -140,7 +140,7 @@ export class ClientRequests {
     const { get, put } = this.#lanes;
     for (const own of [...get.queue.take(), ...put.queue.take()]) this.#begin(own, this.#callers.get(own)!);
     const at = Math.min(get.queue.stalledAt, put.queue.stalledAt);
-    // A request that has ended as it began has set the timer already.
+    // A request that completed synchronously in `#begin` may already have set the timer.
     if (at < Infinity && !this.#env.timers.has("queue")) this.#env.timers.set("queue", at);
   }
 
@@ -207,7 +207,7 @@ export class ClientRequests {
     this.#env.emit({ kind: "answer", request: caller.request, what: { kind: "reply", result } });
   }
 
-  /** The client no longer waits. A request that is coordinated here continues. */
+  /** The client has stopped waiting. A request that this node coordinates still runs to completion. */
   onAbandoned(request: RequestId): void {
     for (const [own, caller] of this.#callers) {
       if (caller.kind !== "client" || caller.request !== request) continue;
@@ -218,8 +218,8 @@ export class ClientRequests {
   }
 
   /**
-   * Under last-write-wins the time decides, so a write gets a later one than the versions that clients of
-   * this node have seen. Other writes keep the wall-clock time, which point-in-time reads need.
+   * Under last-write-wins the timestamp decides, so a write gets a later one than the versions that this node's clients
+   * have seen. Other writes keep their wall-clock time, which point-in-time reads need.
    */
   #timed(what: ForwardedRequest): ForwardedRequest {
     if (what.kind === "get" || this.#policyOf(what) !== "last-write-wins") return what;
@@ -232,7 +232,7 @@ export class ClientRequests {
     return view === undefined ? write.policy : underPolicy(view, key, write).policy;
   }
 
-  /** Gives a put the dot that it will have at every coordinator: a second one would make a false sibling. */
+  /** Fixes the put's dot, so that every coordinator mints the same one. A second dot would create a false sibling. */
   #repeatable(what: ForwardedRequest): ForwardedRequest {
     if (what.kind === "get" || what.write.actor !== undefined) return what;
     return { ...what, write: this.#dots.assign(what.key, what.write, this.#policyOf(what)) };
@@ -246,7 +246,10 @@ export class ClientRequests {
     lane?.queue.leave(request, tookMs === undefined ? undefined : now - caller.begunAt!);
   }
 
-  /** A member has admitted what it forwards. If all owners refused, it would stand in, which costs a hint more. */
+  /**
+   * Requests forwarded by a member bypass the lanes, because that member has already admitted them. If all owners
+   * rejected such a request, the member would coordinate as a fallback, which costs an extra hint.
+   */
   #laneOf(caller: Caller): Lane | undefined {
     return caller.kind === "peer" && caller.hops > 0 ? undefined : this.#lanes[caller.what.kind];
   }
@@ -256,7 +259,8 @@ export class ClientRequests {
     const wasShedding = lane?.backlog.isShedding(now);
     if (lane === undefined || lane.backlog.admits(now, timeoutMs)) return this.#callers.size >= config.requestsMax;
     if (wasShedding) return true;
-    // What looked like a burst is an overload. Those that would wait too long have cost nothing yet.
+    // The burst has turned into an overload. Reject the queued requests that would wait too long, since no work has
+    // been spent on them yet.
     let before = lane.queue.begun;
     for (const own of [...lane.queue.waiting])
       if (lane.backlog.admits(now, this.#callers.get(own)!.timeoutMs, before)) before++;
@@ -264,7 +268,7 @@ export class ClientRequests {
     return true;
   }
 
-  /** Whether another quorum member that can be reached is to coordinate. */
+  /** Whether the preferred coordinator is another quorum member that is reachable. */
   #isElsewhere(key: Key, prefer: NodeId | undefined): boolean {
     if (prefer === undefined || prefer === this.#env.self) return false;
     return this.#env.listOf(key)?.counted.includes(prefer) === true && this.#env.reachable(prefer);
@@ -275,7 +279,7 @@ function failure(code: "not-ready" | "overloaded"): ClientResult & { readonly ou
   return { outcome: "failed", failure: { code }, report: undefined };
 }
 
-/** This node's disk refused, or the key has moved. Nothing was sent yet, so another node may coordinate. */
+/** True if the local disk failed or the key has moved. Nothing was sent yet, so another node may coordinate. */
 function mayTryElsewhere(result: ClientResult): boolean {
   return result.outcome === "failed" && (result.failure.code === "storage" || result.failure.code === "not-ready");
 }

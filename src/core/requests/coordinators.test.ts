@@ -1,4 +1,4 @@
-/** Random answers, refusals and losses in any order: the coordinators against a simple count. */
+/** Compares the coordinators with a simple model, under random replies, refusals and lost links in any order. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -15,7 +15,7 @@ import {
 import type { NodeId } from "../protocol/identifiers.ts";
 import { nodeNamed } from "../testing/stub-environment.ts";
 
-/** The node whose copy a write is: the owner of a hint, or its receiver. */
+/** The node that a copy counts for: the target of a hint, or else the receiver. */
 const targetOf = (hintFor: NodeId | undefined, to: number): number => (hintFor === undefined ? to : numberOf(hintFor));
 
 describe("whatever the peers answer, in any order", () => {
@@ -47,18 +47,17 @@ describe("whatever the peers answer, in any order", () => {
         const owners = list.owners.filter((node) => list.counted.includes(node));
         const pw = Math.min(quorum.owners, list.owners.length);
         const w = Math.min(quorum.replicas, list.counted.length);
-        // A simple count: where a copy is durable, and for which member; and which requests are open.
+        // The model: which nodes have a durable copy and for which member, and which requests are in flight.
         const said: { node: number; for: number; owner: boolean }[] = [];
         const mayStill = () => fixture.sent.filter((one) => !settled.has(one));
         const settled = new Set<Sent>();
-        const standsIn = !list.counted.includes(self) && !list.owners.includes(self);
+        const isFallback = !list.counted.includes(self) && !list.owners.includes(self);
         const firstDown = list.counted.find((node) => fixture.env.down.has(nodeNamed(node)));
-        let ownFor = list.counted.includes(self) ? self : standsIn ? firstDown : undefined;
-        // The member for which the coordinator's hint will count if it does not answer, though it can be
-        // reached.
-        let spareFor = standsIn && firstDown === undefined ? list.counted[0] : undefined;
+        let ownFor = list.counted.includes(self) ? self : isFallback ? firstDown : undefined;
+        // The reachable member for which the coordinator's hint will count if that member does not reply.
+        let spareFor = isFallback && firstDown === undefined ? list.counted[0] : undefined;
         let ownStored = false;
-        const standFor = (node: number) => {
+        const fallBackFor = (node: number) => {
           if (node !== spareFor) return;
           ownFor = spareFor;
           spareFor = undefined;
@@ -70,8 +69,8 @@ describe("whatever the peers answer, in any order", () => {
               .filter(({ node, for: whose, owner }) => node === whose && owner && owners.includes(node))
               .map(({ node }) => node),
           );
-        const judge = () => {
-          // One node is one copy, even if it stands in for others as well.
+        const check = () => {
+          // A node counts as one copy, even if it is the fallback for several members.
           const counting = said.filter((one) => list.counted.includes(one.for));
           const firsts = counting.filter((one, i) => counting.findIndex(({ node }) => node === one.node) === i);
           const replicas = new Set(firsts.map((one) => one.for));
@@ -83,12 +82,12 @@ describe("whatever the peers answer, in any order", () => {
           expect(met).toBe(false);
           if (fixture.result !== undefined) {
             // It fails as soon as too few can still answer, and not before.
-            const hopes = mayStill().flatMap(({ to, message }) => {
+            const pending = mayStill().flatMap(({ to, message }) => {
               const target = message.kind === "replica-put" ? targetOf(message.hintFor, to) : to;
               return list.counted.includes(target) ? [{ to, target }] : [];
             });
             const own = !ownStored && ownFor !== undefined ? [{ to: self, target: ownFor }] : [];
-            const all = [...hopes, ...own];
+            const all = [...pending, ...own];
             const possible = new Set([...replicas, ...all.map(({ target }) => target)]).size;
             const possibleOwners = new Set([
               ...ownersOf(),
@@ -101,12 +100,12 @@ describe("whatever the peers answer, in any order", () => {
               );
           }
         };
-        judge();
+        check();
         for (const { kind, node } of events) {
           if (fixture.result !== undefined) break;
           const open = mayStill().find(({ to }) => to === node);
           if (kind === "slow") {
-            for (const { to } of mayStill()) standFor(to);
+            for (const { to } of mayStill()) fallBackFor(to);
             fixture.env.now = fixture.env.config.slowReplyMs;
             fixture.puts.onSlow(REQUEST);
           } else if (kind === "own" && !ownStored) {
@@ -119,18 +118,18 @@ describe("whatever the peers answer, in any order", () => {
             for (const one of mayStill()) {
               if (one.to !== node) continue;
               settled.add(one);
-              standFor(node);
+              fallBackFor(node);
             }
             fixture.puts.onPeerDown(nodeNamed(node));
           } else if (open !== undefined && open.message.kind === "replica-put") {
             settled.add(open);
             const owner = kind === "reply";
             if (kind !== "refuse") said.push({ node, for: targetOf(open.message.hintFor, node), owner });
-            else if (open.message.hintFor === undefined) standFor(node);
+            else if (open.message.hintFor === undefined) fallBackFor(node);
             const outcome = kind === "refuse" ? "refused" : "stored";
             fixture.puts.onReply(nodeNamed(node), putReply({ request: open.request, outcome, owner }));
           }
-          judge();
+          check();
         }
       }),
       { numRuns: 2_000 },
@@ -157,8 +156,8 @@ describe("whatever the peers answer, in any order", () => {
           const open = fixture.sent.find((one) => one.to === node && !replied.has(one));
           if (kind === "slow") fixture.pass(45);
           else if (kind === "own") {
-            // The coordinator reads its own replica only as a quorum member or a stand-in. Other completions
-            // change nothing.
+            // The coordinator reads its own replica only as a quorum member or a fallback. Other completions change
+            // nothing.
             if (ownRead || !list.counted.includes(self)) continue;
             ownRead = true;
             answers.add(self);
@@ -195,9 +194,9 @@ describe("whatever the peers answer, in any order", () => {
         expect(result.report.ownersAnswered).toBe(byOwners.size);
         const answered = result.report.answered.map(numberOf);
         for (const node of answered) expect(answers.has(node)).toBe(true);
-        const standIns = answered.filter((node) => !list.counted.includes(node));
-        // At most one stand-in counts for each member that was lost.
-        if (fixture.env.now < 400) expect(standIns.length).toBeLessThanOrEqual(lost + down.length);
+        const fallbacks = answered.filter((node) => !list.counted.includes(node));
+        // At most one fallback counts for each member that was lost.
+        if (fixture.env.now < 400) expect(fallbacks.length).toBeLessThanOrEqual(lost + down.length);
       }),
       { numRuns: 2_000 },
     );

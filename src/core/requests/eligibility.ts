@@ -1,6 +1,6 @@
 /**
- * Decides what this node may do with a key: store records of it, answer reads of it, coordinate requests to it. While
- * owners change, former owners and newcomers may do only a part of that.
+ * Decides whether this node may store records of a key, serve reads of it, and coordinate requests for it. While
+ * ownership changes, former owners and new owners may each do only some of these.
  */
 
 import type { ClusterMerge } from "../membership/cluster-merge.ts";
@@ -27,7 +27,7 @@ export class Eligibility {
     this.#merge = merge;
   }
 
-  /** As `Environment.mayStore` describes it. */
+  /** See `Environment.mayStore`. */
   mayStore(key: Key): boolean {
     const { ring, self } = this.#env;
     if (ring === undefined || this.#release.isClosing(ring.partitionOf(key))) return false;
@@ -35,7 +35,7 @@ export class Eligibility {
     return list.owners.includes(self) || list.counted.includes(self);
   }
 
-  /** As `Environment.mayAnswer` describes it. */
+  /** See `Environment.mayAnswer`. */
   mayAnswer(key: Key): boolean {
     const { ring } = this.#env;
     return ring !== undefined && this.answersFor(ring.partitionOf(key));
@@ -47,7 +47,7 @@ export class Eligibility {
     return !this.#release.isClosing(partition) && !this.#membership.unopened.has(partition);
   }
 
-  /** Whether this node coordinates the request as a member of the key's quorum, and not only as a stand-in. */
+  /** Whether this node can coordinate the request as a quorum member rather than as a fallback. */
   mayCoordinate({ kind, key }: ForwardedRequest): boolean {
     const { ring, self } = this.#env;
     if (ring?.listOf(key).counted.includes(self) !== true || !this.mayStore(key)) return false;

@@ -4,8 +4,8 @@ import type { Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
 
 /**
- * How many nodes may forward a request, one after another. The last one coordinates it, so that two nodes
- * that take each other for the owner do not forward it forever.
+ * How many times a request may be forwarded. After the last hop the receiver coordinates it, so that two nodes that
+ * each consider the other the owner do not forward it forever.
  */
 export const HOPS_MAX = 2;
 
@@ -19,7 +19,7 @@ export interface ForwardingPlan {
   readonly prefer?: NodeId | undefined;
   /** Nodes that must not be asked. */
   readonly tried?: readonly NodeId[];
-  /** This node is a quorum member, too: it asks only `prefer`, and otherwise coordinates itself. */
+  /** True if this node is also a quorum member. It then tries only `prefer` before coordinating itself. */
   readonly countsHere?: boolean;
   /** How many nodes have forwarded the request, this one included. A light client does not count. */
   readonly hops: number;

@@ -1,4 +1,4 @@
-/** Which nodes a request is forwarded to: the first, the next, and when there is none. */
+/** Tests which node a request is forwarded to first, which is tried next, and what happens when none is left. */
 
 import { describe, expect, test } from "vitest";
 import fc from "fast-check";
@@ -19,10 +19,10 @@ const failed = (code: "quorum" | "not-ready" | "overloaded"): ClientResult => ({
 });
 const stored: ClientResult = { outcome: "put", clock: [], siblings: 1, report: {} as RequestReport };
 
-/** Node 4 is asked for a key of the nodes 1, 2 and 3; the nodes 5 and 6 are members, too. */
+/** Node 4 receives a request for a key that nodes 1, 2 and 3 own. Nodes 5 and 6 are also members. */
 const member = (options: FixtureOptions = {}) =>
   new CoordinatorFixture({ ...heldBy(1, 2, 3), nodes: 6 }, { self: 4, hedges: true, ...options });
-/** It is no member itself. */
+/** The same cluster, as seen by a light client. */
 const lightClient = () => member({ self: 99, light: true });
 
 const receivers = ({ sent }: CoordinatorFixture) => sent.map(({ to }) => to);
@@ -36,7 +36,7 @@ describe("the write coordinator that the context names", () => {
   });
 
   // Paper: D15.
-  test("is not asked when it is no quorum member, or cannot be reached", () => {
+  test("is skipped if it is not a quorum member or is unreachable", () => {
     expect(receivers(member().forward(put, { prefer: nodeNamed(5) }))).toEqual([1]);
     const fixture = member()
       .down(3)
@@ -46,7 +46,7 @@ describe("the write coordinator that the context names", () => {
   });
 
   // Paper: D14.
-  test("is replaced by this node, if that is a quorum member, when it is lost, is slow or refuses", () => {
+  test("is replaced by this node, if this node is a quorum member, when it disconnects, is slow or refuses", () => {
     for (const fails of ["lost", "slow", "refuses"] as const) {
       const fixture = member().forward(put, { prefer: nodeNamed(2), countsHere: true });
       const { request } = fixture.asked(2)!;
@@ -73,7 +73,7 @@ test("a put has the same operation id at every node that is asked, and the numbe
   expect(fixture.exhausted).toHaveLength(1);
 });
 
-test("a forwarded put concerns its key until it has ended, because it may be sent again; a get does not", () => {
+test("a forwarded put keeps its key busy until it ends, because it may be sent again; a get does not", () => {
   const { forwarding } = member();
   forwarding.start(1, get, { hops: 1 }, 5_000);
   expect(forwarding.concerns(KEY)).toBe(false);
@@ -131,20 +131,20 @@ describe("a light client", () => {
     }
   });
 
-  test("waits while it reaches nobody, asks a member that comes up, and fails after its time", () => {
+  test("waits while no member is reachable, tries a member that comes up, and fails at its timeout", () => {
     const fixture = lightClient().down(1, 2, 3, 4, 5, 6).forward(put, { hops: 0 }).pass(2_000);
     expect(fixture.sent).toEqual([]);
     fixture.env.down.delete(nodeNamed(2));
     fixture.forwarding.onPeerUp(nodeNamed(2));
     expect(receivers(fixture)).toEqual([2]);
     fixture.lose(2).pass(4_000);
-    // Nobody has answered, so the number of quorum members is unknown. The cluster's default W is reported.
+    // No coordinator has replied, so the number of quorum members is unknown. The cluster's default W is reported.
     const report = { needed: 2, counted: 0, answered: [], silent: [] };
     expect(fixture.answers).toMatchObject([{ outcome: "failed", failure: { code: "quorum" }, report }]);
     expect(fixture.forwarding.size).toBe(0);
   });
 
-  test("asks again after 250 ms when no member was ready, and fails at once when all are overloaded", () => {
+  test("retries after 250 ms if no member was ready, and fails immediately if all are overloaded", () => {
     const refusedByAll = (code: "not-ready" | "overloaded") => {
       const fixture = lightClient().forward(put, { hops: 0 });
       for (const node of [1, 2, 3, 4, 5, 6]) fixture.replyForwarded(node, failed(code));
@@ -156,8 +156,8 @@ describe("a light client", () => {
   });
 });
 
-/** Besides: no member is asked twice over one link, and quorum members are asked before others. */
-test("whatever is lost, slow, refused or comes up, a light client answers once and in time", () => {
+/** Also checks that no member is asked twice over one link, and that quorum members are asked before others. */
+test("under random disconnections, delays and refusals, a light client answers exactly once and in time", () => {
   const step = fc.record({
     do: fc.constantFrom("down", "up", "answer", "refuse", "pass"),
     node: fc.integer({ min: 1, max: 6 }),
@@ -193,7 +193,7 @@ test("whatever is lost, slow, refused or comes up, a light client answers once a
         else if (what === "refuse" && open.delete(node)) fixture.replyForwarded(node, failed("not-ready"));
         else if (what === "pass") {
           fixture.pass(ms);
-          // All may have refused: then all are asked again.
+          // If all members have refused, all are asked again.
           if (open.size === 0) asked.clear();
         }
         if (fixture.answers.length === 0) look();

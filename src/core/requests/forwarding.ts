@@ -1,14 +1,14 @@
 /**
  * Forwards client requests to a quorum member, which coordinates them (paper, sections 4.2 and 5). States:
  *
- *   forwarded  One quorum member is asked, if possible one that is neither slow nor a hidden tab.
- *   hedged     Gets only: the coordinator is slower than 99 in 100, so the next one is asked as well.
- *   retried    The coordinator was lost, was silent or refused: the next one is asked.
- *   relayed    No quorum member can be reached: another member is asked, which may reach one.
- *   waiting    Light clients only: no member accepts the request, so all are asked again later.
- *   answered   The first answer counts.
+ *   forwarded  The request is sent to one quorum member, if possible one that is neither slow nor a hidden tab.
+ *   hedged     Gets only: the reply takes longer than the 99th percentile, so the next member is asked as well.
+ *   retried    The coordinator disconnected, did not reply or rejected the request, so the next one is asked.
+ *   relayed    No quorum member is reachable, so another member is asked, which may be able to reach one.
+ *   waiting    Light clients only: no member accepts the request, so all are tried again later.
+ *   answered   The first answer is used.
  *
- * Limits: `requestsMax` requests; each ends after its time bound.
+ * Limits: `requestsMax` requests, each with a timeout.
  */
 
 import type { ClientRequests } from "./client-requests.ts";
@@ -27,8 +27,8 @@ const ASK_AGAIN_MS = 250;
 
 export interface ForwardingActions {
   /**
-   * No quorum member can be asked: this node must coordinate as a stand-in, in the time that is left, so that the store
-   * stays writable. Never called at a light client: it has no disk, and so no memory under which it could mint a dot.
+   * No quorum member is available, so this node must coordinate as a fallback in the remaining time, which keeps the
+   * store writable. Never called at a light client, which has no disk and therefore cannot mint a dot.
    */
   exhausted(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void;
 }
@@ -39,7 +39,7 @@ interface Forwarded {
   readonly deadline: Millis;
   readonly tried: Set<NodeId>;
   readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis }>;
-  /** When the coordinator that was asked last is given up, whatever the hedging budget. */
+  /** The time at which the next coordinator is tried, regardless of the hedging budget. */
   slowAt: Millis;
   hedged: boolean;
   readonly countsHere: boolean;
@@ -141,7 +141,7 @@ export class Forwarding {
       }
   }
 
-  /** Light clients only: a request that no member has at the moment is sent to the peer that has come up. */
+  /** Light clients only: sends requests that are not in flight at any member to the peer that has come up. */
   onPeerUp(peer: NodeId): void {
     for (const forwarded of [...this.#requests.values()]) {
       forwarded.tried.delete(peer);
@@ -149,7 +149,7 @@ export class Forwarding {
     }
   }
 
-  /** The coordinator that was asked last is slow: ask another one, too. */
+  /** The most recently asked coordinator is slow, so consider asking another one as well. */
   onSlow(request: RequestId): void {
     const forwarded = this.#requests.get(request);
     if (forwarded === undefined) return;
@@ -166,13 +166,13 @@ export class Forwarding {
     else this.#next(forwarded);
   }
 
-  /** Whether the coordinator takes no longer than most peers do at present. Another one would be just as late. */
+  /** Whether the coordinator is no slower than most peers currently are. Another one would be just as late. */
   #isUsual({ sent }: Forwarded): boolean {
     const since = this.#env.now - 3 * this.#env.overdueMs();
     return [...sent.values()].some(({ at }) => at > since);
   }
 
-  /** Whether it waits among many at a busy coordinator. A second one would send everything to the same replicas. */
+  /** Whether the request is queued at a busy coordinator. A second coordinator would load the same replicas again. */
   #isQueued({ sent, deadline }: Forwarded): boolean {
     const hasTime = deadline - this.#env.now > 3 * this.#env.config.slowReplyMs;
     return (
@@ -180,7 +180,7 @@ export class Forwarding {
     );
   }
 
-  /** The client no longer waits. */
+  /** The client has stopped waiting. */
   drop(request: RequestId): void {
     const forwarded = this.#requests.get(request);
     if (forwarded !== undefined) this.#end(forwarded);
@@ -211,7 +211,7 @@ export class Forwarding {
     }
     if (forwarded.sent.size > 0) return;
     if (forwarded.what.kind === "get" && !forwarded.relayed) {
-      // A new member has links to few others at first, so another member may reach more.
+      // A new member has few links at first, so another member may be able to reach a quorum member.
       forwarded.relayed = true;
       for (const { node } of this.#env.ring?.view.members ?? []) if (this.#ask(forwarded, node)) return;
     }
@@ -228,14 +228,14 @@ export class Forwarding {
     return this.#env.slow(node) || (ring !== undefined && memberOf(ring.view, node)?.hidden === true);
   }
 
-  /** A light client asks any member that it reaches. That one forwards the request or stands in. */
+  /** Light clients only: asks any reachable member, which forwards the request or coordinates it as a fallback. */
   #relay(forwarded: Forwarded): void {
     const { ring, timers, now } = this.#env;
     for (const { node } of ring?.view.members ?? []) if (this.#ask(forwarded, node)) return;
     if (forwarded.sent.size > 0) return;
     const { refusal } = forwarded;
     if (refusal?.outcome === "failed" && refusal.failure.code === "overloaded") {
-      // All members that refused are busy. Asking them again would make it worse.
+      // The members are overloaded, and retrying would make that worse.
       this.#end(forwarded);
       this.#clients.onAnswer(forwarded.request, refusal);
     } else timers.set(`forward-slow:${forwarded.request}`, now + ASK_AGAIN_MS);
@@ -255,7 +255,7 @@ export class Forwarding {
     const { what, tried, deadline, hops } = forwarded;
     if (ring === undefined || tried.has(node) || !this.#env.reachable(node)) return false;
     tried.add(node);
-    // An older build does not know DW and would acknowledge without strict commits.
+    // An older build does not support DW, and would acknowledge without strict commits.
     const strict = what.kind === "put" ? (putQuorum(ring.view, what.key, what.write).strict ?? 0) : 0;
     if (strict > 0 && !this.#env.reads(node, "recent-request")) return false;
     const request = this.#env.nextRequest();
@@ -271,15 +271,15 @@ export class Forwarding {
     this.#env.note({ what: "forwarded", key: what.key, to: node });
     forwarded.sent.set(request, { node, at: now });
     this.#bySent.set(request, forwarded);
-    // Longer than a coordinator waits for a slow replica. Otherwise one slow replica would double the work.
+    // Wait longer than a coordinator waits for a slow replica. Otherwise one slow replica would double the work.
     const slowMs = 3 * config.slowReplyMs;
     forwarded.slowAt = now + slowMs;
     // A put is not hedged: two coordinators would write everything twice.
-    const patienceMs =
+    const delayMs =
       what.kind === "put" || forwarded.hedged
         ? slowMs
-        : this.#hedging.patienceMs("coordinate-get", HEDGE_AFTER_MS_MIN, slowMs, slowMs);
-    this.#env.timers.set(`forward-slow:${forwarded.request}`, now + patienceMs);
+        : this.#hedging.delayMs("coordinate-get", HEDGE_AFTER_MS_MIN, slowMs, slowMs);
+    this.#env.timers.set(`forward-slow:${forwarded.request}`, now + delayMs);
     return true;
   }
 

@@ -1,4 +1,4 @@
-/** Which answers make a get, while quorum members change, refuse or are slow. Node 1 coordinates. */
+/** Tests which replies complete a get while quorum members change, refuse or are slow. Node 1 coordinates. */
 
 import { describe, expect, test } from "vitest";
 import { recordDigest } from "../repair/merkle-forest.ts";
@@ -17,7 +17,7 @@ import { type ViewOptions, nodeNamed } from "../testing/stub-environment.ts";
 const [one, two] = [recordOf(1), recordOf(2)];
 const both = sync(one, two);
 const members = (...nodes: number[]) => nodes.map((node) => ({ node, counts: true }));
-const standIn = (node: number) => ({ node, counts: false });
+const fallback = (node: number) => ({ node, counts: false });
 const failed = { outcome: "failed", failure: { code: "quorum" } };
 
 describe("a get with N quorum members", () => {
@@ -56,16 +56,16 @@ describe("a get with N quorum members", () => {
   });
 
   // Paper: D17.
-  test("asks the next node on the ring instead of one that is down, and does not repair it", () => {
+  test("asks a fallback instead of a member that is down, and does not repair the fallback", () => {
     const fixture = new CoordinatorFixture().down(2).get();
-    expect(fixture.reads).toEqual([...members(1), standIn(4), ...members(3)]);
+    expect(fixture.reads).toEqual([...members(1), fallback(4), ...members(3)]);
     fixture.ownRead(one).replyGet(4, { set: two });
     expect(fixture.result).toMatchObject({ outcome: "got", set: both });
     fixture.replyGet(3, { set: one });
     expect([fixture.merged, fixture.repaired.map(({ node }) => node)]).toEqual([[both], [3]]);
   });
 
-  test("fails when only stand-ins answer and none has a record: they cannot know that it is missing", () => {
+  test("fails if only fallbacks reply and none has a record, because they cannot know that the key is missing", () => {
     const fixture = new CoordinatorFixture(heldBy(2, 3)).down(2, 3).get();
     expect(fixture.reads.filter(({ counts }) => counts).map(({ node }) => node)).not.toContain(2);
     for (const { node } of fixture.reads) if (node !== 1) fixture.replyGet(node);
@@ -75,7 +75,7 @@ describe("a get with N quorum members", () => {
 });
 
 describe("a get with more than N quorum members", () => {
-  test("needs as many more answers", () => {
+  test("needs one more reply for each extra member", () => {
     const fixture = new CoordinatorFixture(heldBy(1, 2, 3, 4)).get();
     expect(fixture.reads).toEqual(members(1, 2, 3, 4));
     fixture.ownRead(one).replyGet(4, { set: one });
@@ -85,7 +85,7 @@ describe("a get with more than N quorum members", () => {
     expect(new CoordinatorFixture(heldBy(1, 2, 3, 4)).get({ replicas: 1 }).ownRead(one).answers).toEqual([]);
   });
 
-  test("is content with R answers when no more can be reached", () => {
+  test("succeeds with R replies if no more nodes are reachable", () => {
     const fixture = new CoordinatorFixture({ ...heldBy(1, 2, 3, 4), nodes: 4 }).down(3, 4).get().ownRead(one);
     expect(fixture.answers).toEqual([]);
     fixture.replyGet(2, { set: two });
@@ -93,8 +93,8 @@ describe("a get with more than N quorum members", () => {
   });
 });
 
-describe("an answer that names further quorum members", () => {
-  test("has them asked before it counts, and the quorum grows", () => {
+describe("a reply that lists additional quorum members", () => {
+  test("makes the coordinator ask them and raise the quorum before the reply counts", () => {
     const fixture = new CoordinatorFixture().get().ownRead(one);
     fixture.replyGet(2, { set: one, counted: nodesNamed(1, 2, 3, 4) });
     expect(fixture.answers).toEqual([]);
@@ -103,12 +103,12 @@ describe("an answer that names further quorum members", () => {
     expect(fixture.result).toMatchObject({ outcome: "got", set: both, report: { needed: 3, counted: 4 } });
   });
 
-  test("is heeded whatever its outcome, and adds to those named before", () => {
+  test("adds to the known members, whatever its outcome", () => {
     for (const outcome of ["missing", "failed", "moved"] as const) {
       const fixture = new CoordinatorFixture().get().ownRead(one);
       fixture.replyGet(2, { outcome, counted: nodesNamed(4) });
       fixture.replyGet(3, { set: one, counted: nodesNamed(5) });
-      // If node 5 was asked as a stand-in for node 2 before, it is asked again as a quorum member.
+      // If node 5 was asked earlier as a fallback for node 2, it is asked again as a quorum member.
       expect(new Set(fixture.reads.map(({ node }) => node))).toEqual(new Set([1, 2, 3, 4, 5]));
       expect(fixture.reads.at(-1)).toEqual({ node: 5, counts: true });
       fixture.replyGet(4, { set: two });
@@ -128,16 +128,16 @@ describe("an answer that names further quorum members", () => {
     expect(fixture.report).toMatchObject({ ownersNeeded: 2, ownersAnswered: 2 });
   });
 
-  test("has the next node on the ring asked instead of one that is down", () => {
+  test("makes the coordinator ask a fallback for a listed member that is down", () => {
     const fixture = new CoordinatorFixture().down(4).get().ownRead(one);
     fixture.replyGet(2, { set: one, counted: nodesNamed(1, 2, 3, 4) });
-    expect(fixture.reads.slice(3)).toEqual([standIn(5)]);
+    expect(fixture.reads.slice(3)).toEqual([fallback(5)]);
     fixture.replyGet(5, { set: two });
     expect(fixture.report).toMatchObject({ needed: 3, counted: 4 });
   });
 
   // Paper: D18.
-  test("has nobody asked when the client has its answer already", () => {
+  test("causes no further requests once the client has its answer", () => {
     const fixture = new CoordinatorFixture().get().ownRead(one).replyGet(2, { set: one });
     expect(fixture.answers).toHaveLength(1);
     fixture.replyGet(3, { set: one, counted: nodesNamed(4, 5) });
@@ -146,7 +146,7 @@ describe("an answer that names further quorum members", () => {
   });
 });
 
-test("a ring that changes during a get has the further quorum members asked", () => {
+test("a ring change during a get makes the coordinator ask the new quorum members", () => {
   const fixture = new CoordinatorFixture()
     .get()
     .ownRead(one)
@@ -158,16 +158,16 @@ test("a ring that changes during a get has the further quorum members asked", ()
   expect(fixture.report).toMatchObject({ needed: 3, counted: 4 });
 });
 
-describe('a replica that says "moved" is no longer, or not yet, one to read from', () => {
-  /** All nodes are quorum members: nobody can stand in. */
+describe('when a replica replies "moved"', () => {
+  /** All nodes are quorum members, so there are no fallbacks. */
   const three: ViewOptions = { ...heldBy(1, 2, 3), nodes: 3 };
   const moved = { outcome: "moved" } as const;
 
-  test("a stand-in is asked only if no further quorum member is named within slowReplyMs", () => {
+  test("a fallback is asked only if no other quorum member becomes known within slowReplyMs", () => {
     const fixture = new CoordinatorFixture().get().ownRead(one).replyGet(2, moved).pass(399);
     expect([fixture.answers, fixture.reads.slice(3)]).toEqual([[], []]);
     fixture.pass(1);
-    expect([fixture.answers, fixture.reads.slice(3)]).toEqual([[], [standIn(4)]]);
+    expect([fixture.answers, fixture.reads.slice(3)]).toEqual([[], [fallback(4)]]);
     fixture.replyGet(3, { set: two });
     expect(fixture.result).toMatchObject({ set: both, report: { answered: nodesNamed(1, 3) } });
   });
@@ -241,14 +241,14 @@ describe('a replica that says "moved" is no longer, or not yet, one to read from
 });
 
 describe("a get with PR", () => {
-  test("waits for PR owners, whatever stand-ins answer", () => {
+  test("waits for PR owners, regardless of replies from fallbacks", () => {
     const fixture = new CoordinatorFixture().down(3).get({ owners: 2 }).ownRead(one).replyGet(4);
     expect(fixture.answers).toEqual([]);
     fixture.replyGet(2);
     expect(fixture.report).toMatchObject({ needed: 2, ownersNeeded: 2, ownersAnswered: 2 });
   });
 
-  test("fails at once when too few owners can be reached, and asks no further stand-ins", () => {
+  test("fails immediately if too few owners are reachable, and asks no further fallbacks", () => {
     const fixture = new CoordinatorFixture(heldBy(1, 2, 3), { self: 4 }).down(1, 2).get({ replicas: 1, owners: 2 });
     expect(fixture.answers).toMatchObject([failed]);
     expect(fixture.report).toMatchObject({ needed: 2, ownersNeeded: 2, ownersAnswered: 0 });
@@ -258,7 +258,7 @@ describe("a get with PR", () => {
     expect(later.asked(5)).toBeUndefined();
   });
 
-  test("above R needs PR answers", () => {
+  test("needs PR replies if PR is greater than R", () => {
     const fixture = new CoordinatorFixture().get({ replicas: 1, owners: 2 }).ownRead();
     expect(fixture.answers).toEqual([]);
     fixture.replyGet(2);
@@ -293,14 +293,14 @@ describe("a hedged get", () => {
     return fixture.get().ownRead(one);
   };
 
-  test("asks a stand-in after the 99th percentile of recent replies, not before", () => {
+  test("asks a fallback after the 99th percentile of recent reply times, not before", () => {
     const fixture = slow().pass(39);
     expect(fixture.hedged).toEqual([]);
     fixture.pass(10);
     expect(fixture.hedged).toEqual([4]);
   });
 
-  test("counts the stand-in only when a quorum member is lost or silent for slowReplyMs", () => {
+  test("counts the fallback only once a quorum member has disconnected or been silent for slowReplyMs", () => {
     const fixture = slow().pass(50).replyGet(4, { set: two });
     expect(fixture.answers).toEqual([]);
     fixture.lose(2);
@@ -312,12 +312,12 @@ describe("a hedged get", () => {
     expect(patient.asked(5)).toBeUndefined();
   });
 
-  test("merges the stand-in's record even if it does not count", () => {
+  test("merges the fallback's record even if its reply does not count", () => {
     const fixture = slow().pass(50).replyGet(4, { set: two }).replyGet(3);
     expect(fixture.result).toMatchObject({ set: both, report: { answered: nodesNamed(1, 3) } });
   });
 
-  test("needs samples, a budget and a missing answer", () => {
+  test("is sent only if there are enough samples, budget is left and a reply is missing", () => {
     const fresh = new CoordinatorFixture(heldBy(1, 2, 3), { hedges: true }).get().pass(399);
     expect(fresh.sent).toHaveLength(2);
     const poor = new CoordinatorFixture(heldBy(1, 2, 3), { hedges: true }).usedTo(40, 0).get().pass(399);
@@ -327,7 +327,7 @@ describe("a hedged get", () => {
     expect(slow().replyGet(2).pass(399).hedged).toEqual([]);
   });
 
-  test("asks the next stand-in after slowReplyMs if the first one failed or is lost", () => {
+  test("asks the next fallback after slowReplyMs if the first one failed or disconnected", () => {
     const unread = slow().pass(50).replyGet(4, { outcome: "failed" }).pass(350).replyGet(5, { set: two });
     expect(unread.report).toMatchObject({ answered: nodesNamed(1, 5) });
     const lost = slow().pass(50).lose(4).pass(350).replyGet(5);
@@ -341,14 +341,14 @@ describe("a hedged get whose quorum members change", () => {
     return fixture.get({ replicas: 3 }).ownRead(one).replyGet(2, { set: one });
   };
 
-  test('does not count a hedge instead of a member that says "moved" before slowReplyMs', () => {
+  test('does not count a hedged reply in place of a "moved" member before slowReplyMs', () => {
     const fixture = waitsForThree().pass(50).replyGet(4, { set: two }).replyGet(3, { outcome: "moved" }).pass(349);
     expect(fixture.answers).toEqual([]);
     fixture.pass(1);
     expect(fixture.report).toMatchObject({ answered: nodesNamed(1, 2, 4), elapsedMs: 400 });
   });
 
-  test("asks a hedge again when it turns out to be a quorum member, and ignores its first answer", () => {
+  test("asks a hedged node again if it turns out to be a quorum member, and ignores its first reply", () => {
     const fixture = waitsForThree().pass(50);
     const hedge = fixture.asked(4)!;
     expect(hedge.message).toMatchObject({ counts: false });
@@ -360,7 +360,7 @@ describe("a hedged get whose quorum members change", () => {
     expect(fixture.report).toMatchObject({ needed: 4, counted: 4 });
   });
 
-  test("asks a stand-in that has answered again when it turns out to be a quorum member", () => {
+  test("asks a fallback that has already replied again if it turns out to be a quorum member", () => {
     const fixture = new CoordinatorFixture().down(3).get({ replicas: 3 }).ownRead(one).replyGet(4, { set: two });
     expect(fixture.answers).toEqual([]);
     fixture.replyGet(2, { counted: nodesNamed(1, 2, 4) });
@@ -371,7 +371,7 @@ describe("a hedged get whose quorum members change", () => {
 });
 
 describe('the reply "same"', () => {
-  test("stands for the version whose digest was sent, whatever the coordinator has by then", () => {
+  test("refers to the version whose digest was sent, even if the coordinator's record has changed since", () => {
     const fixture = new CoordinatorFixture();
     fixture.inMemory = { set: one, digest: 7 };
     expect(fixture.get().asked(2)?.message).toMatchObject({ has: 7 });

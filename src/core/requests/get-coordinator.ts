@@ -1,12 +1,12 @@
 /**
  * Coordinates gets (paper, section 5). States:
  *
- *   collecting  All quorum members are asked, this node included. Replies are merged as they come.
- *   hedged      R replies have not come in the usual time: stand-ins are asked as well.
- *   answered    R replies have come. The client has all concurrent versions and their context.
- *   repairing   All have replied, or `readRepairMs` are over: members that are behind get the merged record.
+ *   collecting  All quorum members are asked, including this node. Replies are merged as they arrive.
+ *   hedged      R replies have not arrived in the usual time, so fallbacks are asked as well.
+ *   answered    R replies have arrived. The client has all concurrent versions and their context.
+ *   repairing   All nodes have replied, or `readRepairMs` has passed. Stale members get the merged record.
  *
- * Limits: `requestsMax` gets; each ends after its time bound.
+ * Limits: `requestsMax` gets, each with a timeout.
  */
 
 import { type DvvSet, EMPTY, equal, sync } from "../replica/dvvset.ts";
@@ -23,7 +23,7 @@ import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
 
-/** How often, and for how long, a get asks a holder again that it needs and that does not serve reads yet. */
+/** The retry interval and time limit for a holder that the get needs but that is not serving reads yet. */
 const NOT_YET_AGAIN_MS: Millis = 100;
 const NOT_YET_MS_MAX: Millis = 1_500;
 
@@ -33,40 +33,41 @@ interface Get {
   readonly startedAt: Millis;
   readonly deadline: Millis;
   timer: Timer | undefined;
-  /** What this node had at the start. The reply "same" stands for this, whatever has been written here since. */
+  /** This node's version when the get started. A "same" reply refers to it, even if the key has changed since. */
   had: KnownVersion | undefined;
-  /** Replies "same" that wait until this node has read from its disk what they stand for. */
+  /** "same" replies that are held back until this node has read the version that they refer to from its disk. */
   readonly held: [from: NodeId, reply: ReplicaGetReply][];
   readonly r: number;
   readonly n: number;
   readonly tally: Tally;
   readonly counted: Set<NodeId>;
   /**
-   * For PR: counts owners that hold the partition, as they see it themselves. Nobody can stand in for them,
-   * so the get fails as soon as too few are left. After "moved" it first waits to learn the new owners.
+   * For PR: counts the nodes that report that they own and hold the partition. Fallbacks cannot replace them, so the
+   * get fails as soon as too few are left. After a "moved" reply, it first waits to learn the new owners.
    */
   readonly owners: Tally;
   readonly asked: Set<NodeId>;
-  /** Reads of this node's own replica that are under way. */
+  /** The number of local replica reads in flight. */
   ownReads: number;
   /**
-   * Stand-ins that were asked early, and whether each has answered.
+   * The fallbacks that were asked early, and whether each has replied.
    *
-   * Their records are merged at once, but they count only after a quorum member was lost, has failed or was silent for
-   * `slowReplyMs`. If they counted at once, a short pause of two owners would make a read miss a write that both have
-   * acknowledged. So a hedge saves a round trip when a member is given up; it never makes the quorum smaller.
+   * Their records are merged immediately, but their replies count only after a quorum member has disconnected, failed,
+   * or been silent for `slowReplyMs`. If they counted immediately, a short pause of two owners would make a read miss a
+   * write that both had acknowledged. Hedging thus saves a round trip when a member is given up, but never weakens the
+   * quorum.
    */
   readonly reserve: Map<NodeId, boolean>;
   readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis; readonly has: Digest | undefined }>;
-  /** The record of each node that has replied; empty for one whose disk failed or whose record is damaged. */
+  /** The record of each node that has replied; empty if the node's disk failed or its record is corrupt. */
   readonly replies: Map<NodeId, DvvSet>;
   merged: DvvSet;
   first: NodeId | undefined;
-  /** Whether a quorum member has answered. Stand-ins alone cannot say that a key does not exist. */
+  /** Whether a quorum member has replied. Fallbacks alone cannot establish that a key does not exist. */
   heard: boolean;
-  /** A node has replied "moved": it is no longer a quorum member, and this node will soon learn which one is. */
+  /** A node has replied "moved": it is no longer a quorum member, and this node will soon learn its replacement. */
   moved: boolean;
-  /** Nodes that replied "moved" though they are quorum members: they may not serve reads yet. */
+  /** Quorum members that replied "moved". They may simply not be serving reads yet. */
   readonly notYet: Set<NodeId>;
   askedAgain: boolean;
   answered: boolean;
@@ -103,7 +104,7 @@ export class GetCoordinator {
     return this.#gets.size;
   }
 
-  /** Whether a get of the key is under way. */
+  /** Whether a get of the key is in flight. */
   concerns(key: Key): boolean {
     return [...this.#gets.values()].some((get) => get.key === key);
   }
@@ -116,7 +117,7 @@ export class GetCoordinator {
     }));
   }
 
-  /** Starts a get. `request` is one of this node's own ids; `ClientRequests.onAnswer` is called with it once. */
+  /** Starts a get. `request` is a local request id; `ClientRequests.onAnswer` is called with it exactly once. */
   start(request: RequestId, key: Key, quorum: Quorum, list: PreferenceList, timeoutMs: Millis): void {
     const { self, now } = this.#env;
     const { slowReplyMs } = this.#env.config;
@@ -148,8 +149,8 @@ export class GetCoordinator {
       answered: false,
     };
     this.#gets.set(request, get);
-    const patienceMs = this.#hedging.patienceMs("replica-get", HEDGE_AFTER_MS_MIN, slowReplyMs, slowReplyMs);
-    this.#wake(get, "get-slow", now + patienceMs);
+    const delayMs = this.#hedging.delayMs("replica-get", HEDGE_AFTER_MS_MIN, slowReplyMs, slowReplyMs);
+    this.#wake(get, "get-slow", now + delayMs);
     this.#hedging.earn();
     for (const node of list.counted) {
       if (!this.#ask(get, node)) {
@@ -159,7 +160,7 @@ export class GetCoordinator {
       if (list.owners.includes(node)) get.owners.ask(node);
       if (this.#env.slow(node)) this.#askReserve(get, list);
     }
-    // This node is not on the list, but may have hints of the key.
+    // This node is not an owner, but may have hints for the key.
     if (!list.owners.includes(self) && !get.asked.has(self) && get.tally.outcome() === "unreachable")
       this.#ask(get, self);
     this.#evaluate(get);
@@ -169,7 +170,7 @@ export class GetCoordinator {
     const { origin } = completion;
     const get = origin.kind === "get" ? this.#gets.get(origin.request) : undefined;
     if (get === undefined || completion.kind !== "read") return;
-    // It was read again since, as a quorum member. Only the last read counts.
+    // The local replica was read again after this node became a quorum member. Only the last read counts.
     if (--get.ownReads > 0) return;
     const { self } = this.#env;
     const isOwner = this.#env.listOf(get.key)?.owners.includes(self) === true;
@@ -177,7 +178,7 @@ export class GetCoordinator {
     this.#release(get, completion.set);
   }
 
-  /** Takes the replies that waited for the disk. If it has read something else, their senders are asked again. */
+  /** Processes the held "same" replies. If the disk returned a different version, their senders are asked again. */
   #release(get: Get, set: DvvSet): void {
     if (get.had === undefined || get.had.set !== undefined) return;
     const { digest } = get.had;
@@ -221,7 +222,7 @@ export class GetCoordinator {
     }
   }
 
-  /** The ring has changed during gets: also ask the new quorum members. */
+  /** The ring has changed, so gets in flight also ask the new quorum members. */
   onRing(ring: Ring, partitionOfKey: (key: Key) => number): void {
     for (const get of this.#gets.values()) {
       if (get.answered) continue;
@@ -245,8 +246,8 @@ export class GetCoordinator {
   }
 
   /**
-   * Forgets that a node was asked as a stand-in, so that it can be asked as a quorum member. Only then does
-   * it reply "moved" if it does not serve reads yet. Its record stays merged.
+   * Forgets that a node was asked as a fallback, so that it can be asked again as a quorum member. Only a quorum member
+   * replies "moved" if it is not serving reads yet. The node's earlier record stays merged.
    */
   #forget(get: Get, node: NodeId): void {
     get.tally.forget(node);
@@ -271,7 +272,7 @@ export class GetCoordinator {
       return;
     }
     const overdueAt = get.startedAt + this.#env.overdueMs();
-    // A member that has said "moved" is not late, so waiting longer for it would bring nothing.
+    // A member that has replied "moved" is not late, so there is no point in waiting longer for it.
     if (this.#env.now < overdueAt && !get.moved) return this.#wake(get, "get-slow", overdueAt);
     this.#wake(get, "get-timeout", get.deadline);
     get.moved = false;
@@ -288,7 +289,7 @@ export class GetCoordinator {
     else this.#repair(get);
   }
 
-  /** Sets the one timer of the get; its deadline is the latest time. */
+  /** Sets the get's only timer, no later than its deadline. */
   #wake(get: Get, kind: "get-slow" | "get-timeout", at: Millis): void {
     const next = at < get.deadline ? kind : "get-timeout";
     get.timer = this.#env.timers.replace(get.timer, next, get.request, Math.min(at, get.deadline));
@@ -300,7 +301,7 @@ export class GetCoordinator {
     return true;
   }
 
-  /** Asks a node whose reply does not count yet. */
+  /** Asks a node without adding it to the tally, so that its reply does not count yet. */
   #askQuietly(get: Get, node: NodeId): boolean {
     if (get.asked.has(node)) return false;
     if (node === this.#env.self) {
@@ -324,10 +325,10 @@ export class GetCoordinator {
     return true;
   }
 
-  /** Asks a stand-in for a quorum member: one of the reserve, otherwise the next one. False if none is left. */
+  /** Replaces a quorum member with a fallback, preferring one that was asked early. False if none is left. */
   #askFallback(get: Get, list: PreferenceList | undefined): boolean {
     const [reserve] = get.reserve;
-    if (reserve === undefined) return standInsOf(list).some((node) => this.#ask(get, node));
+    if (reserve === undefined) return fallbacksOf(list).some((node) => this.#ask(get, node));
     const [node, answered] = reserve;
     get.reserve.delete(node);
     get.tally.ask(node);
@@ -338,19 +339,19 @@ export class GetCoordinator {
     return true;
   }
 
-  /** Asks one stand-in early, because a quorum member is known to be slow. */
+  /** Asks one fallback early, because a quorum member is known to be slow. */
   #askReserve(get: Get, list: PreferenceList): void {
-    const node = standInsOf(list).find((each) => !get.counted.has(each) && this.#askQuietly(get, each));
+    const node = fallbacksOf(list).find((each) => !get.counted.has(each) && this.#askQuietly(get, each));
     if (node !== undefined) get.reserve.set(node, false);
   }
 
   /**
-   * Asks as many stand-ins as replies are missing, within the budget. Most of the gain for slow requests
-   * comes from `forwarding.ts`, which hedges whole gets.
+   * Asks one fallback for each missing reply, within the hedging budget. Most of the gain in tail latency comes from
+   * `forwarding.ts`, which hedges whole gets.
    */
   #hedge(get: Get): void {
     let missing = get.tally.needed - get.tally.count("answered");
-    for (const node of standInsOf(this.#env.listOf(get.key))) {
+    for (const node of fallbacksOf(this.#env.listOf(get.key))) {
       if (missing <= 0 || !this.#hedging.open) return;
       if (get.counted.has(node) || !this.#askQuietly(get, node)) continue;
       this.#hedging.spend();
@@ -364,19 +365,19 @@ export class GetCoordinator {
     const inReserve = get.reserve.has(node);
     if (inReserve && (outcome === "moved" || outcome === "failed")) get.reserve.delete(node);
     else if (outcome === "moved") {
-      // This node will learn which member replaces it. If it does not within `slowReplyMs`, a stand-in is
-      // asked.
+      // Wait for gossip to reveal the replacement. If that takes more than `slowReplyMs`, a fallback is asked.
       get.tally.refuse(node);
       get.owners.withdraw(node);
       get.moved = true;
       if (get.counted.has(node)) get.notYet.add(node);
-      // Only `onSlow` ends that wait. If it has run already, the get would otherwise wait for its deadline.
+      // Only `onSlow` ends this wait. If it has already run, schedule it again, or the get would wait until its
+      // deadline.
       if (!get.answered && get.timer?.name === "get-timeout")
         this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
     } else if (outcome === "failed") {
       get.tally.refuse(node);
       get.owners.withdraw(node);
-      // Its record is unknown, not missing: it does not count as an answer, but read repair will mend it.
+      // The node's record is unknown, not missing. The reply does not count, but read repair includes the node.
       get.replies.set(node, EMPTY);
       this.#askFallback(get, this.#env.listOf(get.key));
     } else {
@@ -420,7 +421,7 @@ export class GetCoordinator {
     if (get.answered && get.tally.complete()) this.#repair(get);
   }
 
-  /** Waits for a new holder to serve reads. Otherwise gets would fail whenever a second node joins a single one. */
+  /** Waits for a new holder to serve reads. Otherwise gets would fail whenever a one-node cluster gains a node. */
   #mayAskAgain(get: Get): boolean {
     const againAt = this.#env.now + NOT_YET_AGAIN_MS;
     if (get.notYet.size === 0 || againAt >= Math.min(get.deadline, get.startedAt + NOT_YET_MS_MAX)) return false;
@@ -440,7 +441,7 @@ export class GetCoordinator {
     this.#wake(get, "get-slow", this.#env.now + NOT_YET_AGAIN_MS);
   }
 
-  /** Read repair: sends the merged record to members that are behind. They merge it, so nothing is overwritten. */
+  /** Read repair: sends the merged record to stale members. They merge it, so nothing is overwritten. */
   #repair(get: Get): void {
     for (const [node, set] of get.replies) {
       if (!get.counted.has(node) || equal(set, get.merged)) continue;
@@ -458,12 +459,12 @@ export class GetCoordinator {
     this.#end(get);
   }
 
-  /** Ends the get before it answers, because the answer may start the same request again elsewhere. */
+  /** Ends the get before answering, because the answer may cause the same request to be retried elsewhere. */
   #fail(get: Get, failure: RequestFailure): void {
     const report = this.#report(get);
     get.answered = true;
-    // If too few could read their records, those of the others repair them. Otherwise the next get would
-    // fail, too.
+    // If too few members could read their records, repair them from the other replies. Otherwise the next get would
+    // fail too.
     this.#repair(get);
     this.#clients.onAnswer(get.request, { outcome: "failed", failure, report });
   }
@@ -487,7 +488,7 @@ export class GetCoordinator {
       inMemory: 0,
       answered: get.tally.in("answered"),
       silent,
-      // Of the members that did not count, only one whose disk failed has an entry in `replies`.
+      // Among the members that did not count, only those whose disk failed have an entry in `replies`.
       refused: silent.filter((node) => get.tally.was(node) === "refused" && get.replies.has(node)),
       hintedFor: [],
       elapsedMs: this.#env.now - get.startedAt,
@@ -495,8 +496,8 @@ export class GetCoordinator {
   }
 }
 
-/** Nodes that can replace a quorum member. Joining owners come last: they have the writes since they joined. */
-function standInsOf(list: PreferenceList | undefined): readonly NodeId[] {
+/** The nodes that can replace a quorum member. Joining owners come last, as they may have only recent writes. */
+function fallbacksOf(list: PreferenceList | undefined): readonly NodeId[] {
   return [...(list?.fallbacks ?? []), ...(list?.joining ?? [])];
 }
 

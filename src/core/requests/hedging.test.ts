@@ -34,17 +34,17 @@ describe("the budget for hedges", () => {
   });
 });
 
-test("patience is the 99th percentile of its kind within its bounds, or the given time without enough samples", () => {
+test("the hedging delay is the clamped 99th percentile for its kind, or the default with too few samples", () => {
   const hedging = new Hedging(true);
-  const patience = () => hedging.patienceMs("replica-get", 10, 400, 300);
-  expect(patience()).toBe(300);
+  const delay = () => hedging.delayMs("replica-get", 10, 400, 300);
+  expect(delay()).toBe(300);
   for (let i = 0; i < 200; i++) hedging.record("replica-get", 2);
   for (let i = 0; i < 200; i++) hedging.record("replica-put", 5_000);
-  expect(patience()).toBe(10);
+  expect(delay()).toBe(10);
   for (let i = 0; i < 20; i++) hedging.record("replica-get", 80);
-  expect(patience()).toBeGreaterThanOrEqual(80);
-  expect(patience()).toBeLessThan(100);
+  expect(delay()).toBeGreaterThanOrEqual(80);
+  expect(delay()).toBeLessThan(100);
   for (let i = 0; i < 20; i++) hedging.record("replica-get", 3_000);
-  expect(patience()).toBe(400);
-  expect(hedging.patienceMs("replica-put", 400, 800, 400)).toBe(800);
+  expect(delay()).toBe(400);
+  expect(hedging.delayMs("replica-put", 400, 800, 400)).toBe(800);
 });

@@ -1,18 +1,20 @@
 /**
- * Decides when a slow request is worth a second one to another node: after the 99th percentile of recent reply times,
- * so that usually about one request in a hundred is doubled (Dean and Barroso, "The Tail at Scale", 2013).
+ * Decides when to hedge a slow request by sending a second one to another node. The threshold is the 99th percentile of
+ * recent reply times, so about one request in a hundred is normally duplicated (Dean and Barroso, "The Tail at Scale",
+ * 2013).
  *
- * When all nodes are slow, the percentile follows too late to protect them. A budget does: each get earns a part of a
- * hedge, and at most one get in HEDGED_ONE_IN is hedged. Up to SAVED_MAX unused hedges are kept for a bad moment.
+ * When all nodes become slow, the percentile adapts too late to protect them, so there is also a budget. Each get earns
+ * a fraction of a hedge, and at most one get in HEDGED_ONE_IN is hedged. Up to SAVED_MAX unused hedges are saved for a
+ * burst.
  *
- * Limits: three histograms and a number.
+ * Limits: three histograms and a counter.
  */
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { ReplyTimes } from "./reply-times.ts";
 
 const SHARE = 0.99;
-/** An earlier hedge would save nothing that a person notices. */
+/** Hedging sooner than this would not save any time that a user could notice. */
 export const HEDGE_AFTER_MS_MIN: Millis = 10;
 export const HEDGED_ONE_IN = 20;
 export const SAVED_MAX = 8;
@@ -26,10 +28,10 @@ export class Hedging {
     "coordinate-get": new ReplyTimes(),
   };
   readonly #on: boolean;
-  /** How many gets have earned budget that is not spent yet. */
+  /** The unspent budget, measured in gets. */
   #saved = 0;
 
-  /** If `on` is false, nothing is recorded or hedged, and `patienceMs` always returns `unknownMs`. */
+  /** If `on` is false, nothing is recorded or hedged, and `delayMs` always returns `unknownMs`. */
   constructor(on: boolean) {
     this.#on = on;
   }
@@ -38,18 +40,18 @@ export class Hedging {
     return { saved: this.#saved, times: Object.values(this.#times).map((times) => times.memory) };
   }
 
-  /** Records the time of a reply. Requests without one are left out: hedges are meant for them. */
+  /** Records a reply time. Unanswered requests are not recorded, because they are the case that hedging is for. */
   record(kind: TimedKind, elapsedMs: Millis): void {
     if (this.#on) this.#times[kind].record(elapsedMs);
   }
 
-  /** The 99th percentile of reply times, within these bounds; `unknownMs` while there are too few samples. */
-  patienceMs(kind: TimedKind, leastMs: Millis, mostMs: Millis, unknownMs: Millis): Millis {
+  /** The 99th percentile of reply times, clamped to these bounds; `unknownMs` while there are too few samples. */
+  delayMs(kind: TimedKind, minMs: Millis, maxMs: Millis, unknownMs: Millis): Millis {
     const usualMs = this.#times[kind].percentile(SHARE);
-    return usualMs === undefined ? unknownMs : Math.min(mostMs, Math.max(leastMs, usualMs));
+    return usualMs === undefined ? unknownMs : Math.min(maxMs, Math.max(minMs, usualMs));
   }
 
-  /** A get has started here. */
+  /** Adds to the budget. Called for each get that starts at this node. */
   earn(): void {
     if (this.#on) this.#saved = Math.min(HEDGED_ONE_IN * SAVED_MAX, this.#saved + 1);
   }

@@ -1,4 +1,4 @@
-/** Which acknowledgements make a put, while quorum members change, refuse or are slow. Node 1 coordinates. */
+/** Tests which acknowledgements complete a put while quorum members change, refuse or are slow. Node 1 coordinates. */
 
 import { describe, expect, test } from "vitest";
 import { CoordinatorFixture, KEY, REQUEST, WRITE, heldBy, nodesNamed } from "../testing/coordinator-fixture.ts";
@@ -7,7 +7,7 @@ import { type ViewOptions, nodeNamed } from "../testing/stub-environment.ts";
 const failed = { outcome: "failed", failure: { code: "quorum" } };
 const to = (...nodes: number[]) => nodes.map((node) => ({ to: node, hintFor: undefined }));
 const targets = (fixture: CoordinatorFixture) => fixture.hints.map(({ target }) => target);
-/** The nodes that own the key and no others. */
+/** A cluster that consists only of the key's owners. */
 const only = (nodes: number): ViewOptions => ({ ...heldBy(1, 2, 3), nodes });
 
 describe("a put with N quorum members", () => {
@@ -44,7 +44,7 @@ describe("a put with N quorum members", () => {
 });
 
 describe("a put with more than N quorum members", () => {
-  test("needs as many more copies", () => {
+  test("needs one more copy for each extra member", () => {
     const fixture = new CoordinatorFixture(heldBy(1, 2, 3, 4)).put().ownStored().replyPut(4);
     expect(fixture.answers).toEqual([]);
     fixture.replyPut(2);
@@ -52,7 +52,7 @@ describe("a put with more than N quorum members", () => {
   });
 
   // Paper: D21.
-  test("is content with W copies when no more can be reached, and keeps hints for the others", () => {
+  test("succeeds with W copies if no more nodes are reachable, and keeps hints for the others", () => {
     const fixture = new CoordinatorFixture({ ...heldBy(1, 2, 3, 4), nodes: 4 }).down(3, 4).put().ownStored();
     expect(fixture.answers).toEqual([]);
     fixture.replyPut(2);
@@ -61,8 +61,8 @@ describe("a put with more than N quorum members", () => {
   });
 });
 
-describe("an acknowledgement that names further quorum members", () => {
-  test("has the write sent to them before it counts, and the quorum grows", () => {
+describe("an acknowledgement that lists additional quorum members", () => {
+  test("makes the coordinator send them the write and raise the quorum before the acknowledgement counts", () => {
     const fixture = new CoordinatorFixture().put().ownStored();
     fixture.replyPut(2, { counted: nodesNamed(1, 2, 3, 4) });
     expect([fixture.answers, fixture.writes]).toEqual([[], to(2, 3, 4)]);
@@ -72,7 +72,7 @@ describe("an acknowledgement that names further quorum members", () => {
     expect([fixture.puts.size, fixture.hints]).toEqual([0, []]);
   });
 
-  test("is heeded even if it is a refusal, or its sender only keeps a hint", () => {
+  test("adds those members even if it is a refusal, or its sender only keeps a hint", () => {
     for (const outcome of ["refused", "hinted"] as const) {
       const fixture = new CoordinatorFixture().put().ownStored();
       fixture.replyPut(2, { outcome, counted: nodesNamed(1, 3, 4, 5) });
@@ -91,7 +91,7 @@ describe("an acknowledgement that names further quorum members", () => {
     expect(fixture.report).toMatchObject({ needed: 4, counted: 5, silent: nodesNamed(5) });
   });
 
-  test("changes nothing if it names known members, and never has the coordinator ask itself", () => {
+  test("changes nothing if it lists only known members, and never makes the coordinator send to itself", () => {
     const fixture = new CoordinatorFixture(heldBy(2, 3, 4)).put();
     fixture.replyPut(2, { counted: nodesNamed(1, 2, 3, 4) });
     expect(fixture.writes.map((sent) => sent.to)).not.toContain(1);
@@ -102,7 +102,7 @@ describe("an acknowledgement that names further quorum members", () => {
     expect(plain.report).toMatchObject({ needed: 2, counted: 3 });
   });
 
-  test("has a hint kept for a member that is down", () => {
+  test("causes a hint for a listed member that is down", () => {
     const fixture = new CoordinatorFixture().down(4).put().ownStored();
     fixture.replyPut(2, { counted: nodesNamed(1, 2, 3, 4) });
     expect([fixture.answers, fixture.writes.at(-1)]).toEqual([[], { to: 5, hintFor: 4 }]);
@@ -110,7 +110,7 @@ describe("an acknowledgement that names further quorum members", () => {
     expect(fixture.report).toMatchObject({ needed: 3, counted: 4, hintedFor: nodesNamed(4) });
   });
 
-  test("makes the copy count that a joining owner has stored already", () => {
+  test("makes a joining owner's existing copy count", () => {
     const fixture = new CoordinatorFixture(heldBy(1, 2, 4)).put().ownStored().replyPut(3);
     expect(fixture.answers).toEqual([]);
     fixture.replyPut(2, { counted: nodesNamed(1, 2, 3, 4) });
@@ -118,7 +118,7 @@ describe("an acknowledgement that names further quorum members", () => {
     expect(fixture.writes).toEqual(to(2, 4, 3));
   });
 
-  test("has them sent the write, or a hint kept for them, even if the client has its answer already", () => {
+  test("causes a write or a hint for them even after the client has its answer", () => {
     const fixture = new CoordinatorFixture().put().ownStored().replyPut(2);
     expect(fixture.answers).toHaveLength(1);
     fixture.replyPut(3, { counted: nodesNamed(1, 2, 3, 4) });
@@ -128,7 +128,7 @@ describe("an acknowledgement that names further quorum members", () => {
   });
 });
 
-test("a ring that changes during a put has the write sent to the further quorum members", () => {
+test("a ring change during a put sends the write to the new quorum members", () => {
   const fixture = new CoordinatorFixture()
     .put()
     .ownStored()
@@ -147,7 +147,7 @@ test("a ring that changes while the record is loaded raises the quorum too", () 
   expect(fixture.replyPut(4).report).toMatchObject({ needed: 3, counted: 4 });
 });
 
-describe("a copy at a member that does not serve reads yet", () => {
+describe("a copy at a member that is not serving reads yet", () => {
   const early = { outcome: "early" } as const;
 
   test("does not complete W alone: a quorum of the members that serve reads is needed, too", () => {
@@ -158,7 +158,7 @@ describe("a copy at a member that does not serve reads yet", () => {
     expect(fixture.report).toMatchObject({ needed: 2, counted: 3 });
   });
 
-  test("counts beside a quorum of the others", () => {
+  test("counts if the other members also form a quorum", () => {
     const fixture = new CoordinatorFixture(heldBy(1, 2, 3, 4)).put().ownStored().replyPut(4, early);
     expect(fixture.answers).toEqual([]);
     fixture.replyPut(2);
@@ -174,7 +174,7 @@ describe("a copy at a member that does not serve reads yet", () => {
     expect(fixture.report).toMatchObject({ needed: 2 });
   });
 
-  test("is enough when nobody else can still answer", () => {
+  test("is enough if no other node can still reply", () => {
     const fixture = new CoordinatorFixture(only(3)).put().ownStored().replyPut(3, early);
     expect(fixture.answers).toEqual([]);
     fixture.replyPut(2, { outcome: "refused" });
@@ -182,7 +182,7 @@ describe("a copy at a member that does not serve reads yet", () => {
     expect(targets(fixture)).toEqual(nodesNamed(2));
   });
 
-  test("is not named in the report of a put that fails for want of a member that serves reads", () => {
+  test("is omitted from the report of a put that fails because too few serving members replied", () => {
     const fixture = new CoordinatorFixture().put().ownStored().replyPut(3, early);
     fixture.puts.onTimeout(REQUEST);
     const report = { needed: 2, answered: nodesNamed(1), silent: nodesNamed(2) };
@@ -199,8 +199,8 @@ describe("a copy at a member that does not serve reads yet", () => {
   });
 });
 
-describe("one node is one copy", () => {
-  test("even if it also stands in for another", () => {
+describe("counting copies", () => {
+  test("a node counts once, even if it is both a quorum member and a fallback", () => {
     const fixture = new CoordinatorFixture().down(2).put().ownStored();
     expect(fixture.writes).toEqual([{ to: 4, hintFor: 2 }, ...to(3)]);
     // Node 4 turns out to be a quorum member itself.
@@ -214,7 +214,7 @@ describe("one node is one copy", () => {
   });
 
   // Paper: D21.
-  test("and an owner and its stand-in are one together", () => {
+  test("an owner and its fallback together count as one copy", () => {
     const fixture = new CoordinatorFixture().put({ replicas: 3 }).ownStored().pass(400);
     expect(fixture.writes.slice(2)).toEqual([
       { to: 4, hintFor: 2 },
@@ -237,7 +237,7 @@ describe("a quorum member that keeps the write as a hint", () => {
   });
 
   test("is sent the write again if it is named as a member only afterwards", () => {
-    // By the coordinator's ring node 3 is a joining owner. By its own ring it is no owner.
+    // In the coordinator's ring, node 3 is a joining owner. In its own ring, it is not an owner.
     const fixture = new CoordinatorFixture(heldBy(1, 2, 4)).put().ownStored().replyPut(3, { outcome: "hinted" });
     fixture.replyPut(2, { counted: nodesNamed(1, 2, 3, 4) });
     expect([fixture.answers, fixture.writes]).toEqual([[], to(2, 4, 3, 3)]);
@@ -246,7 +246,7 @@ describe("a quorum member that keeps the write as a hint", () => {
   });
 });
 
-describe("a coordinator that is no quorum member", () => {
+describe("a coordinator that is not a quorum member", () => {
   /** Node 5 coordinates for the nodes 1, 2 and 3. */
   const elsewhere = () => new CoordinatorFixture(heldBy(1, 2, 3), { self: 5 });
 
@@ -272,7 +272,7 @@ describe("a coordinator that is no quorum member", () => {
     },
   );
 
-  test("because it is handing over the partition does not count its own copy", () => {
+  test("does not count its own copy while it is handing over the partition", () => {
     const fixture = new CoordinatorFixture();
     fixture.env.mayStoreAnything = false;
     fixture.put().ownStored().replyPut(2);
@@ -294,7 +294,7 @@ describe("a coordinator that is no quorum member", () => {
 
 describe("a put with PW", () => {
   // Paper: D21.
-  test("counts a stand-in's hint towards W, not towards PW", () => {
+  test("counts a fallback's hint towards W, but not towards PW", () => {
     const sloppy = new CoordinatorFixture().down(2).put({ replicas: 3, owners: 2 }).ownStored().replyPut(4);
     expect(sloppy.answers).toEqual([]);
     sloppy.replyPut(3);
@@ -307,7 +307,7 @@ describe("a put with PW", () => {
     expect(strict.report).toMatchObject({ ownersNeeded: 3, ownersAnswered: 2, answered: nodesNamed(1, 2, 4) });
   });
 
-  test("fails at once, before anything is written, when fewer than PW owners can be reached", () => {
+  test("fails before anything is written if fewer than PW owners are reachable", () => {
     const fixture = new CoordinatorFixture().down(2, 3).put({ owners: 2 });
     expect(fixture.answers).toMatchObject([failed]);
     expect(fixture.report).toMatchObject({ needed: 2, ownersNeeded: 2, ownersAnswered: 0, elapsedMs: 0 });
@@ -315,7 +315,7 @@ describe("a put with PW", () => {
     expect(fixture.env.notes).toContainEqual({ what: "owners-unreachable", key: KEY });
   });
 
-  test("counts the copy of a coordinator that is no owner towards W alone", () => {
+  test("counts the copy of a non-owner coordinator towards W only", () => {
     const fixture = new CoordinatorFixture(heldBy(1, 2, 3), { self: 4 }).down(3).put({ owners: 2 });
     fixture.ownStored().replyPut(1);
     expect(fixture.answers).toEqual([]);
@@ -339,7 +339,7 @@ describe("a put with PW", () => {
     expect(fixture.result).toMatchObject({ outcome: "put", report: { needed: 2, ownersNeeded: 2 } });
   });
 
-  test("does not count an owner that does not see itself as one: it has kept a hint", () => {
+  test("does not count an owner that replies that it is not an owner", () => {
     const fixture = new CoordinatorFixture().put({ owners: 2 }).ownStored().replyPut(2, { owner: false });
     expect(fixture.answers).toEqual([]);
     fixture.replyPut(3, { owner: false });
@@ -362,7 +362,7 @@ describe("a put with PW", () => {
     expect(fixture.report).toMatchObject({ ownersAnswered: 3 });
   });
 
-  test("counts an owner that another one has named as soon as it answers as an owner", () => {
+  test("counts an owner that another node has listed, once it replies as an owner", () => {
     const fixture = new CoordinatorFixture().put({ owners: 3 }).ownStored();
     fixture.replyPut(2, { counted: nodesNamed(1, 2, 4) }).replyPut(3, { owner: false });
     expect(fixture.answers).toEqual([]);
@@ -375,21 +375,21 @@ test.each([
   [5, 400],
   [600, 600],
   [4_000, 800],
-])("when acknowledgements usually take %i ms, a put asks stand-ins after %i ms", (usualMs, standInAtMs) => {
+])("when acknowledgements usually take %i ms, a put asks fallbacks after %i ms", (usualMs, fallbackAtMs) => {
   const fixture = new CoordinatorFixture(heldBy(1, 2, 3), { hedges: true }).usedTo(usualMs).put();
-  expect(fixture.pass(standInAtMs - 1).asked(4)).toBeUndefined();
+  expect(fixture.pass(fallbackAtMs - 1).asked(4)).toBeUndefined();
   // A percentile is up to a fifth too high.
-  expect(fixture.pass(standInAtMs * 0.2).asked(4)).toBeDefined();
+  expect(fixture.pass(fallbackAtMs * 0.2).asked(4)).toBeDefined();
 });
 
-describe("of the copies of a put", () => {
+describe("the durability of a put's copies", () => {
   const durabilities = ({ minted, sent }: CoordinatorFixture) => [
     ...minted.map(({ durability }) => durability),
     ...sent.map(({ to: node, message }) => [node, message.kind === "replica-put" ? message.durability : ""]),
   ];
 
   // Paper: D39.
-  test("one is flushed soon, the last that can be reached, and the client does not wait for it", () => {
+  test("the last reachable member flushes its copy soon, and the client does not wait for the flush", () => {
     const fixture = new CoordinatorFixture().put();
     expect(durabilities(fixture)).toEqual(["relaxed", [2, "relaxed"], [3, "soon"]]);
     fixture.ownStored().replyPut(2);
@@ -398,7 +398,7 @@ describe("of the copies of a put", () => {
     expect(durabilities(new CoordinatorFixture(only(1)).put({ replicas: 1 }))).toEqual(["soon"]);
   });
 
-  test("that one is also flushed at a stand-in, and as the coordinator's own hint", () => {
+  test("the flushed copy may be a fallback's copy or the coordinator's own hint", () => {
     const fixture = new CoordinatorFixture().put().lose(3);
     expect(durabilities(fixture).at(-1)).toEqual([4, "soon"]);
     fixture.lose(4).lose(5);
@@ -406,7 +406,7 @@ describe("of the copies of a put", () => {
   });
 
   // Paper: D39.
-  test("all others are in memory in a bucket with a buffer, and the report counts them", () => {
+  test("in a buffered bucket, all other copies are acknowledged from memory, and the report counts them", () => {
     const fixture = new CoordinatorFixture().put({ buffered: true });
     expect(durabilities(fixture)).toEqual(["buffered", [2, "buffered"], [3, "soon"]]);
     fixture.ownStored().replyPut(2, { durability: "buffered" });
@@ -416,7 +416,7 @@ describe("of the copies of a put", () => {
   });
 
   // Paper: D39.
-  test("DW must be strict, however many others are acknowledged", () => {
+  test("a put with DW waits for DW strict copies, however many others are acknowledged", () => {
     const fixture = new CoordinatorFixture().put({ replicas: 1, strict: 2 }).ownStored();
     fixture.replyPut(2, { durability: "strict" });
     expect(fixture.answers).toEqual([]);
@@ -424,7 +424,7 @@ describe("of the copies of a put", () => {
     expect(fixture.report).toMatchObject({ needed: 2, strictNeeded: 2, strictAnswered: 2 });
   });
 
-  test("too few can still be strict: the put fails", () => {
+  test("a put fails once too few copies can still be strict", () => {
     expect(new CoordinatorFixture().put({ strict: 3 }).ownStored().answers).toMatchObject([failed]);
     const two = new CoordinatorFixture(only(2)).put({ strict: 3 });
     two.ownStored("strict").replyPut(2, { durability: "strict" });
@@ -433,7 +433,7 @@ describe("of the copies of a put", () => {
 });
 
 describe("an owner that is late", () => {
-  /** The nodes 2 and 3 have just taken a second for an earlier put. */
+  /** Nodes 2 and 3 have just taken a second to acknowledge an earlier put. */
   const busy = () => {
     const fixture = new CoordinatorFixture().down(4, 5).put().ownStored().pass(1_000).replyPut(2).replyPut(3);
     fixture.env.down.clear();
@@ -441,13 +441,13 @@ describe("an owner that is late", () => {
     return fixture;
   };
 
-  test("gets no stand-in while it is busy, and gets one when it has fallen silent", () => {
+  test("gets no fallback while it is busy, but gets one once it has fallen silent", () => {
     const fixture = busy().put().ownStored().replyPut(2);
     expect(fixture.pass(1_200).asked(4)).toBeUndefined();
     expect(fixture.pass(400).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });
 
-  test("gets a stand-in that the caller needs if no other node is late, however many puts are under way", () => {
+  test("gets a fallback if the caller needs its copy and no other node is late, even with many puts in flight", () => {
     const fixture = new CoordinatorFixture().down(4, 5).put().ownStored().replyPut(2).pass(4_900).replyPut(3);
     fixture.env.down.clear();
     fixture.answers.length = 0;
@@ -456,7 +456,7 @@ describe("an owner that is late", () => {
     expect(fixture.pass(500).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });
 
-  test("gets a stand-in at once if its link is lost, however busy it was", () => {
+  test("gets a fallback immediately if its link is lost, however busy it was", () => {
     expect(busy().put().lose(3).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });
 
@@ -477,7 +477,7 @@ describe("an owner that is late", () => {
     expect(fixture.waitingPuts(others).put().ownStored().replyPut(2).pass(5_000).hints).toHaveLength(hints);
   });
 
-  test("gets a hint at the coordinator only when the put ends, and the failure says so", () => {
+  test("gets a hint at the coordinator only when the put ends, and the failure report lists the hint", () => {
     const fixture = new CoordinatorFixture(only(3)).put().ownStored().pass(4_999);
     expect([fixture.hints, fixture.flushes]).toEqual([[], 1]);
     expect(targets(fixture.pass(1))).toEqual(nodesNamed(2, 3));

@@ -1,15 +1,16 @@
 /**
  * Coordinates puts (paper, sections 4.5, 4.6 and 5). States:
  *
- *   minting     This node's replica loads the key, gives the write a dot and starts to store it.
- *   collecting  The record with all its siblings is sent to the other quorum members; they store it.
- *   answered    W copies are acknowledged and the client has its answer. Silent members get hints; busy ones none.
- *   done        All have answered, or the time is over.
+ *   minting     The local replica loads the key, gives the write a dot and starts to store it.
+ *   collecting  The record with all its siblings is sent to the other quorum members, which store it.
+ *   answered    W copies are acknowledged and the client has its answer. Unresponsive members get hints, unless they
+ *               are merely busy.
+ *   done        All nodes have replied, or the put has timed out.
  *
- * Limits: `requestsMax` puts; each ends after its time bound.
+ * Limits: `requestsMax` puts, each with a timeout.
  */
 
-import { assert } from "../../base/assert.ts";
+import { assert, unreachable } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
@@ -31,51 +32,51 @@ interface Put {
   readonly startedAt: Millis;
   readonly deadline: Millis;
   timer: Timer | undefined;
-  /** For W. An owner and its stand-in are one copy together, because the hint ends when it is delivered. */
+  /** For W. An owner and its fallback count as one copy, because the hint is dropped once it is delivered. */
   readonly tally: Tally;
-  /** The quorum for a number of quorum members. If fewer can be reached, W copies are enough. */
+  /** The quorum size for a given number of quorum members. If too few are reachable, W copies are enough. */
   readonly neededOf: (holders: number) => number;
   readonly w: number;
   /**
-   * For PW: counts owners that hold the partition, as they see it themselves, each with a record of its own
-   * and not a hint. An owner that does not serve reads yet counts, because its record is durable.
+   * For PW: counts the nodes that report that they own and hold the partition, and that stored a record rather than a
+   * hint. An owner that is not serving reads yet counts, because its record is durable.
    */
   readonly owners: Tally;
   /** For DW: counts the copies of `tally` that are strict commits. */
   readonly strict: Tally;
   /**
-   * The member whose copy is flushed soon (paper, section 6.1: the coordinator chooses "one out of the N
-   * replicas to perform a durable write"). The client does not wait for it unless DW says so.
+   * The member whose copy is flushed soon (paper, section 6.1: the coordinator chooses "one out of the N replicas to
+   * perform a durable write"). The client waits for this flush only if DW requires it.
    */
   readonly strictFor: NodeId;
   readonly buffered: boolean;
   /** How many nodes have acknowledged from memory. */
   inMemory: number;
-  /** Nodes that have acknowledged, but do not serve reads yet. */
+  /** Nodes that have acknowledged, but are not serving reads yet. */
   readonly early: Set<NodeId>;
-  /** The quorum members, as seen by this node or by any node that has answered. It never shrinks during a put. */
+  /** The quorum members, as seen by this node or by any node that has replied. The set never shrinks during a put. */
   readonly counted: Set<NodeId>;
-  /** Nodes that keep the write as a record of their own, whether they are quorum members or not. */
+  /** Nodes that stored the write as a record rather than a hint, whether or not they are quorum members. */
   readonly storedBy: Map<NodeId, Durability>;
-  /** Requests under way: the node that was asked, the owner whose copy it stores, and the time. */
+  /** The requests in flight: the receiving node, the owner whose copy it stores, and the time of sending. */
   readonly sent: Map<RequestId, { readonly node: NodeId; readonly owner: NodeId; readonly at: Millis }>;
-  /** The quorum member for which this node's own copy counts. Undefined if it does not count. */
+  /** The quorum member that this node's own copy counts for; undefined if the copy does not count. */
   ownCopyFor: NodeId | undefined;
   /** The owner for which this node's own hint will count if that owner does not answer. */
   spareFor: NodeId | undefined;
   /** Whether this node's own copy is being stored. */
-  ownUnderWay: boolean;
-  /** How this node's own copy is stored, once it is. */
+  ownInFlight: boolean;
+  /** The durability of this node's own copy; undefined until it is stored. */
   ownDurability: Durability | undefined;
-  /** Owners for which a node keeps a hint, and that node. Only the coordinator keeps hints for several. */
+  /** Maps each owner to the node that keeps its hint. Only the coordinator keeps hints for several owners. */
   readonly hintedFor: Map<NodeId, NodeId>;
   readonly answeredBy: Set<NodeId>;
-  /** Nodes whose disk has refused their own copy. */
+  /** Nodes that failed to store their own copy because of a disk error. */
   readonly refusedBy: NodeId[];
   /** All nodes that were sent the write. */
   readonly asked: NodeId[];
   set: DvvSet | undefined;
-  /** Undefined until it is minted, or if this node had stored the operation before. */
+  /** Undefined until the write is minted, or if this node had already stored the operation. */
   dot: Dot | undefined;
   answered: boolean;
 }
@@ -111,7 +112,7 @@ export class PutCoordinator {
     return this.#puts.size;
   }
 
-  /** Whether a put of the key is under way. */
+  /** Whether a put of the key is in flight. */
   concerns(key: Key): boolean {
     return [...this.#puts.values()].some((put) => put.key === key);
   }
@@ -126,7 +127,7 @@ export class PutCoordinator {
     return [puts, this.#busy.memory];
   }
 
-  /** Starts a put. `request` is one of this node's own ids; `ClientRequests.onAnswer` is called with it once. */
+  /** Starts a put. `request` is a local request id; `ClientRequests.onAnswer` is called with it exactly once. */
   start(
     request: RequestId,
     key: Key,
@@ -161,7 +162,7 @@ export class PutCoordinator {
       sent: new Map(),
       ownCopyFor: undefined,
       spareFor: undefined,
-      ownUnderWay: true,
+      ownInFlight: true,
       ownDurability: undefined,
       hintedFor: new Map(),
       answeredBy: new Set(),
@@ -173,17 +174,17 @@ export class PutCoordinator {
     };
     this.#puts.set(request, put);
     this.#wake(put, put.deadline);
-    // PW cannot be met. Fail before anything is written: otherwise a version would stay behind that the
-    // client does not know of.
+    // PW cannot be met. Fail before anything is written, so that no version is left behind that the client does not
+    // know of.
     if (list.counted.filter((node) => list.owners.includes(node) && this.#env.reachable(node)).length < owners) {
       this.#env.note({ what: "owners-unreachable", key });
       this.#fail(put, { code: "quorum" });
       return;
     }
-    // Where this node stores its own copy: as its record if it owns the key, or is a quorum member and may
-    // still store it. Otherwise as a hint for the first member that is down. If none is down, it is a hint
-    // for the first member and counts only if that one does not answer: whoever reads from that member next
-    // would miss the put.
+    // Decide where this node stores its own copy. It is a record if this node owns the key, or is a quorum member that
+    // may still store it. Otherwise it is a hint for the first member that is down. If none is down, it is a hint for
+    // the first member, and counts only if that member does not reply. If it counted immediately, the next read from
+    // that member could miss the put.
     let place: "record" | NodeId = "record";
     const stores = this.#env.mayStore(key);
     if (list.counted.includes(self) && stores) {
@@ -217,7 +218,7 @@ export class PutCoordinator {
         this.#replicate(put);
         break;
       case "stored":
-        put.ownUnderWay = false;
+        put.ownInFlight = false;
         this.#busy.onAnswer(this.#env.self, put.startedAt, this.#env.now);
         put.ownDurability = completion.durability;
         if (this.#env.listOf(put.key)?.owners.includes(this.#env.self) === true) put.owners.answer(this.#env.self);
@@ -227,7 +228,7 @@ export class PutCoordinator {
         break;
       case "refused":
         if (completion.refusal === "storage") put.refusedBy.push(this.#env.self);
-        put.ownUnderWay = false;
+        put.ownInFlight = false;
         put.spareFor = undefined;
         put.owners.withdraw(this.#env.self);
         if (put.ownCopyFor !== undefined && !this.#asksFor(put, put.ownCopyFor)) this.#refuse(put, put.ownCopyFor);
@@ -243,6 +244,8 @@ export class PutCoordinator {
         break;
       case "read":
         break;
+      default:
+        unreachable(completion);
     }
   }
 
@@ -267,14 +270,14 @@ export class PutCoordinator {
     } else this.#refused(put, request);
   }
 
-  /** The link to the peer is lost: its replies will not come. */
+  /** The link to the peer is lost, so its outstanding replies will not arrive. */
   onPeerDown(peer: NodeId): void {
     this.#busy.forget(peer);
     for (const put of [...this.#puts.values()])
       for (const [request, { node }] of [...put.sent]) if (node === peer) this.#refused(put, request);
   }
 
-  /** The ring has changed during puts: the members of both rings get the write. */
+  /** The ring has changed, so puts in flight send their write to the members of both the old and the new ring. */
   onRing(ring: Ring, partitionOfKey: (key: Key) => number): void {
     for (const put of this.#puts.values()) {
       if (put.set === undefined) continue;
@@ -290,15 +293,15 @@ export class PutCoordinator {
     if (put === undefined) return;
     const { now, config } = this.#env;
     const isUrgent = !put.answered && now + config.slowReplyMs > (put.startedAt + put.deadline) / 2;
-    // A burst reaches all disks at once, this node's too, before the others can answer late.
-    const isLateHere = put.ownUnderWay || this.#busy.has(this.#env.self, this.#env.now);
+    // A burst hits all disks at once, so a slow local disk reveals it before any late reply from a peer does.
+    const isLateHere = put.ownInFlight || this.#busy.has(this.#env.self, this.#env.now);
     const isBurst = isLateHere && isOverload(this.size, put.counted.size) && (!isUrgent || put.answeredBy.size === 0);
     let againAt = put.deadline;
     const isUsual = now < put.startedAt + this.#env.overdueMs();
     for (const owner of put.tally.in("waiting"))
       if (isUsual || isBurst || this.#waitsFor(owner, isUrgent)) againAt = now + config.slowReplyMs;
-      else this.#askStandIn(put, owner);
-    // The copy that was to be flushed is late, so this node flushes its own.
+      else this.#askFallback(put, owner);
+    // The member that was to flush its copy is late, so this node flushes its own copy instead.
     if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();
     this.#wake(put, againAt);
     this.#evaluate(put);
@@ -311,15 +314,15 @@ export class PutCoordinator {
     else this.#end(put);
   }
 
-  /** Sets the one timer of the put: to look after slow owners at this time, or to end at its deadline. */
+  /** Sets the put's only timer: a check for slow owners at `at`, or the timeout if that comes first. */
   #wake(put: Put, at: Millis): void {
     const kind = at < put.deadline ? "put-slow" : "put-timeout";
     put.timer = this.#env.timers.replace(put.timer, kind, put.request, Math.min(at, put.deadline));
   }
 
   /**
-   * Whether to wait for an owner that is late. A hint would add a store, a delivery and a removal to the load.
-   * `isUrgent`: the client needs its copy, or that of a stand-in, now.
+   * Whether to keep waiting for a late owner. A hint would add a store, a delivery and a removal to the load.
+   * `isUrgent` is true if the client needs a copy from the owner or from a fallback now.
    */
   #waitsFor(owner: NodeId, isUrgent: boolean): boolean {
     const isLoad = isOverload(this.size, this.#busy.count(this.#env.now));
@@ -338,16 +341,17 @@ export class PutCoordinator {
       if (this.#send(put, node, node, undefined)) {
         this.#asked(put, node);
         if (list.owners.includes(node)) put.owners.ask(node);
-        if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) this.#askStandIn(put, node);
-      } else this.#standIn(put, node);
+        if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) this.#askFallback(put, node);
+      } else this.#ensureHint(put, node);
     }
     for (const node of list.joining)
       if (node !== this.#env.self && !put.counted.has(node)) this.#send(put, node, node, undefined);
-    // A put is never hedged. A stand-in would store, deliver and delete a hint, three times the work, and a read of R
-    // owners may miss what it has acknowledged. If all disks are slow, hints would make them slower: wait longer then.
+    // A put is never hedged. A fallback would store, deliver and delete a hint, which is three times the work, and a
+    // read of R owners could miss the write that it acknowledged. If all disks are slow, hints would make them slower
+    // still, so the wait grows with the reply times.
     const { slowReplyMs } = this.#env.config;
-    const patienceMs = this.#hedging.patienceMs("replica-put", slowReplyMs, 2 * slowReplyMs, slowReplyMs);
-    this.#wake(put, this.#env.now + patienceMs);
+    const delayMs = this.#hedging.delayMs("replica-put", slowReplyMs, 2 * slowReplyMs, slowReplyMs);
+    this.#wake(put, this.#env.now + delayMs);
     this.#evaluate(put);
   }
 
@@ -367,19 +371,22 @@ export class PutCoordinator {
       else if (this.#asksFor(put, node) || this.#send(put, node, node, undefined)) put.owners.ask(node);
       else {
         this.#refuse(put, node);
-        this.#standIn(put, node);
+        this.#ensureHint(put, node);
       }
     }
   }
 
-  /** Has a hint kept for `owner`: by the next fallback or, if none can be reached, here, where it does not count. */
-  #standIn(put: Put, owner: NodeId): void {
-    this.#askStandIn(put, owner);
+  /** Ensures a hint for `owner`: at the next fallback or, if none is reachable, locally, where it does not count. */
+  #ensureHint(put: Put, owner: NodeId): void {
+    this.#askFallback(put, owner);
     if (put.set !== undefined && lacksHint(put, owner)) this.#keepHint(put, owner, put.set);
   }
 
-  /** Enough for an owner that may still answer: a hint here would add no copy, and can wait for the end of the put. */
-  #askStandIn(put: Put, owner: NodeId): void {
+  /**
+   * Asks a fallback, but keeps no local hint. While the owner may still reply, a local hint would add no copy and can
+   * wait until the put ends.
+   */
+  #askFallback(put: Put, owner: NodeId): void {
     if (put.spareFor === owner) {
       put.spareFor = undefined;
       put.ownCopyFor = owner;
@@ -402,7 +409,7 @@ export class PutCoordinator {
     this.#replica.keepHint(put.key, owner, set, { kind: "nobody" }, this.#durabilityOf(put, owner));
   }
 
-  /** How the copy of an owner must be stored, at the owner or at its stand-in. */
+  /** The durability required for an owner's copy, at the owner or at its fallback. */
   #durabilityOf(put: Put, owner: NodeId): AskedDurability {
     if (put.strict.needed > 0) return "strict";
     if (owner === put.strictFor) return "soon";
@@ -424,7 +431,7 @@ export class PutCoordinator {
     this.#evaluate(put);
   }
 
-  /** Counts a copy at `node` for `owner`. One node is one copy, even if it stands in for others as well. */
+  /** Counts a copy at `node` for `owner`. A node counts once, even if it is the fallback for several owners. */
   #count(put: Put, node: NodeId, owner: NodeId, durability: Durability): void {
     if (!put.answeredBy.has(node)) {
       put.answeredBy.add(node);
@@ -443,14 +450,14 @@ export class PutCoordinator {
     if (!this.#asksFor(put, owner)) this.#refuse(put, owner);
     if (node === owner) put.owners.withdraw(owner);
     if (put.hintedFor.get(owner) === node) put.hintedFor.delete(owner);
-    this.#standIn(put, owner);
+    this.#ensureHint(put, owner);
     this.#evaluate(put);
   }
 
   /** Whether a node may still acknowledge the copy of `owner`. */
   #asksFor(put: Put, owner: NodeId): boolean {
     for (const sent of put.sent.values()) if (sent.owner === owner) return true;
-    return put.ownUnderWay && put.ownCopyFor === owner;
+    return put.ownInFlight && put.ownCopyFor === owner;
   }
 
   #send(put: Put, node: NodeId, owner: NodeId, hintFor: NodeId | undefined): boolean {
@@ -497,7 +504,10 @@ export class PutCoordinator {
     if (put.answered && put.tally.complete()) this.#end(put);
   }
 
-  /** W must also be a quorum of the members that serve reads: until all know a new one, readers ask only the others. */
+  /**
+   * The acknowledgements must also form a quorum of the members that serve reads, because readers ask only those until
+   * all nodes know of a new member.
+   */
   #outcomeOf({ tally, counted, answeredBy, early, neededOf }: Put): Outcome {
     const outcome = tally.outcome();
     if (outcome !== "met" || early.size === 0 || tally.complete()) return outcome;
@@ -506,8 +516,8 @@ export class PutCoordinator {
   }
 
   /**
-   * Ends the put before it answers, because the answer may start the same request again elsewhere. A put that
-   * has failed may still take effect: some replicas may have stored it.
+   * Ends the put before answering, because the answer may cause the same request to be retried elsewhere. A failed put
+   * may still take effect, because some replicas may have stored it.
    */
   #fail(put: Put, failure: RequestFailure): void {
     const shortfall = this.#shortfall(put);
@@ -518,13 +528,14 @@ export class PutCoordinator {
     if (!answered) this.#clients.onAnswer(put.request, { outcome: "failed", failure, report });
   }
 
-  /** Keeps hints for the members that stayed silent, so that they get the write even if nobody reads the key. */
+  /** Keeps hints for the members that did not reply, so that they get the write even if the key is never read. */
   #end(put: Put): void {
     if (put.set !== undefined)
       for (const node of put.counted) {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;
-        // The write is still in its queue. If it never gets through, anti-entropy brings it.
-        // It need not count as busy itself: answers that come after the end of their puts are not timed.
+        // Under load the write is probably still in the member's queue. If it never gets through, anti-entropy delivers
+        // it. The member itself need not be marked as busy, because replies that arrive after their put has ended are
+        // not timed.
         const isBehind = isQueue(this.size, this.#busy.count(this.#env.now));
         if (isBehind || this.#waitsFor(node, true)) continue;
         this.#keepHint(put, node, put.set);
@@ -577,14 +588,14 @@ function lacksHint({ counted, hintedFor }: Put, owner: NodeId): boolean {
 }
 
 /**
- * The context that the client gets: what it had seen before and its own write.
+ * The context returned to the client: what it had seen before, plus its own write.
  *
- * The record's clock also covers siblings that the client has not seen, so the client gets it only if its
- * write stands alone. Otherwise the write's own dot is added to the old context, if a clock can express that:
- * covering a dot means covering all earlier ones of the same actor.
+ * The record's clock also covers siblings that the client has not seen, so it is returned only if the write has no
+ * siblings. Otherwise the write's dot is added to the old context if a clock can express the result, since a clock that
+ * covers a dot also covers all earlier dots of the same actor.
  */
 function contextAfter({ context, operation }: ClientWrite, { clock, siblings }: DvvSet, dot: Dot | undefined): Clock {
-  // When a put is repeated, its value may have been replaced. Then the only sibling is another client's.
+  // A retried put may have been overwritten in the meantime. The only sibling is then another client's write.
   if (siblings.length === 1 && siblings[0]?.operation === operation) return clock;
   if (dot === undefined || dot.counter - 1 > counterOf(context, dot.actor)) return context;
   return joinClocks(context, [dot]);

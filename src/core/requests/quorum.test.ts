@@ -1,4 +1,4 @@
-/** Counts replies against a simple model, and tries every quorum of every set of holders. */
+/** Compares `Tally` with a simple model, and checks every quorum of every set of holders for overlap. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -101,7 +101,7 @@ describe("quorumOf", () => {
     readonly r: number;
     readonly w: number;
   }
-  /** All with R + W > N. */
+  /** All combinations with R + W > N. */
   const cases: readonly Case[] = [1, 2, 3, 4, 5].flatMap((n) =>
     Array.from({ length: n }, (_, i) => i + 1).flatMap((r) =>
       Array.from({ length: n }, (_, i) => i + 1).flatMap((w) => (r + w > n ? [{ n, r, w }] : [])),
@@ -143,7 +143,7 @@ describe("quorumOf", () => {
   });
 
   // Paper: D20.
-  test("a write quorum and a read quorum of the same holders always meet", () => {
+  test("a write quorum and a read quorum of the same holders always overlap", () => {
     for (const { n, r, w } of cases)
       for (let holders = 1; holders <= n + 2; holders++)
         expect(
@@ -152,7 +152,7 @@ describe("quorumOf", () => {
         ).toBe(true);
   });
 
-  test("with N holders or more, quorums meet even if one side knows one holder more than the other", () => {
+  test("with N holders or more, quorums overlap even if one side knows one more holder than the other", () => {
     for (const { n, r, w } of cases)
       for (let holders = n; holders <= n + 2; holders++) {
         const more = holders + 1;
@@ -162,32 +162,32 @@ describe("quorumOf", () => {
       }
   });
 
-  test("with fewer than N holders, they may miss each other if one may read and all must write, or the reverse", () => {
+  test("below N holders, quorums can be disjoint if one side needs one node and the other all old nodes", () => {
     for (const { n, r, w } of cases)
       for (let holders = 1; holders < n; holders++) {
         const more = holders + 1;
         const what = JSON.stringify({ n, r, w, holders });
-        // All old holders have the write, and the new one is read alone. `read-activation.ts` keeps it from
-        // answering.
+        // All old holders have the write, and only the new holder is read. `read-activation.ts` prevents it from
+        // serving that read.
         expect(allMeet(quorumOf(w, n, holders), holders, quorumOf(r, n, more), more), what).toBe(
           !(r === 1 && w >= holders),
         );
-        // Only the new holder has the write, and all others are read. `read-activation.ts` keeps it from
-        // counting alone.
+        // Only the new holder has the write, and all others are read. `read-activation.ts` prevents its acknowledgement
+        // from being enough.
         expect(allMeet(quorumOf(w, n, more), more, quorumOf(r, n, holders), holders), what).toBe(
           !(w === 1 && r >= holders),
         );
       }
   });
 
-  test("without growing quorums, neighbouring sets of holders would miss each other", () => {
+  test("if quorums did not grow, quorums of successive sets of holders could be disjoint", () => {
     // N = 3, R = W = 2: the new holder and an old one are written to, the two others are read.
     expect(allMeet(2, 4, 2, 4)).toBe(false);
     expect(allMeet(quorumOf(2, 3, 4), 4, quorumOf(2, 3, 4), 4)).toBe(true);
   });
 
   // Paper: D36.
-  test("a new holder that has compared as read activation demands meets every quorum of the others", () => {
+  test("the members that read activation makes a new holder compare with overlap every quorum of the others", () => {
     for (const { n, r, w } of cases)
       for (let others = 1; others <= n + 2; others++) {
         const through = others - quorumOf(Math.min(r, w), n, others) + 1;

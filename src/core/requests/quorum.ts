@@ -12,11 +12,11 @@
 import type { NodeId } from "../protocol/identifiers.ts";
 
 /**
- * How many replies make a quorum. `asked` is R or W, and `holders` nodes hold the key instead of `n`.
+ * The number of replies that form a quorum. `asked` is R or W, and `holders` is the actual number of holders.
  *
- * With fewer than N holders, no more than there are can answer. With more than N, because holders are joining
- * or leaving, the quorum grows by as many: then quorums always meet, even if two coordinators see
- * neighbouring sets of holders. If so many cannot be reached, `asked` is enough, as in any sloppy quorum.
+ * With fewer than N holders, the quorum is capped at their number. With more than N, while holders are joining or
+ * leaving, the quorum grows by the excess. Quorums then always overlap, even if two coordinators see successive sets of
+ * holders. If too few are reachable, `asked` replies are enough, as in any sloppy quorum.
  */
 export function quorumOf(asked: number, n: number, holders: number): number {
   return holders <= n ? Math.min(asked, holders) : asked + holders - n;
@@ -34,7 +34,7 @@ type State = "waiting" | "answered" | "refused";
 
 export class Tally {
   #needed: number;
-  /** In the order of asking. A request has several tallies of about three nodes, for which maps cost too much. */
+  /** In request order. An array, because each request has several tallies of about three nodes and maps cost more. */
   readonly #asked: { readonly node: NodeId; state: State }[] = [];
 
   constructor(needed: number) {
@@ -45,12 +45,12 @@ export class Tally {
     return this.#needed;
   }
 
-  /** Fewer replies are enough. */
+  /** Lowers the number of required replies to `needed`, if it is higher. */
   lower(needed: number): void {
     this.#needed = Math.min(this.#needed, needed);
   }
 
-  /** More replies are needed. */
+  /** Raises the number of required replies to `needed`, if it is lower. */
   raise(needed: number): void {
     this.#needed = Math.max(this.#needed, needed);
   }
@@ -77,8 +77,8 @@ export class Tally {
   }
 
   /**
-   * Forgets `node` unless it has answered. For tallies of owners, which nobody can replace: there it does not
-   * matter whether an owner refused or was never asked.
+   * Forgets `node` unless it has answered. Used for tallies of owners, where no fallback can step in, so that an owner
+   * that refused is equivalent to one that was never asked.
    */
   withdraw(node: NodeId): void {
     if (this.was(node) !== "answered") this.forget(node);

@@ -8,7 +8,7 @@ const times = (samples: readonly number[]): ReplyTimes => {
   return made;
 };
 
-test("there is no percentile of too few samples", () => {
+test("the percentile is undefined with too few samples", () => {
   expect(times(Array<number>(SAMPLES_MIN - 1).fill(5)).percentile(0.99)).toBeUndefined();
   expect(times(Array<number>(SAMPLES_MIN).fill(5)).percentile(0.99)).toBeGreaterThanOrEqual(5);
 });

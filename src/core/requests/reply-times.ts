@@ -1,12 +1,12 @@
 /**
- * How long replies of one kind took recently: a histogram with four buckets for each doubling, from 1 ms to about a
- * minute. A percentile is at most a fifth too high, and the memory never grows. At WEIGHT_MAX samples all counts are
- * halved, so old samples lose weight and a node that was slow yesterday does not look slow today.
+ * A histogram of recent reply times for one kind of request, with four buckets per doubling, from 1 ms to about a
+ * minute. Percentiles are at most 20% too high, and memory use is constant. At WEIGHT_MAX samples all counts are
+ * halved, so old samples lose weight and past slowness fades.
  *
- * There is one histogram for each kind of request, not for each peer: a peer that is always slow would raise
- * its own percentile and never be hedged.
+ * There is one histogram per kind of request rather than per peer, because a peer that is always slow would raise its
+ * own percentile and never be hedged.
  *
- * Limits: BUCKETS numbers; percentiles need SAMPLES_MIN samples.
+ * Limits: BUCKETS counters; percentiles need SAMPLES_MIN samples.
  */
 
 import type { Millis } from "../protocol/identifiers.ts";
@@ -15,7 +15,7 @@ const BUCKETS = 64;
 export const SAMPLES_MIN = 64;
 export const WEIGHT_MAX = 1_024;
 
-/** Upper bounds in milliseconds: powers of the fourth root of 2, made by doubling to be equal on every machine. */
+/** Upper bounds in milliseconds: powers of the fourth root of 2, computed by doubling so that all machines agree. */
 const BOUNDS: readonly Millis[] = ((): Millis[] => {
   const bounds = [1, 1.189, 1.414, 1.682];
   while (bounds.length < BUCKETS) bounds.push(2 * bounds[bounds.length - 4]!);
@@ -46,7 +46,7 @@ export class ReplyTimes {
     });
   }
 
-  /** The time within which this share came, rounded up to a bucket's bound. Undefined with too few samples. */
+  /** The time within which `share` of the replies arrived, rounded up to a bucket. Undefined with too few samples. */
   percentile(share: number): Millis | undefined {
     if (this.#weight < SAMPLES_MIN) return undefined;
     let left = Math.ceil(share * this.#weight);

@@ -1,6 +1,6 @@
 /**
- * The quorum of a request: what the client asks for, otherwise the defaults of the key's bucket, otherwise those of the
- * cluster. The coordinator works it out, so a request follows its bucket whichever node it enters through.
+ * Resolves the quorum of a request from the client's options, then the defaults of the key's bucket, then those of the
+ * cluster. The coordinator does this, so the bucket's settings apply no matter which node accepted the request.
  */
 
 import { bucketOf } from "../membership/buckets.ts";
@@ -21,8 +21,8 @@ export interface Quorum {
 }
 
 /**
- * How many owners have to answer for PR or PW. A cluster with fewer members than that asks all of them. Dormant members
- * count as members here, so that a caller who insists on copies is not served by a ring that has shrunk.
+ * How many owners must reply for PR or PW. A cluster with fewer members requires all of them. Dormant members count as
+ * members here, so that a shrunken ring cannot satisfy a caller that requires several copies.
  */
 export function ownersNeeded(asked: number, owners: number, view: View | undefined): number {
   if (asked <= owners) return asked;
@@ -35,7 +35,7 @@ export function getQuorum(view: View, key: Key, r: number | undefined, pr: numbe
   return { n: view.parameters.n, replicas: r ?? defaults?.r ?? view.parameters.r, owners: pr ?? defaults?.pr ?? 0 };
 }
 
-/** How many nodes a put of the key asks for, if it asks for `w` itself. */
+/** The effective W for a put of the key, given the put's own `w` option. */
 export function writersOf(view: View, key: Key, w: number | undefined): number {
   return w ?? bucketOf(view.buckets, key)?.properties.w ?? view.parameters.w;
 }
@@ -51,14 +51,14 @@ export function putQuorum(view: View, key: Key, write: ClientWrite): Quorum {
   };
 }
 
-/** The write with its policy filled in. A bucket with another merge keeps siblings: the reader merges them. */
+/** Returns the write with its policy filled in. A bucket with a merge function keeps siblings, which readers merge. */
 export function underPolicy(view: View, key: Key, write: ClientWrite): ClientWrite {
   if (write.policy !== undefined) return write;
   const policy = bucketOf(view.buckets, key)?.properties.policy;
   return { ...write, policy: policy === "last-write-wins" ? policy : "siblings" };
 }
 
-/** The report of a request that no coordinator has answered: what it needed, and which nodes were asked. */
+/** The report for a request that no coordinator answered: the required quorum, and the nodes that were asked. */
 export function unansweredReport(
   self: NodeId,
   view: View,

@@ -11,10 +11,12 @@ import type { Key, Millis, NodeId, Partition, Position } from "../protocol/ident
 const POSITION_DIGITS = 8;
 const NODE_DIGITS = 32;
 
-/** Recently computed positions: one request needs the same one several times. Cleared when full. */
+/**
+ * A cache of recently computed positions, because one request needs the same position several times. Cleared if full.
+ */
 const positions = new Map<Key, Position>();
 const POSITIONS_KEPT_MAX = 2_048;
-/** The key that was asked for last, and its point: most questions are about that one again. */
+/** The most recently looked up key and its point on the ring. Most lookups repeat the previous key. */
 let lastKey: Key | undefined;
 let lastPoint = 0;
 
@@ -29,7 +31,7 @@ export function positionOf(key: Key): Position {
   return position;
 }
 
-/** How far round the ring a position is: from 0 to below 1. */
+/** A position as a fraction of the ring, in the range [0, 1). */
 export function pointOf(position: string): number {
   let point = 0;
   for (let i = 0; i < POSITION_DIGITS; i++) {
@@ -73,12 +75,12 @@ export interface AddressRange {
   readonly before: string;
 }
 
-/** What is left of the range after this address; all of it if the address is empty. */
+/** The part of the range after this address, or the whole range if the address is empty. */
 export function rangeFrom(address: string, { after, before }: AddressRange): AddressRange {
   return { after: address > after ? address : after, before };
 }
 
-/** Contains the record of a key and its hints. */
+/** A range that contains the record of a key and its hints. */
 export function keyRange(key: Key): AddressRange {
   const address = recordAddress(key, positionOf(key));
   return { after: address.slice(0, POSITION_DIGITS), before: `${address}g` };
@@ -97,7 +99,7 @@ export function partitionRange(partition: Partition, partitions: number): Addres
 const UNTIL_DIGITS = 12;
 const DIGEST_DIGITS = 13;
 
-/** The address of a replaced record: the key, until when it was current (wall clock), and its digest to be unique. */
+/** The address of a replaced record: the key, the wall-clock time of its replacement, and its digest for uniqueness. */
 export function historyAddress(key: Key, position: Position, until: Millis, digest: number): string {
   const hex = (number: number, digits: number) => number.toString(16).padStart(digits, "0").slice(-digits);
   return position.slice(0, POSITION_DIGITS) + key + hex(until, UNTIL_DIGITS) + hex(digest, DIGEST_DIGITS);

@@ -1,4 +1,4 @@
-/** Ranges in the order of keys. Records are stored in the order of the ring, so a disk answers them from an index. */
+/** Ranges in key order. Records are stored in ring order, so a disk serves these ranges from an index. */
 
 /** The first `countMax` keys with `from` ≤ key < `before`, by UTF-16 code units; with `reverse`, the last ones. */
 export interface KeyRange {
@@ -8,7 +8,7 @@ export interface KeyRange {
   readonly countMax: number;
 }
 
-/** Those of the keys that the range asks for, each once, in its order. */
+/** Selects the keys that the range covers, without duplicates and in the range's order. */
 export function keysIn<Key extends string>({ from, before, reverse, countMax }: KeyRange, keys: Iterable<Key>): Key[] {
   const found = new Set<Key>();
   for (const key of keys) if (key >= from && key < before) found.add(key);

@@ -79,7 +79,7 @@ const strategy = fc.constantFrom(1, 2, 3) as fc.Arbitrary<PlacementStrategy>;
 const newcomers = fc.array(fc.record({ capacity: fc.nat(3), zone: fc.constantFrom("east", "west", "south") }), {
   maxLength: 12,
 });
-/** The founder has capacity; the case without any has its own test. */
+/** The first node always has capacity. The case without any capacity has its own test. */
 const cluster = fc
   .record({ placement: strategy, rest: newcomers, tokensPerNode: fc.integer({ min: 1, max: 16 }), seed: fc.nat(1e6) })
   .map(({ placement, rest, tokensPerNode, seed }) =>
@@ -145,7 +145,7 @@ describe("walks", () => {
     expect(placement.walk(3)).toEqual([1, 2, 3].map(node));
   });
 
-  test("meet two nodes that drew the same slot in the order of their ids", () => {
+  test("visit two nodes that picked the same slot in the order of their ids", () => {
     const parameters = parametersFrom({ placement: 1, partitions: 8, tokensPerNode: 1 });
     const members = [member(1, { tokens: [4] }), member(2, { tokens: [4] })];
     expect(placementOf({ parameters, members, claims: unclaimed(8), buckets: [] }).walk(2)).toEqual([1, 2].map(node));
@@ -174,7 +174,7 @@ describe("tokens", () => {
     );
   });
 
-  test("do not exist in placement 3, are limited in number, and exist for a founder without capacity", () => {
+  test("do not exist in placement 3, are limited in number, and exist for a first node without capacity", () => {
     const random = Prng.fromNumber(1);
     expect(generateTokens(parametersFrom({}), 5, [], random)).toEqual([]);
     const second = parametersFrom({ placement: 2, tokensPerNode: 200 });
@@ -231,7 +231,7 @@ describe("a node", () => {
   }
   const founded = start(config, undefined, [{ kind: "found-cluster", parameters, at: 0 }]);
 
-  test("that founds a cluster draws its tokens, holds everything, and claims nothing", () => {
+  test("that creates a cluster generates its tokens, holds everything, and claims nothing", () => {
     expect(founded.entry!.tokens).toHaveLength(8);
     expect(founded.entry!.holders).toEqual(Uint8Array.of(255, 255));
     expect(founded.meta.view!.claims).toEqual(unclaimed(16));
@@ -258,7 +258,7 @@ describe("a node", () => {
     expect(back.entry!.incarnation).toBeGreaterThan(founded.entry!.incarnation);
   });
 
-  test("draws tokens when it has capacity for the first time", () => {
+  test("generates tokens when it has capacity for the first time", () => {
     const seed = { ...founded.entry!, capacity: 0, tokens: [] };
     const meta = {
       incarnation: 1,
@@ -326,7 +326,7 @@ describe("a join", () => {
 // Paper: D5.
 describe("a node that is down", () => {
   test.each([1, 2, 3] as const)(
-    "in placement %i leaves its load to many others, and to none of them much of it",
+    "in placement %i spreads its load over many nodes, none of which gets a large part",
     (placement) => {
       const partitions = 1_024;
       const peers = Array.from({ length: 30 }, (_, i) => ({ capacity: 1, zone: `zone ${i}` }));
@@ -339,16 +339,16 @@ describe("a node that is down", () => {
       });
       const ring = new Ring({ ...view, members });
       for (const { node: down } of members) {
-        const heirs = new Map<NodeId, number>();
+        const takenOver = new Map<NodeId, number>();
         let load = 0;
         for (let p = 0; p < partitions; p++) {
           const { owners, fallbacks } = ring.preferenceList(p);
           if (!owners.includes(down)) continue;
           load++;
-          heirs.set(fallbacks[0]!, (heirs.get(fallbacks[0]!) ?? 0) + 1);
+          takenOver.set(fallbacks[0]!, (takenOver.get(fallbacks[0]!) ?? 0) + 1);
         }
-        expect(heirs.size).toBeGreaterThan(10);
-        expect(Math.max(...heirs.values())).toBeLessThan(load / 4);
+        expect(takenOver.size).toBeGreaterThan(10);
+        expect(Math.max(...takenOver.values())).toBeLessThan(load / 4);
       }
     },
   );

@@ -1,16 +1,17 @@
 /**
- * Placements: where the nodes' tokens are, and where the walk for a partition begins (paper, section 6.2). The three
- * strategies of the paper are pure functions of the gossiped view, so nodes with the same view agree on every walk:
+ * Placements define where the nodes' tokens are, and where the walk around the ring begins for each partition (paper,
+ * section 6.2). The paper's three strategies are pure functions of the gossiped view, so nodes with the same view agree
+ * on every walk:
  *
- *   1  T random tokens per node, ranges between tokens: each node is responsible for the range between the
+ *   1  T random tokens per node, with ranges between tokens. Each node is responsible for the range between the
  *      previous token and its own.
- *   2  Q equal partitions, T random tokens per node. The tokens only assign the partitions: the walk begins at
- *      the end of the partition.
- *   3  Q equal partitions, Q/S tokens per node. Each partition has one token, at its beginning;
- *      `token-claims.ts` says who takes which.
+ *   2  Q equal partitions and T random tokens per node. The tokens only assign the partitions: the walk begins at the
+ *      end of the partition.
+ *   3  Q equal partitions and Q/S tokens per node. Each partition has one token, at its beginning; `token-claims.ts`
+ *      assigns these tokens to nodes.
  *
- * In placements 1 and 2 a node draws its tokens once, T times its capacity. A later change of its capacity does
- * not change them.
+ * In placements 1 and 2 a node generates T times its capacity in tokens, once. Changing its capacity later does not
+ * change its tokens.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -19,14 +20,14 @@ import { type ClusterParameters, tokensOf } from "../protocol/config.ts";
 import { type NodeId, type Partition, TOKENS_MAX } from "../protocol/identifiers.ts";
 import { type Member, type View, stays } from "../membership/membership.ts";
 
-/** The ring of placement 2 has this many places for tokens. */
+/** The number of possible token positions in placement 2. */
 export const TOKEN_PLACES = 2 ** 32;
 
-/** A node that has left or is leaving has no tokens here, whatever the claims still say. */
+/** The tokens on the ring. A node that has left or is leaving has none, even if the claims still name it. */
 export interface Placement {
-  /** How many tokens of each node the walk can meet. */
+  /** The number of tokens that each node has on the ring. */
   readonly tokens: ReadonlyMap<NodeId, number>;
-  /** The distinct nodes that the partition's walk meets, clockwise, at most `nodesMax`. */
+  /** The distinct nodes on a clockwise walk from the partition, at most `nodesMax`. */
   walk(partition: Partition, nodesMax?: number): NodeId[];
 }
 
@@ -47,7 +48,7 @@ export function placementOf(view: View): Placement {
   }
 }
 
-/** Placement 3: the walk begins at the partition's own token. It also meets owners whose entry has not arrived yet. */
+/** Placement 3: the walk begins at the partition's own token. It includes owners whose entry has not arrived yet. */
 class ClaimedTokens implements Placement {
   readonly tokens: ReadonlyMap<NodeId, number>;
   readonly #owners: readonly (NodeId | undefined)[];
@@ -64,13 +65,14 @@ class ClaimedTokens implements Placement {
 }
 
 /**
- * Placements 1 and 2: the walk begins at the first token at or after the partition's place.
+ * Placements 1 and 2: the walk begins at the first token at or after the partition's position.
  *
- * A node always holds, copies and compares whole partitions. So in placement 1 a token is at the end of a partition,
- * and a range is a number of whole partitions. This differs from the paper, where a token can be anywhere: ranges
- * cannot be smaller than a partition, and with nearly as many tokens as partitions they are almost equal. What was slow
- * in the paper's strategy 1 is also gone: a join moves whole partitions, no node scans its store for the keys of a
- * split range, and no Merkle tree is rebuilt. Choose Q well above S * T to see the paper's behaviour.
+ * A node always holds, copies and compares whole partitions. In placement 1, a token is therefore at the end of a
+ * partition, and a range consists of whole partitions. This differs from the paper, where a token can be anywhere:
+ * ranges cannot be smaller than a partition, and they are almost equal if there are nearly as many tokens as
+ * partitions. The slow parts of the paper's strategy 1 also disappear: a join moves whole partitions, no node scans its
+ * store for the keys of a split range, and no Merkle tree is rebuilt. Choose Q well above S * T to see the paper's
+ * behaviour.
  */
 class RandomTokens implements Placement {
   readonly tokens: ReadonlyMap<NodeId, number>;
@@ -80,12 +82,12 @@ class RandomTokens implements Placement {
 
   constructor(members: readonly Member[], placeOf: (partition: Partition) => number) {
     const having = members.filter((member) => member.tokens.length > 0 && stays(member));
-    // Tokens of nodes without capacity count only while no other node has any: such a founder only introduces others.
+    // A node without capacity has tokens only if it created the cluster. They count only while no other node has any.
     const willing = having.filter((member) => member.capacity > 0);
     const all = (willing.length > 0 ? willing : having).flatMap(({ node, tokens }) =>
       tokens.map((place) => ({ place, node })),
     );
-    // If two nodes drew the same place at the same time, the lower id comes first, as in the view.
+    // If two nodes concurrently picked the same position, the stable sort keeps the lower id first, as in the view.
     all.sort((a, b) => a.place - b.place);
     this.#owners = all.map((token) => token.node);
     this.#places = all.map((token) => token.place);
@@ -115,7 +117,7 @@ function walkFrom(owners: readonly (NodeId | undefined)[], first: number, nodes:
   return [...met];
 }
 
-/** The index of the first of the ascending `places` that is at least `from`; their number if there is none. */
+/** The index of the first of the ascending `places` that is at least `from`; `places.length` if there is none. */
 function firstFrom(places: readonly number[], from: number): number {
   let low = 0;
   let high = places.length;
@@ -127,7 +129,7 @@ function firstFrom(places: readonly number[], from: number): number {
   return low;
 }
 
-/** Draws a node's tokens, ascending; none in placement 3. A founder gets some even without capacity. */
+/** Generates a node's tokens, ascending; none in placement 3. A cluster's first node gets some even with capacity 0. */
 export function generateTokens(
   parameters: ClusterParameters,
   capacity: number,
@@ -136,28 +138,28 @@ export function generateTokens(
 ): readonly number[] {
   const { placement, partitions } = parameters;
   const count = tokensOf(parameters, others.length === 0 ? Math.max(1, capacity) : capacity);
-  const drawn = new Set<number>();
+  const tokens = new Set<number>();
   switch (placement) {
     case 1: {
       const taken = new Set(others.flatMap((member) => member.tokens));
       const slots = Array.from({ length: partitions }, (_, slot) => slot);
       const free = slots.filter((slot) => !taken.has(slot));
       // If every slot is taken, the new node has to share some.
-      for (const slot of random.shuffled(free.length > 0 ? free : slots).slice(0, count)) drawn.add(slot);
+      for (const slot of random.shuffled(free.length > 0 ? free : slots).slice(0, count)) tokens.add(slot);
       break;
     }
     case 2:
-      while (drawn.size < count) drawn.add(random.uint32());
+      while (tokens.size < count) tokens.add(random.uint32());
       break;
     case 3:
       break;
     default:
       return unreachable(placement);
   }
-  return [...drawn].sort((a, b) => a - b);
+  return [...tokens].sort((a, b) => a - b);
 }
 
-/** What is wrong with a member's tokens, as a sentence; undefined if they are valid. */
+/** Validates a member's tokens. Returns an error message, or undefined if they are valid. */
 export function validateTokens(
   tokens: readonly number[],
   { placement, partitions }: ClusterParameters,
@@ -166,8 +168,8 @@ export function validateTokens(
   if (tokens.length > TOKENS_MAX) return `a member has ${tokens.length} tokens, over the limit of ${TOKENS_MAX}`;
   const places = placement === 1 ? partitions : TOKEN_PLACES;
   for (const [i, token] of tokens.entries()) {
-    if (!(Number.isInteger(token) && token >= 0 && token < places)) return `a token lies at ${token}, off the ring`;
-    if (i > 0 && token <= tokens[i - 1]!) return "the tokens of a member are unsorted or repeat";
+    if (!(Number.isInteger(token) && token >= 0 && token < places)) return `token ${token} is outside the ring`;
+    if (i > 0 && token <= tokens[i - 1]!) return "a member's tokens are unsorted or duplicated";
   }
   return undefined;
 }

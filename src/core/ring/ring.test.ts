@@ -117,7 +117,7 @@ test("a claim counts even if it arrives before its owner's entry", () => {
   });
 });
 
-test("a keeper owns every partition, also without tokens, once all members know keepers", () => {
+test("a server that keeps data owns every partition, even without tokens, once all members support it", () => {
   const member = (n: number, zone: string, protocolMax: number): Member => {
     const rest = { incarnation: 1, capacity: 1, holders: noHolders(Q), tokens: [], protocolMin: 1, hidden: false };
     return { ...rest, node: node(n), version: protocolMax, zone, protocolMax };

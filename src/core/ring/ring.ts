@@ -1,14 +1,14 @@
 /**
- * The ring: it derives the preference list of each partition from the gossiped view (paper, sections 4.2, 4.3
- * and 6.2). It is a pure function of the view, so nodes with the same view have the same lists.
+ * The ring derives the preference list of each partition from the gossiped view (paper, sections 4.2, 4.3 and 6.2). It
+ * is a pure function of the view, so nodes with the same view have the same lists.
  *
- * The walk goes clockwise over the tokens; `placement.ts` says where it begins. The first N distinct nodes are
- * the owners, and nodes in a new zone come first. Keepers, the servers that keep data, begin every walk, so
- * that they have every key when all tabs are closed.
+ * The walk goes clockwise over the tokens; `placement.ts` defines where it begins. The first N distinct nodes are the
+ * owners, with preference for nodes in a zone that is not used yet. Servers that keep data ("keepers") come first in
+ * every walk, so that they have every key when all tabs are closed.
  *
- * Whose replies count for a quorum depends on data, not on tokens: every node that holds the partition counts.
- * A new owner gets writes at once, but counts only when it has its copy; a former owner counts until it has
- * handed its copy over. So a join never makes a quorum of nodes without data.
+ * Quorum membership depends on data rather than on tokens: every node that holds the partition is a quorum member. A
+ * new owner receives writes immediately, but counts only once it has its copy. A former owner counts until it has
+ * handed its copy over. A join therefore never creates a quorum of nodes without data.
  */
 
 import type { Key, NodeId, Partition, RingDigest } from "../protocol/identifiers.ts";
@@ -20,15 +20,15 @@ import { sharedVersion } from "../protocol/protocol-versions.ts";
 import { partitionOfKey } from "./address.ts";
 import { type Placement, placementOf } from "./placement.ts";
 
-/** The nodes for a partition's keys, in the order of the walk. None is in two of `counted`, `joining`, `fallbacks`. */
+/** The nodes for a partition's keys, in the order of the walk. `counted`, `joining` and `fallbacks` are disjoint. */
 export interface PreferenceList {
   /** The first N nodes, to which the partition belongs. */
   readonly owners: readonly NodeId[];
-  /** All that hold the partition, owners first: their replies count. More than N while owners change (`quorumOf`). */
+  /** The quorum members: all holders of the partition, owners first. More than N while owners change (`quorumOf`). */
   readonly counted: readonly NodeId[];
-  /** Owners that do not hold the partition yet. They get writes, but no reads, and do not count. */
+  /** Owners that do not hold the partition yet. They get writes but no reads, and are not quorum members. */
   readonly joining: readonly NodeId[];
-  /** The nodes that stand in for a counted node that is down, in this order. */
+  /** The nodes that replace a quorum member that is down, in order of preference. */
   readonly fallbacks: readonly NodeId[];
 }
 
@@ -40,7 +40,7 @@ export class Ring {
   readonly #members: ReadonlyMap<NodeId, Member>;
   readonly #keepers: readonly NodeId[];
   readonly #lists: (PreferenceList | undefined)[];
-  /** A node needs the owners of all partitions at each change, but whole lists, which name all members, of few. */
+  /** Cached separately, since a view change needs the owners of all partitions but the costly full lists of few. */
   readonly #owners: (readonly NodeId[] | undefined)[];
 
   /** `before`: the previous ring. Preference lists that cannot have changed are reused. */
@@ -51,7 +51,7 @@ export class Ring {
     this.#keepers = keepersOf(view);
     const same = before !== undefined && sameTokens(before.view, view);
     this.placement = same ? before.placement : placementOf(view);
-    const taken = same ? this.#taken(before) : undefined;
+    const taken = same ? this.#reusableLists(before) : undefined;
     this.#lists = taken ?? new Array<undefined>(view.claims.length);
     this.#owners = taken === undefined ? new Array<undefined>(view.claims.length) : before!.#owners;
   }
@@ -77,8 +77,8 @@ export class Ring {
     return this.ownersOf(partition).includes(node);
   }
 
-  /** Undefined if the owners may have changed. */
-  #taken(before: Ring): (PreferenceList | undefined)[] | undefined {
+  /** The cached lists of `before` that are still valid; undefined if the owners may have changed. */
+  #reusableLists(before: Ring): (PreferenceList | undefined)[] | undefined {
     const { claims, members } = this.view;
     if (before.#members.size !== members.length || before.#keepers.join() !== this.#keepers.join()) return undefined;
     const lists = before.#lists.slice();
@@ -102,12 +102,12 @@ export class Ring {
     const walked = this.placement.walk(partition, nodesMax);
     if (this.#keepers.length > 0) return [...new Set([...this.#keepers, ...walked])];
     if (walked.length > 0) return walked;
-    // All owners of tokens can be dormant for a moment, when two sides of a partition meet. Without owners, a node
-    // would conclude that all of them have its records and hints, and drop those.
+    // All token owners can briefly be dormant when the two sides of a network partition reconnect. With an empty list
+    // of owners, a node would conclude that all owners have its records and hints, and would drop them.
     return this.view.members.filter((member) => isDormant(member) && member.capacity > 0).map(({ node }) => node);
   }
 
-  /** Walks no further than it must to find N zones. */
+  /** Walks only as far as necessary to find N zones. */
   #findOwners(partition: Partition, nodesMax: number): NodeId[] {
     const met = this.#walk(partition, nodesMax);
     const n = Math.min(this.view.parameters.n, met.length);
@@ -134,18 +134,18 @@ export class Ring {
     const present = owners.filter((node) => this.#holds(node, partition));
     for (const node of [...others, ...tokenless.map((member) => member.node)])
       if (this.#holds(node, partition)) present.push(node);
-    // If no node says that it holds the partition, ask the owners.
+    // If no node reports holding the partition, the owners are the quorum members.
     const counted = present.length > 0 ? present : owners;
     const joining = owners.filter((node) => !counted.includes(node));
-    // New nodes may have no token yet, because the nodes with too many are down. They can stand in as well, but
-    // a node without capacity never does.
+    // A new node may have no token yet, because the nodes with a surplus are down. It can still be a fallback, unless
+    // it has no capacity.
     const willing = tokenless.filter((member) => member.capacity > 0 && stays(member)).map((member) => member.node);
     const fallbacks = [...others, ...willing].filter((node) => !counted.includes(node));
     return { owners, counted, joining, fallbacks };
   }
 }
 
-/** None while a member runs a build that does not know keepers, because all must agree on every list. */
+/** The servers that keep data. Empty while any member's build predates them, because all must agree on every list. */
 function keepersOf(view: View): NodeId[] {
   const keepers = view.members.filter((member) => isKeeper(member) && stays(member)).map((member) => member.node);
   return keepers.length > 0 && sharedVersion(view, 3) === 3 ? keepers : [];
@@ -153,7 +153,7 @@ function keepersOf(view: View): NodeId[] {
 
 const rings = new WeakMap<View, Ring>();
 
-/** The ring of a view, for onlookers that have only the view. Each is built once. */
+/** The ring of a view, for observers that have only the view. Cached per view. */
 export function ringOf(view: View): Ring {
   let ring = rings.get(view);
   if (ring === undefined) rings.set(view, (ring = new Ring(view)));
@@ -194,7 +194,7 @@ export function digestOf(view: View): RingDigest {
  * placements 1 and 2 it is the tokens in the members' entries, and which entries exist.
  */
 export function placementDigest(view: View): number {
-  // The checksum of no keepers is 0.
+  // Without keepers the checksum is 0, which leaves the digest of the claims unchanged.
   const claims = (claimsDigest(view.claims) ^ crc32(utf8Encode(keepersOf(view).join()))) >>> 0;
   const going = view.members.filter((member) => !stays(member)).map((member) => member.node);
   if (view.parameters.placement === 3)

@@ -152,7 +152,7 @@ test("the share of a node is limited to about one N-th of the tokens", () => {
   expect(tokenShares([member(1, 100), member(2), member(3)], 256, 3).get(node(1))).toBeCloseTo((256 * 100) / 102);
 });
 
-test("a founder without capacity gives all tokens to the first node that has some", () => {
+test("a first node without capacity gives all tokens to the first node that has capacity", () => {
   const view = joined(founded(9, 0), 1);
   expect(tokenCounts(view).get(node(1))).toBe(256);
   expect(new Ring(view).preferenceList(0).owners).toEqual([node(1)]);
@@ -230,7 +230,7 @@ test("the tokens of removed nodes go to the nodes that have least, and no others
         expect(without(view, ...gone).claims).toEqual(after.claims);
       },
     ),
-    // Here the last tokens of node 4 are too close to the nodes that lack most.
+    // In this example, the last tokens of node 4 are too close to the nodes furthest below their share.
     { numRuns: 60, examples: [[6, [4]]] },
   );
 });

@@ -1,15 +1,16 @@
 /**
- * Who owns which token in placement 3 (paper, section 6.2): what a joining node takes, what is left by departed
- * nodes, and how uneven counts after concurrent joins are corrected. Pure functions: a view in, new claims out.
+ * Assigns tokens in placement 3 (paper, section 6.2): which tokens a joining node takes, who gets the tokens of
+ * departed nodes, and how uneven counts after concurrent joins are corrected. All functions are pure, and map a view to
+ * new claims.
  *
- * A node's *share* of the tokens is proportional to its capacity. Once there are more than N nodes, it is
- * limited to 15/16 of one N-th: no node can hold a partition twice, so more tokens would only cause spacing
- * violations (`token-spacing.ts`).
+ * A node's *share* of the tokens is proportional to its capacity. With more than N nodes, it is capped at 15/16 of 1/N
+ * of all tokens. No node can hold a partition twice, so more tokens would only cause spacing violations
+ * (`token-spacing.ts`).
  *
- * Limits, after joins one at a time: each count is within one token of the share, or slightly more if shares
- * are only a handful of tokens. With more than N nodes, N consecutive tokens belong to distinct nodes, except
- * at a place or two if several nodes are near the limit. Other nodes copy at most a quarter of what the new
- * node does, or one token if its share is a handful.
+ * Guarantees after sequential joins: each count is within one token of the share, or slightly more if shares are only a
+ * few tokens. With more than N nodes, N consecutive tokens belong to distinct nodes, except in one or two places if
+ * several nodes are near the cap. Other nodes copy at most a quarter as much as the new node, or one token if its share
+ * is only a few tokens.
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
@@ -17,11 +18,11 @@ import { type Claim, NOBODY, type View, isDormant, isKeeper, stays } from "../me
 import { tokenCounts } from "./ring.ts";
 import { crowds, crowdsAt, dealSpaced, repairSpacing, spaced } from "./token-spacing.ts";
 
-/** For each copy that the new node makes, others may make this many. */
+/** For each partition copy that the new node makes, the other nodes together may make this many. */
 const COPIES_FOR_OTHERS = 0.25;
-/** A node that had all of one N-th would leave no room for spacing the tokens of others. */
+/** A node with a full 1/N of the tokens would leave no room to space the tokens of other nodes. */
 const ROOM = 15 / 16;
-/** Counts that differ by less are equal. */
+/** The tolerance for comparing fractional counts. */
 const ROUNDING = 1e-9;
 
 interface Taker {
@@ -30,8 +31,8 @@ interface Taker {
 }
 
 /**
- * The exact share of each member of `total` tokens, with fractions: by capacity, and limited as described above
- * if there are more than `n` members. Members of capacity 0 are left out.
+ * Each member's exact, fractional share of `total` tokens. Shares are proportional to capacity, and capped as described
+ * above if there are more than `n` members. Members of capacity 0 are omitted.
  */
 export function tokenShares(members: readonly Taker[], total: number, n = Infinity): Map<NodeId, number> {
   const shares = new Map<NodeId, number>();
@@ -81,7 +82,7 @@ export function claimsAfterJoin(view: View, joiner: NodeId): Claim[] {
   const shares = tokenShares(takers, total, n);
   const before = view.claims.map((claim) => claim.owner);
 
-  // Usually it is enough to take what others have beyond their targets.
+  // Usually it is enough to take the tokens that other nodes have in excess of their targets.
   const now = tokenCounts(view);
   const kept = [...targets].map(([node, target]) => [
     node,
@@ -92,25 +93,24 @@ export function claimsAfterJoin(view: View, joiner: NodeId): Claim[] {
 
   const counts = countsAfterJoin(view, joiner, shares);
   const copiesMax = Math.floor(COPIES_FOR_OTHERS * n * counts.get(joiner)!);
-  const mended = repairSpacing(before, steal(before, counts, joiner, n), joiner, n, copiesMax);
-  const good = targets.size > n + 1 || (isEven(mended, shares) && crowds(mended, n) === 0);
-  // With N + 1 nodes, the other N hold everything, so assigning all tokens anew causes no more copies than any
-  // other way.
-  return changed(view, good ? mended : (dealSpaced(targets, total, n) ?? mended));
+  const repaired = repairSpacing(before, steal(before, counts, joiner, n), joiner, n, copiesMax);
+  const good = targets.size > n + 1 || (isEven(repaired, shares) && crowds(repaired, n) === 0);
+  // With N + 1 nodes, the other N hold everything, so reassigning all tokens causes no extra copies.
+  return changed(view, good ? repaired : (dealSpaced(targets, total, n) ?? repaired));
 }
 
 /**
- * The claims after the tokens of departed and leaving nodes have gone to the nodes that lack most; the same
- * array if there are none. All nodes with the same view compute the same claims, so any of them may publish the
- * result. While at most N nodes stay, all tokens are assigned anew, because each of them holds everything.
+ * The claims after the tokens of departed and leaving nodes have gone to the nodes furthest below their share; the same
+ * array if there are no such tokens. All nodes with the same view compute the same claims, so any of them may publish
+ * the result. If at most N nodes remain, all tokens are reassigned, because each node holds everything anyway.
  */
 export function claimsAfterDepartures(view: View): readonly Claim[] {
   const { n } = view.parameters;
   const total = view.claims.length;
   const members = new Map(view.members.map((member) => [member.node, member]));
   const takers = view.members.filter(stays);
-  // Keepers own every key without tokens. If they are alone, perhaps only their network is down, and tabs that return
-  // to their own tokens have nothing to copy.
+  // Servers that keep data own every key even without tokens. If only they remain, their own network may be down, so
+  // dormant tabs keep their tokens and have nothing to copy when they return.
   const areKeepersAlone = takers.every((member) => member.capacity === 0 || isKeeper(member));
   const isOrphan = (owner: NodeId) => {
     const member = members.get(owner);
@@ -139,8 +139,8 @@ export function claimsAfterDepartures(view: View): readonly Claim[] {
     owners[place] = taker;
     counts.set(taker, (counts.get(taker) ?? 0) + 1);
   });
-  // For the last tokens, the nodes that lack most may be too close. So a node that got one too many elsewhere
-  // gives that one up.
+  // For the last tokens, spacing may rule out the nodes furthest below their share. Compensate by moving a token from a
+  // node that received one too many elsewhere.
   const dealt = view.claims.flatMap(({ owner }, place) => (isOrphan(owner) ? [place] : []));
   for (;;) {
     const short = most(nodes)!;
@@ -173,8 +173,8 @@ function isEven(owners: readonly NodeId[], shares: ReadonlyMap<NodeId, number>):
 }
 
 /**
- * How many tokens each node should have. The new node takes from whichever is most above its share. A node that
- * is still off by a whole token then gives or gets one.
+ * How many tokens each node should have. The new node takes from the node that is furthest above its share. Any node
+ * that is still off by a whole token then gives or receives one.
  */
 function countsAfterJoin(view: View, joiner: NodeId, shares: ReadonlyMap<NodeId, number>): Map<NodeId, number> {
   const own = shares.get(joiner)!;
@@ -208,7 +208,7 @@ function countsAfterJoin(view: View, joiner: NodeId, shares: ReadonlyMap<NodeId,
   }
 }
 
-/** Assigns all tokens anew: each to the node furthest behind its share, but not to one of the last few owners. */
+/** Reassigns all tokens, each to the node furthest behind its share that does not own one of the last few tokens. */
 function dealInTurn(targets: ReadonlyMap<NodeId, number>, total: number, n: number): NodeId[] {
   const dealt = new Map<NodeId, number>();
   const owners: NodeId[] = [];
@@ -228,7 +228,7 @@ function dealInTurn(targets: ReadonlyMap<NodeId, number>, total: number, n: numb
   return owners;
 }
 
-/** Moves tokens until all have these counts. The new node's are spread evenly, and come from nodes with too many. */
+/** Moves tokens until all nodes have these counts. The new node's tokens are spread evenly and taken from surpluses. */
 function steal(before: readonly NodeId[], counts: ReadonlyMap<NodeId, number>, joiner: NodeId, n: number): NodeId[] {
   const owners = before.slice();
   const total = owners.length;
@@ -274,12 +274,12 @@ function steal(before: readonly NodeId[], counts: ReadonlyMap<NodeId, number>, j
 }
 
 /**
- * The claims after `giver` has given its surplus away; the same array if there is none. Only the giver may
- * publish them. It gives if it has more than its share rounded up, or if it has the most while another node has
- * less than its share rounded down.
+ * The claims after `giver` has given away its surplus; the same array if there is none. Only the giver may publish
+ * them. It gives tokens away if it has more than its share rounded up, or if it is furthest above its share while
+ * another node has less than its share rounded down.
  *
- * This corrects concurrent joins, which do not know of each other and leave uneven counts. Later joins correct
- * the spacing.
+ * This corrects the uneven counts left by concurrent joins, which do not know of each other. Later joins correct the
+ * spacing.
  */
 export function claimsAfterGiving(view: View, giver: NodeId): readonly Claim[] {
   const share = tokenShares(view.members.filter(stays), view.claims.length, view.parameters.n);

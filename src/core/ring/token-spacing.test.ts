@@ -50,7 +50,7 @@ test("tokens can be assigned without violations exactly if no node has more than
   );
 });
 
-test("mending keeps all counts, adds no violations, and stays within the limit of copies", () => {
+test("repairing the spacing keeps all counts, adds no violations, and stays within the limit of copies", () => {
   const deal = fc
     .integer({ min: 4, max: 9 })
     .chain((size) => fc.array(fc.integer({ min: 1, max: size }), { minLength: 24, maxLength: 48 }));
@@ -58,11 +58,11 @@ test("mending keeps all counts, adds no violations, and stays within the limit o
     fc.property(deal, fc.integer({ min: 2, max: 3 }), fc.nat(30), (numbers, n, copiesMax) => {
       const before = numbers.map((number) => node(number));
       const dealt = before.map((id, i) => (i % 6 === 0 ? node(99) : id));
-      const mended = repairSpacing(before, dealt, node(99), n, copiesMax);
-      expect([...mended].sort()).toEqual([...dealt].sort());
-      expect(crowds(mended, n)).toBeLessThanOrEqual(crowds(dealt, n));
+      const repaired = repairSpacing(before, dealt, node(99), n, copiesMax);
+      expect([...repaired].sort()).toEqual([...dealt].sort());
+      expect(crowds(repaired, n)).toBeLessThanOrEqual(crowds(dealt, n));
       const copies = (owners: readonly NodeId[]) => copiesForOthers(listsOf(before, n), listsOf(owners, n), node(99));
-      expect(copies(mended)).toBeLessThanOrEqual(Math.max(copiesMax, copies(dealt)));
+      expect(copies(repaired)).toBeLessThanOrEqual(Math.max(copiesMax, copies(dealt)));
     }),
     { numRuns: 100 },
   );
@@ -71,7 +71,7 @@ test("mending keeps all counts, adds no violations, and stays within the limit o
 test("one swap separates two tokens that are too close", () => {
   const before = nodes("abcdabcabcddabcd");
   expect(crowds(before, 3)).toBe(1);
-  const mended = repairSpacing(before, before, node(122), 3, 8);
-  expect(crowds(mended, 3)).toBe(0);
-  expect(mended.filter((id, i) => id !== before[i])).toHaveLength(2);
+  const repaired = repairSpacing(before, before, node(122), 3, 8);
+  expect(crowds(repaired, 3)).toBe(0);
+  expect(repaired.filter((id, i) => id !== before[i])).toHaveLength(2);
 });

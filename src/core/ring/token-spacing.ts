@@ -1,20 +1,22 @@
 /**
- * Spacing: in placement 3, any N consecutive tokens should belong to distinct nodes. Then the first N nodes of
- * a walk are N consecutive tokens, each node is in N preference lists for each of its tokens, and equal token
- * counts mean equal load. Otherwise the walk skips tokens, and the load is uneven even if the counts are not.
+ * In placement 3, any N consecutive tokens should belong to distinct nodes. Then the first N nodes of a walk are N
+ * consecutive tokens, each node is in N preference lists per token, and equal token counts mean equal load. Otherwise
+ * the walk skips tokens, and the load is uneven even if the counts are equal.
  *
- * A *crowd* is a violation of this: a pair of tokens of one node that are closer than N. None is necessary if
- * there are more than N nodes and none has more than one N-th of the tokens. `dealSpaced` assigns all tokens
- * anew without any violation; `repairSpacing` removes violations and moves few tokens.
+ * A *crowd* is a violation of this spacing: two tokens of one node that are fewer than N positions apart. Violations
+ * are avoidable if there are more than N nodes and none has more than 1/N of the tokens. `dealSpaced` reassigns all
+ * tokens without any violation; `repairSpacing` removes violations while moving few tokens.
  *
- * Limits: `repairSpacing` looks at SWAPS_LOOKED_AT swaps at most, which takes a fraction of a second. It may
- * leave one or two violations if nodes have nearly one N-th of the tokens each.
+ * Limits: `repairSpacing` examines at most SWAPS_LOOKED_AT swaps, which takes a fraction of a second. It may leave one
+ * or two violations if nodes have nearly 1/N of the tokens each.
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
 
 const SWAPS_LOOKED_AT = 2 ** 20;
-/** A token that was moved without gain stays there for this many swaps: the search must not go in circles. */
+/**
+ * A token that was just moved takes part in no swap without gain for this many rounds, to avoid cycles (tabu search).
+ */
 const REST_SWAPS = 10;
 
 /** How many tokens of `node` are closer than `n` to `position`, not counting the one at `except`. */
@@ -61,13 +63,13 @@ export function copiesForOthers(before: readonly NodeId[][], after: readonly Nod
 }
 
 /**
- * Assigns all tokens without a spacing violation; undefined if that is impossible, because a node has more than
- * one n-th of the tokens.
+ * Assigns all tokens without a spacing violation. Returns undefined if that is impossible, because a node has more than
+ * 1/n of the tokens.
  *
- * The ring is divided into as many groups of neighbours as the richest node has tokens, the larger groups
- * first. Then the first place of each group is assigned, group after group, then the second of each, and so on,
- * the richest node first. So no node gets two tokens in one group, and where a node continues from one place to
- * the next, there is nearly a whole round in between.
+ * The ring is divided into as many contiguous groups as the largest node has tokens, larger groups first. Nodes are
+ * taken in descending order of token count, and fill the first position of each group, then the second position of
+ * each, and so on. No node gets two tokens in one group, and when a node wraps from one position to the next, nearly a
+ * whole turn of the ring lies in between.
  */
 export function dealSpaced(targets: ReadonlyMap<NodeId, number>, total: number, n: number): NodeId[] | undefined {
   const nodes = [...targets].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1));
@@ -90,11 +92,11 @@ export function dealSpaced(targets: ReadonlyMap<NodeId, number>, total: number, 
 }
 
 /**
- * Swaps tokens of `dealt` to remove spacing violations. `joiner` is the new node for which `before` became `dealt`.
+ * Swaps tokens of `dealt` to remove spacing violations. `joiner` is the node whose join turned `before` into `dealt`.
  *
- * The search makes swaps that help, cheap ones first. If none helps, it makes one that does no harm, in the
- * hope that it allows others. It returns the assignment with the fewest violations among those for which nodes
- * other than `joiner` need at most `copiesMax` copies, or at most as many as for `dealt`.
+ * The search prefers swaps that remove violations, cheapest first. If there is none, it makes a neutral swap that may
+ * enable others. It returns the assignment with the fewest violations among those in which nodes other than `joiner`
+ * need at most `copiesMax` copies, or no more copies than with `dealt`.
  */
 export function repairSpacing(
   before: readonly NodeId[],
