@@ -1,16 +1,17 @@
 /**
- * All tables lie in one ordered space. An address is `table NUL hash partition NUL sort`, so the items of a partition
- * key are neighbours in the order of their sort keys. The hash spreads partition keys, for groups that split.
+ * All tables share one ordered key space. An address is `table NUL hash partition NUL sort`, so the items of a
+ * partition key are adjacent and ordered by sort key. The hash spreads partition keys evenly, so that groups can be
+ * split.
  */
 
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { KeyPart } from "./table-request.ts";
 
-/** The table of the tables' settings, and that of items left behind. No user's table can have these names. */
+/** The reserved tables for table settings and for left-behind items. No application table can have these names. */
 export const SETTINGS = "";
 export const LEFT_BEHIND = "~";
-/** The table of declared key types, by table. Builds of protocol 3 copy its rows without reading them. */
+/** The reserved table for declared key types. Builds of protocol 3 replicate its rows without reading them. */
 export const KEY_TYPES = "@";
 /** Sorts after every encoded part and every hash. */
 export const END = "t";
@@ -23,7 +24,7 @@ const bits = new BigUint64Array(number.buffer);
 
 export function encodePart(part: KeyPart): string {
   if (typeof part === "string") return `s${part}`;
-  // Adding 0 turns -0 into 0. With these bits flipped, numbers sort like their digits.
+  // Adding 0 turns -0 into 0. With these bits flipped, the hex strings sort in numeric order.
   number[0] = part + 0;
   return `n${(bits[0]! ^ (part < 0 ? ALL_BITS : SIGN)).toString(16).padStart(16, "0")}`;
 }
@@ -37,7 +38,7 @@ function decodePart(text: string): KeyPart {
 
 export const tablePrefix = (table: string): string => `${table}\0`;
 
-/** Without a sort key, it is also the prefix of all items of the partition key. */
+/** Without a sort key, the address is also the prefix of all items with that partition key. */
 export function addressOf(table: string, [partition, sort]: readonly KeyPart[]): string {
   const part = encodePart(partition!);
   const hash = toHex(md5Of(utf8Encode(part)).subarray(0, HASH_DIGITS / 2));

@@ -1,15 +1,15 @@
 /**
- * Paths to nested attributes, in conditions and changes: `hold.by`, `seats[0].row`, `seats.0.row`. A name in quotes and
- * brackets is taken as it is: `["file.txt"]`, `votes["ada@example.com"]`.
+ * Paths to nested attributes, used in conditions and changes: `hold.by`, `seats[0].row`, `seats.0.row`. A name in
+ * quotes and brackets is taken literally: `["file.txt"]`, `votes["ada@example.com"]`.
  *
- * An attribute's own name may contain dots, and programs written before paths existed use such names unquoted. So a
- * name is resolved against the stored item, by the node that evaluates the request.
+ * An attribute's own name may contain dots, and programs written before paths existed use such names unquoted. So the
+ * node that evaluates the request resolves each name against the stored item.
  */
 
 import { Refused, quoted } from "./refused.ts";
 import type { Item, Json, TableSettings } from "./table-request.ts";
 
-/** Attribute names and array indexes, from the item inwards. It has at least one step. */
+/** Attribute names and array indexes, outermost first. A path has at least one step. */
 export type Path = readonly string[];
 export type Container = Item | readonly Json[];
 
@@ -18,10 +18,10 @@ const STEP = /\.([^.[\]]+)|\[(0|[1-9]\d*)\]|\[("(?:[^"\\]|\\.)*")\]|\['([^'\\]*)
 const INDEX = /^(0|[1-9]\d*)$/;
 
 export const isContainer = (value: Json | undefined): value is Container => typeof value === "object" && value !== null;
-/** Any other name can only be that of a top-level attribute. */
+/** A name without a dot or a bracket can only refer to a top-level attribute. */
 export const mayBePath = (name: string): boolean => /[.[]/.test(name);
 
-/** Not `value[step]`, which finds "constructor" in every object and "length" in every array. */
+/** Avoids `value[step]`, which would find "constructor" in every object and "length" in every array. */
 export function childOf(value: Json | undefined, step: string): Json | undefined {
   if (!isContainer(value) || (Array.isArray(value) && !INDEX.test(step))) return undefined;
   return Object.hasOwn(value, step) ? (value as Item)[step] : undefined;
@@ -41,12 +41,12 @@ export function parsePath(name: string): Path | undefined {
   try {
     return steps.map(([, bare, index, json, single]) => bare ?? index ?? single ?? (JSON.parse(json!) as string));
   } catch {
-    // JSON.parse has met an invalid escape.
+    // JSON.parse rejected an invalid escape.
     return undefined;
   }
 }
 
-/** The spelling of a path that no attribute with a dot can be mistaken for. */
+/** Spells a path so that it cannot be mistaken for an attribute name that contains a dot. */
 export const bracketed = (path: Path): string => path.map((step) => `[${quoted(step)}]`).join("");
 
 /** What a name in a condition or a change refers to in this item. */
@@ -62,7 +62,7 @@ export function resolve(name: string, item: Item | undefined, { partition, sort,
     );
   }
   if (path !== undefined) return checkedIndexes(name, path, item);
-  // A name such as ".env" or "price[EUR]" is no path, unless it begins with an object of the item.
+  // A name such as ".env" or "price[EUR]" is a plain attribute name, unless it starts with an object in the item.
   if (!isContainer(childOf(item, /[^.[\]]+/.exec(name)?.[0] ?? ""))) return [name];
   throw new Refused(
     `${quoted(name)} is not a valid path. Write a path like \`a.b[0]\`, or \`${bracketed([name])}\` for an ` +
@@ -70,7 +70,7 @@ export function resolve(name: string, item: Item | undefined, { partition, sort,
   );
 }
 
-/** Otherwise a condition on `tags.length` or `tags.-1` would test a value that is always missing. */
+/** Rejects `tags.length` or `tags.-1` on an array, which would otherwise test a value that is always missing. */
 function checkedIndexes(name: string, path: Path, item: Item | undefined): Path {
   let value: Json | undefined = item;
   for (const step of path) {

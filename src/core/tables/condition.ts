@@ -7,7 +7,7 @@ import type { AttributeTest, Item, ItemWrite, Json, KeyPart, TableSettings } fro
 
 export function holds(settings: TableSettings, { condition, item: key }: ItemWrite, item: Item | undefined): boolean {
   if (typeof condition === "string") return (condition === "present") === (item !== undefined);
-  // Every test is evaluated, so that a faulty one is reported wherever it stands.
+  // Evaluate every test, so that an invalid one is reported whatever its position.
   const results = (condition ?? []).map((test) => {
     const path = resolve(test.attribute, item, settings);
     if (path.length === 1 && keyNames(settings).includes(path[0]!)) assertKeyType(test, valueAt(key, path));
@@ -16,14 +16,14 @@ export function holds(settings: TableSettings, { condition, item: key }: ItemWri
   return results.every(Boolean);
 }
 
-/** The write names its key, so a test of a key attribute against another type has the same result for any item. */
+/** Rejects a test of a key attribute against another type: the write fixes the key, so the result never varies. */
 function assertKeyType({ attribute, is, not, atLeast, atMost }: AttributeTest, part: Json | undefined): void {
   if ([is, not, atLeast, atMost].some((operand) => isKeyPart(operand) && typeof operand !== typeof part))
     throw new Refused(`The key attribute ${quoted(attribute)} is a ${typeof part}, but its condition has another type`);
 }
 
 function passes({ attribute, is, not, atLeast, atMost, exists }: AttributeTest, value: Json | undefined): boolean {
-  // With 12 for "12" the other tests fail and nothing is written. `not` would pass, and let the write through.
+  // Confusing 12 with "12" makes the other tests fail safely, but `not` would pass and let the write through.
   if (isKeyPart(not) && value !== undefined && value === twinOf(not))
     throw new Refused(
       `The attribute ${quoted(attribute)} is the ${typeof value} ${quoted(value)}, but \`not\` compares it with the ` +
@@ -40,7 +40,7 @@ function passes({ attribute, is, not, atLeast, atMost, exists }: AttributeTest, 
 
 const isKeyPart = (value: Json | undefined): value is KeyPart => typeof value === "string" || typeof value === "number";
 
-/** The order of attributes does not matter. */
+/** Deep equality that ignores the order of attributes. */
 function isEqual(a: Json | undefined, b: Json | undefined): boolean {
   if (!isContainer(a) || !isContainer(b)) return a === b;
   const entries = Object.entries(a);

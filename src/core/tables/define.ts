@@ -1,4 +1,4 @@
-/** Decides a `setTable` request: creates the table or confirms its settings, and records the key types it declares. */
+/** Evaluates a `setTable` request: creates the table or confirms its settings, and records the declared key types. */
 
 import { SETTINGS, tablePrefix } from "./address.ts";
 import type { Row } from "./entry.ts";
@@ -8,7 +8,7 @@ import { Refused } from "./refused.ts";
 import type { RowView } from "./row-view.ts";
 import { TABLES_MAX, type TableSettings } from "./table-request.ts";
 
-/** The rows of the entry with this index. */
+/** Returns the rows for the log entry at `index`. */
 export function define(table: string, settings: TableSettings, index: number, view: RowView): { rows: Row[] } {
   const rows = [settingsRow(table, settings, index, view)];
   if ((settings.partitionType ?? settings.sortType) === undefined) return { rows };
@@ -23,9 +23,10 @@ function settingsRow(table: string, { partition, sort, expires }: TableSettings,
   const [address, text] = [settingsAddress(table), JSON.stringify({ partition, sort, expires })];
   const before = view.at(address);
   if (before?.[1] === text) return before;
-  if (before !== undefined) throw new Refused(`The table "${table}" exists with other settings: ${before[1]}`);
-  if (partition === sort) throw new Refused("The sort key must be another attribute than the partition key");
+  if (before !== undefined)
+    throw new Refused(`The table "${table}" already exists with different settings: ${before[1]}`);
+  if (partition === sort) throw new Refused("The sort key and the partition key must be different attributes");
   if ([...view.within(tablePrefix(SETTINGS))].length >= TABLES_MAX)
-    throw new Refused(`The cluster has ${TABLES_MAX} tables already, the maximum`);
+    throw new Refused(`The cluster already has the maximum of ${TABLES_MAX} tables`);
   return [address, text, index, 0];
 }

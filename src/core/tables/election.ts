@@ -1,40 +1,46 @@
 /**
- * Elections on demand. There is no heartbeat and no election timeout: a seat asks for votes when its leader is lost, or
- * when a request needs one. A trial comes first, so that a node that cannot win disturbs nobody.
+ * Leader election on demand. Unlike in standard Raft there are no periodic heartbeats and no election timeout: a voter
+ * campaigns when the failure detector reports its leader lost, or when a request needs a leader. Elections start with a
+ * pre-vote (Raft thesis, 9.6), so a node that cannot win does not disrupt the leader.
  *
- * Voters promise nothing about leases, because a promise would have to outlive their crash. They say for how long they
- * have answered no leader, and the winner waits for the rest. Limits: TRIES_MAX trials for each occasion.
+ * Voters make no promises about leases, because such a promise would have to survive a crash. Instead each reports how
+ * long ago it last acknowledged a leader, and the winner waits until any old lease must have expired.
+ *
+ * Limits: ATTEMPTS_MAX pre-votes for each call of `schedule`.
  */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { isNewer } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
+import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import { isQuorum, votersOf } from "./seats.ts";
 
-/** A winner waits this many leases, so that one clock may run half as fast again as another. */
+/** The winner waits this many lease durations, which tolerates one clock running 50% faster than another. */
 const LEASES_WAITED = 1.5;
 const LONG_AGO_MS = 3_600_000;
-/** A leader that has been asked for something and has sent nothing for this long may be replaced. */
-const MUTE_MS = 1_500;
-const SPREAD_MS = 150;
-const AGAIN_MS = 400;
-const TRIES_MAX = 6;
+/** A leader that leaves a request unanswered and has sent nothing for this long may be replaced. */
+const LEADER_SILENCE_MS = 1_500;
+const JITTER_MS = 150;
+const RETRY_MS = 400;
+const ATTEMPTS_MAX = 6;
 
 export class Election {
   readonly #replica: Replica;
-  /** Those that have granted their vote, and when they last answered a leader, by this node's clock at the latest. */
-  readonly #granted = new Map<NodeId, Millis>();
-  /** Since the last occasion, and since there last was a leader or no need of one. */
-  #tries = 0;
+  /** The voters that granted their vote, with the latest local time at which each may have acknowledged a leader. */
+  readonly #votes = new Map<NodeId, Millis>();
+  /**
+   * `#attempts` counts the pre-votes since the last call of `schedule`. `#failures` counts those since there last was a
+   * leader or no need for one, and sets the backoff.
+   */
+  #attempts = 0;
   #failures = 0;
   #insists = false;
-  #isReleased = false;
+  #isTransfer = false;
   wakeAt: Millis = Infinity;
-  /** A seat that still reaches a leader. */
+  /** A voter that has reported that it still reaches a leader. Requests can be routed through it. */
   via: NodeId | undefined;
-  /** For the winner: when no earlier lease can last any longer. */
-  leaseOverAt: Millis = 0;
+  /** Set on winning: the time by which the lease of every earlier leader has expired. */
+  oldLeaseEndsAt: Millis = 0;
 
   constructor(replica: Replica) {
     this.#replica = replica;
@@ -42,113 +48,116 @@ export class Election {
 
   get memory(): unknown {
     return [
-      this.#granted,
-      this.#tries,
+      this.#votes,
+      this.#attempts,
       this.#failures,
       this.#insists,
-      this.#isReleased,
+      this.#isTransfer,
       this.wakeAt,
       this.via,
-      this.leaseOverAt,
+      this.oldLeaseEndsAt,
     ];
   }
 
-  /** Something needs a leader. `insists`: the present one has left a request unanswered. */
-  want(insists = false): void {
+  /** Schedules a campaign if a leader is needed. `insists` means that the current leader left a request unanswered. */
+  schedule(insists = false): void {
     const { host } = this.#replica;
     this.#insists ||= insists;
-    if (!this.#isDue()) return void (this.#insists = false);
-    this.#tries = 0;
+    if (!this.#shouldCampaign()) return void (this.#insists = false);
+    this.#attempts = 0;
     if (this.wakeAt < Infinity) return;
-    const isAlone = isQuorum(this.#replica.log.seats, (node) => node === host.self);
-    this.wakeAt = host.now + (isAlone || this.#isServer(host.self) ? 0 : 1 + host.random(SPREAD_MS));
+    const isAlone = isQuorum(this.#replica.log.config, (node) => node === host.self);
+    this.wakeAt = host.now + (isAlone || this.#isServer(host.self) ? 0 : 1 + host.random(JITTER_MS));
   }
 
-  /** Begins or repeats a trial if its time has come. */
+  /** Starts or repeats the pre-vote when it is due. Gives up when a leader appears or the attempts are used up. */
   advance(): void {
     const replica = this.#replica;
-    const isSettled = replica.leads || (replica.role === "following" && !this.#isDue());
+    const isSettled = replica.leads || (replica.role === "following" && !this.#shouldCampaign());
     if (!isSettled && replica.host.now < this.wakeAt) return;
-    if (this.#isDue() && !isSettled && this.#tries++ < TRIES_MAX) return this.#canvass("asking");
+    if (this.#shouldCampaign() && !isSettled && this.#attempts++ < ATTEMPTS_MAX) return this.#campaign("asking");
     if (replica.role === "asking" || replica.role === "standing") replica.role = "following";
     this.wakeAt = Infinity;
     this.#failures = 0;
     this.#insists = false;
   }
 
-  /** `isReleased`: the leader of the last term has dropped its lease, after it had waited out all earlier ones. */
-  stand(isReleased = false): void {
+  /**
+   * Starts an election in the next term. `isTransfer` marks a leadership transfer: the previous leader had waited out
+   * all earlier leases and has given up its own, so the winner need not wait.
+   */
+  becomeCandidate(isTransfer = false): void {
     const replica = this.#replica;
     replica.enterTerm(replica.term + 1);
     replica.vote = replica.host.self;
-    this.#isReleased = isReleased;
-    this.#canvass("standing");
+    this.#isTransfer = isTransfer;
+    this.#campaign("standing");
   }
 
-  onVote(from: NodeId, { term, last, isTrial, insists }: MessageOf<"vote">): void {
+  onVote(from: NodeId, { term, last, isTrial: isPreVote, insists }: MessageOf<"vote">): void {
     const replica = this.#replica;
     const { host, log } = replica;
     const isOwn = from === host.self;
     const isBehind = isNewer(log.last, last);
-    const hasLeader = isTrial && !isOwn && (replica.leads || this.#trustsLeader(insists));
-    const isRival = !isOwn && replica.role === "asking" && !isNewer(last, log.last) && this.#goesBefore(from);
-    const isFree = isTrial ? !hasLeader && !isRival : (replica.vote ?? from) === from;
+    const hasLeader = isPreVote && !isOwn && (replica.leads || this.#trustsLeader(insists));
+    const isRival = !isOwn && replica.role === "asking" && !isNewer(last, log.last) && this.#hasPriorityOver(from);
+    const isFree = isPreVote ? !hasLeader && !isRival : (replica.vote ?? from) === from;
     const isGranted = isFree && term === replica.term && !isBehind && !replica.isDoubtful;
-    if (isGranted && !isTrial && !isOwn) {
+    if (isGranted && !isPreVote && !isOwn) {
       replica.vote = from;
       replica.disk.changed("strict");
     }
     if (isGranted && !isOwn) {
-      // It leaves the asker time to win, and tries itself if that one does not.
+      // Give the candidate time to win, and campaign afterwards if it has not.
       if (replica.role === "asking") replica.role = "following";
-      this.wakeAt = host.now + AGAIN_MS + host.random(AGAIN_MS);
+      this.wakeAt = host.now + RETRY_MS + host.random(RETRY_MS);
     }
-    const quietMs = Math.min(LONG_AGO_MS, host.now - replica.answeredAt);
-    replica.send(from, { type: "vote-reply", isTrial, isGranted, hasLeader, quietMs });
-    // The asker cannot win, so this node has to.
-    if (isBehind && !hasLeader) this.want(insists);
+    const quietMs = Math.min(LONG_AGO_MS, host.now - replica.ackedAt);
+    replica.send(from, { type: "vote-reply", isTrial: isPreVote, isGranted, hasLeader, quietMs });
+    // The candidate's log is behind ours, so it may be unable to win. Campaign in its place.
+    if (isBehind && !hasLeader) this.schedule(insists);
   }
 
-  /** True if this node is elected now. */
-  onReply(from: NodeId, { term, isTrial, isGranted, hasLeader, quietMs }: MessageOf<"vote-reply">): boolean {
+  /** Counts a vote or pre-vote. Returns true if this node has now won the election. */
+  onReply(from: NodeId, { term, isTrial: isPreVote, isGranted, hasLeader, quietMs }: MessageOf<"vote-reply">): boolean {
     const replica = this.#replica;
     const { host } = replica;
     if (hasLeader) this.via = from;
-    if (!isGranted || term !== replica.term || replica.role !== (isTrial ? "asking" : "standing")) return false;
-    this.#granted.set(from, host.now - quietMs);
-    if (!isQuorum(replica.log.seats, (node) => this.#granted.has(node))) return false;
-    if (isTrial) {
-      this.stand();
+    if (!isGranted || term !== replica.term || replica.role !== (isPreVote ? "asking" : "standing")) return false;
+    this.#votes.set(from, host.now - quietMs);
+    if (!isQuorum(replica.log.config, (node) => this.#votes.has(node))) return false;
+    if (isPreVote) {
+      this.becomeCandidate();
       return false;
     }
-    const answeredAt = this.#isReleased ? -Infinity : Math.max(...this.#granted.values());
-    this.leaseOverAt = answeredAt + LEASES_WAITED * host.leaseMs;
+    const ackedAt = this.#isTransfer ? -Infinity : Math.max(...this.#votes.values());
+    this.oldLeaseEndsAt = ackedAt + LEASES_WAITED * host.leaseMs;
     return true;
   }
 
-  #canvass(role: "asking" | "standing"): void {
+  #campaign(role: "asking" | "standing"): void {
     const replica = this.#replica;
     const { host, log } = replica;
     replica.role = role;
-    this.#granted.clear();
-    // Slow links and disks need longer for each try.
-    if (role === "asking") this.#failures = Math.min(TRIES_MAX, this.#failures + 1);
-    this.wakeAt = host.now + AGAIN_MS * Math.max(1, this.#failures) + host.random(AGAIN_MS);
-    for (const node of votersOf(log.seats))
+    this.#votes.clear();
+    // Back off after each failure, because slow links and disks need more time.
+    if (role === "asking") this.#failures = Math.min(ATTEMPTS_MAX, this.#failures + 1);
+    this.wakeAt = host.now + RETRY_MS * Math.max(1, this.#failures) + host.random(RETRY_MS);
+    for (const node of votersOf(log.config))
       replica.send(node, { type: "vote", last: log.last, isTrial: role === "asking", insists: this.#insists });
   }
 
-  #isDue(): boolean {
+  #shouldCampaign(): boolean {
     return !this.#replica.leads && !this.#trustsLeader(this.#insists) && this.#replica.mayLead;
   }
 
   #trustsLeader(insists: boolean): boolean {
     const { reachesLeader, heardAt = -Infinity, host } = this.#replica;
-    return reachesLeader && !(insists && host.now - heardAt >= MUTE_MS);
+    return reachesLeader && !(insists && host.now - heardAt >= LEADER_SILENCE_MS);
   }
 
-  /** Of two that ask at once with equal logs, one has to give way. */
-  #goesBefore(rival: NodeId): boolean {
+  /** Breaks the tie between two pre-candidates with equal logs: a server goes first, then the lower id. */
+  #hasPriorityOver(rival: NodeId): boolean {
     const { self } = this.#replica.host;
     return this.#isServer(self) === this.#isServer(rival) ? self < rival : this.#isServer(self);
   }

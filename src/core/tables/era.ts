@@ -1,8 +1,10 @@
 /**
- * An era is one unbroken history of a group. Founding begins the first, and each recovery another. The era with the
- * greater name wins: the one after more recoveries, and of two such the older. The empty name stands for no tables.
+ * An era is one unbroken history of the group, with its own terms. Bootstrapping begins the first era, and each
+ * recovery begins another. The era whose name sorts higher wins: the one with more recoveries, or the older one in a
+ * tie. The empty name means that there are no tables.
  *
- * A name is `count.age.founder.parent.from`. The era has all that its parent had committed up to the index `from`.
+ * A name has the form `count.age.founder.parent.from`. The era contains everything that its parent had committed up to
+ * the index `from`.
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
@@ -20,7 +22,7 @@ export function eraAfter(parent: string, from: number, founder: NodeId, wall: Mi
   return [count, age, founder, markOf(parent), from].join(".");
 }
 
-/** The index up to which `era` has the entries of `earlier`. */
+/** The index up to which `era` contains the entries of `earlier`; 0 unless `earlier` is its parent. */
 export function sharedUpTo(earlier: string, era: string): number {
   const [, , , parent, from] = era.split(".");
   return parent === markOf(earlier) ? Number(from) : 0;

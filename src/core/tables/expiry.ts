@@ -5,17 +5,17 @@ import { childOf, parsePath, valueAt } from "./attribute-path.ts";
 import { Refused, quoted } from "./refused.ts";
 import type { Item } from "./table-request.ts";
 
-/** September 2001. Times in seconds, and durations of up to 31 years, lie below it. */
+/** September 2001. Timestamps in seconds, and durations of up to 31 years, are smaller. */
 const EARLIEST: Millis = 1e12;
-/** The year 33658. Times since 2001 in microseconds or nanoseconds lie above it. */
+/** The year 33658. Timestamps since 2001 in microseconds or nanoseconds are larger. */
 const LATEST: Millis = 1e15;
 /** The usual ways to write "never": the last time that a Date can hold, and the largest safe integer. */
 const NEVER: readonly Millis[] = [8.64e15, Number.MAX_SAFE_INTEGER];
 const YEAR_MS: Millis = 365 * 24 * 3_600_000;
 
 /**
- * The `expiresAt` of the item's row: 0 for never. `before` gives the stored item. A deadline that the write leaves as
- * it is, is not checked, so that items stored by earlier builds can still be changed.
+ * Returns the `expiresAt` of the item's row, or 0 for never. `before` returns the stored item. A deadline that the
+ * write does not change is not validated, so that items stored by earlier builds can still be updated.
  */
 export function expiryOf(expires: string, item: Item, before: () => Item | undefined, wall: Millis): Millis {
   const at = childOf(item, expires) ?? null;
@@ -38,7 +38,7 @@ export function expiryOf(expires: string, item: Item, before: () => Item | undef
 }
 
 function isDeadline(at: number, wall: Millis): boolean {
-  // Tests with a fake clock may live before 2001. Their deadlines are judged by that clock.
+  // Tests with a fake clock may run before 2001, so their deadlines are compared with that clock.
   return NEVER.includes(at) || (at > 0 && at >= Math.min(EARLIEST, wall - YEAR_MS) && at < LATEST);
 }
 

@@ -1,20 +1,20 @@
-/** All that a group needs of its node. It is narrow, so that groups can be explored without the rest of a node. */
+/** What a group needs from its node. The interface is small, so that groups can be model-checked in isolation. */
 
 import type { Acquaintance } from "../membership/acquaintance.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { GroupMessage } from "./group-message.ts";
 import type { GroupChange, TableResult, TableVotes } from "./table-request.ts";
 
-/** A member that has not departed, and whose build knows tables. */
+/** A member that has not departed and whose build supports tables. */
 export interface GroupMember {
   readonly node: NodeId;
   readonly zone: string;
   readonly isServer: boolean;
-  /** A server that keeps the data of buckets. */
+  /** Whether it is a server that keeps bucket data. */
   readonly isKeeper: boolean;
-  /** Its build reads protocol 3 at most. */
+  /** Whether its build supports at most protocol 3. */
   readonly isOlder: boolean;
-  /** Its part in founding the tables. */
+  /** Determines its role in bootstrapping the group; see `bootstrap.ts`. */
   readonly acquaintance: Acquaintance;
   readonly isHidden: boolean;
   readonly isLeaving: boolean;
@@ -22,37 +22,37 @@ export interface GroupMember {
 
 export interface GroupHost {
   readonly self: NodeId;
-  /** Never goes back, but may stand still while the computer sleeps. */
+  /** Monotonic time. It may stand still while the computer sleeps. */
   readonly now: Millis;
-  /** Milliseconds since 1970. It may jump. */
+  /** Wall-clock time in milliseconds since 1970. It may jump. */
   readonly wall: Millis;
-  /** 0 if each strong read waits for a round. */
+  /** The duration of the leader's lease. With 0, every strong read waits for a heartbeat round. */
   readonly leaseMs: Millis;
-  /** How many operations are recognized when they are repeated. */
+  /** How many operation ids are remembered, so that retries can be deduplicated. */
   readonly operationsMax: number;
-  /** The rule that this node's operator has chosen for the cluster, if any. */
+  /** The `tableVotes` option of this node, if its operator has set one. */
   readonly tableVotes?: TableVotes | undefined;
-  /** A light client only passes requests on. */
+  /** A light client only forwards requests. */
   readonly isLight: boolean;
-  /** It votes like any seat, but wants to be given none. */
+  /** Whether this node asks not to be made a voter. While it is one, it votes normally. */
   readonly isSpare?: boolean;
-  /** Of this start, by its own disk. */
+  /** The incarnation number of this start, according to the node's own disk. */
   readonly incarnation: number;
-  /** The latest that gossip knows of; 0 if none. */
+  /** The node's latest incarnation according to gossip; 0 if unknown. */
   incarnationOf(node: NodeId): number;
-  /** Sorted by node; empty until the node has met its cluster. */
+  /** Sorted by node id. Empty until the node has joined its cluster. */
   members(): readonly GroupMember[];
-  /** It has left the cluster or was removed. */
+  /** Whether the node has left the cluster or was removed. */
   hasDeparted(node: NodeId): boolean;
   /** Always true for this node. */
   reachable(node: NodeId): boolean;
-  /** The peer speaks protocol 3, and drops the fields and requests that protocol 4 has added. */
+  /** Whether the peer speaks protocol 3, and so drops the fields and requests that protocol 4 added. */
   isOlder(node: NodeId): boolean;
-  /** A whole number below this one. */
+  /** Returns a random integer from 0 to `below - 1`. */
   random(below: number): number;
   nextRequest(): RequestId;
   send(to: NodeId, message: GroupMessage): void;
-  /** One transaction; null removes a key. `Group.onStored` gets the outcome. */
+  /** Starts one transaction, in which null deletes a key. The outcome is passed to `Group.onStored`. */
   store(writes: readonly (readonly [key: string, text: string | null])[], isStrict: boolean): Ticket;
   answer(request: RequestId, result: TableResult): void;
   note(change: GroupChange, era: string, term: number): void;

@@ -1,13 +1,17 @@
-/** The messages between the nodes of a group, and the checks of all JSON that comes from peers or from the disk. */
+/**
+ * The messages between the nodes of a group, and the validators for all JSON that comes from peers or from disk.
+ *
+ * The wire names cannot change. README.md maps them to Raft's terms.
+ */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { MEMBERS_MAX } from "../protocol/identifiers.ts";
 import type { TableTopic } from "../protocol/message.ts";
 import { type Shape, fitting, integer, list, node, object, oneOf, only, or, text } from "../protocol/shapes.ts";
-import { type Entry, INVALID, type LogPlace, type Outcome, type Page, type Row } from "./entry.ts";
+import { type Entry, INVALID, type LogPosition, type Outcome, type Page, type Row } from "./entry.ts";
 import { ERA } from "./era.ts";
 import type { History, TermStart } from "./history.ts";
-import type { Seats } from "./seats.ts";
+import type { Configuration } from "./quorum.ts";
 import {
   ATTRIBUTES_MAX,
   ITEM_DEPTH_MAX,
@@ -25,51 +29,60 @@ import {
   type TableVotes,
 } from "./table-request.ts";
 
-/** The seats, and the index of the entry that set them. */
-export interface KnownSeats extends Seats {
+/** A configuration, with the index of the log entry that introduced it. */
+export interface IndexedConfiguration extends Configuration {
   readonly index: number;
 }
 
-/** A follower's side of two logs that have diverged after the index `agreed`; see `divergence.ts`. */
+/** The follower's side of two logs that diverged after the index `agreed`; see `divergence.ts`. */
 export interface Branch {
   readonly agreed: number;
-  /** How many items it has changed since. */
+  /** How many items the follower's branch has changed since then. */
   readonly items: number;
-  /** When the branch began. */
+  /** The wall-clock time at which the branch began. */
   readonly wall: Millis;
   readonly isDoubtful: boolean;
 }
 
-/** Optional fields are those of protocol 4, unless a comment gives another reason. Older builds drop them. */
+/** Optional fields were added in protocol 4 unless a comment says otherwise. Older builds drop them. */
 export type Body =
-  /** `isTrial`: "would you vote for me in the next term?" `insists`: the leader answers pings, but no requests. */
-  | { readonly type: "vote"; readonly last: LogPlace; readonly isTrial: boolean; readonly insists: boolean }
+  /**
+   * RequestVote. `isTrial` marks a pre-vote: "would you vote for me in the next term?" `insists` means that the current
+   * leader answers pings but not requests.
+   */
+  | { readonly type: "vote"; readonly last: LogPosition; readonly isTrial: boolean; readonly insists: boolean }
   | {
       readonly type: "vote-reply";
       readonly isTrial: boolean;
       readonly isGranted: boolean;
       readonly hasLeader: boolean;
-      /** For how long the voter has answered no other leader; LONG_AGO_MS at most. */
+      /** The time since the voter last acknowledged a leader, capped at LONG_AGO_MS. */
       readonly quietMs: Millis;
     }
-  /** Without entries it asks: "am I still your leader?" `clock` is the time by which the leader expires items. */
+  /**
+   * AppendEntries. Without entries it is a heartbeat. `before` is the previous log position, `committed` the leader's
+   * commit index, and `clock` the time by which the leader expires items.
+   */
   | {
       readonly type: "append";
       readonly round: number;
-      readonly before: LogPlace;
+      readonly before: LogPosition;
       readonly entries: readonly Entry[];
       readonly committed: number;
       readonly clock: Millis;
-      /** The leader's, until the follower has accepted it on this link. */
+      /** The leader's term history. It is sent until the follower has accepted it on this link. */
       readonly history?: History | undefined;
     }
-  /** One page of a snapshot after the entry `at`. The entries of all pages are those after `base`, up to `at`. */
+  /**
+   * InstallSnapshot: one page of the state after the entry `at`. Together, the pages also carry the log entries after
+   * `base`, up to `at`.
+   */
   | {
       readonly type: "copy";
       readonly round: number;
-      readonly at: LogPlace;
-      readonly base: LogPlace;
-      readonly seats: KnownSeats;
+      readonly at: LogPosition;
+      readonly base: LogPosition;
+      readonly seats: IndexedConfiguration;
       readonly page: Page;
       readonly number: number;
       readonly count: number;
@@ -79,8 +92,11 @@ export type Body =
       readonly type: "append-reply";
       readonly round: number;
       /**
-       * has: the log agrees up to the index `upTo`, on the disk. differs: go on after `upTo`. empty: it needs a copy,
-       * from the page `upTo` on. doubtful: it has no say. diverged: it has items of another `branch`.
+       * - `has`: the follower's log matches up to the index `upTo` and is flushed.
+       * - `differs`: the consistency check failed; resend from the entry after `upTo`.
+       * - `empty`: the follower needs a snapshot, starting at page `upTo`.
+       * - `doubtful`: the follower does not trust its disk, so it cannot vote or acknowledge.
+       * - `diverged`: the follower has items from another `branch`.
        */
       readonly state: "has" | "differs" | "empty" | "doubtful" | "diverged";
       readonly branch?: Branch | undefined;
@@ -88,30 +104,30 @@ export type Body =
       readonly mayLead: boolean;
       readonly wall: Millis;
     }
-  /** The leader has dropped its lease, and its heir is to stand at once. */
+  /** TimeoutNow (Raft thesis, 3.10). The leader has given up its lease; the receiver campaigns immediately. */
   | { readonly type: "stand" }
-  /** The receiver has no seat as of the committed entry `at`, and may drop its rows. */
+  /** The receiver is neither a voter nor a learner as of the committed entry `at`, and may drop its rows. */
   | {
       readonly type: "dismiss";
-      readonly at: LogPlace;
+      readonly at: LogPosition;
       readonly lastIndex: number;
-      readonly seats: KnownSeats;
+      readonly seats: IndexedConfiguration;
       readonly history?: History | undefined;
     }
-  /** A greeting. `isHolding`: the sender has rows, or doubts its disk. */
+  /** The sender's status. `isHolding` means that the sender has rows or does not trust its disk. */
   | {
       readonly type: "news";
       readonly leads: boolean;
       readonly isHolding: boolean;
-      readonly seats: KnownSeats;
-      /** The end of the history of the sender's copy, and how far it has committed. */
+      readonly seats: IndexedConfiguration;
+      /** The last terms of the sender's log, and its commit index. */
       readonly history?: History | undefined;
       readonly committed?: number | undefined;
-      /** The history from which this era was begun. */
+      /** The history of the previous era that this era continues. */
       readonly origin?: History | undefined;
-      /** The sender has given up its branch for the receiver's. */
+      /** The sender has given up its own branch in favour of the receiver's. */
       readonly concedes?: boolean | undefined;
-      /** Only from a leader: the index of its latest seats, committed or not, and the rule by which it deals them. */
+      /** Sent only by a leader: the index of its latest configuration, committed or not, and its `tableVotes`. */
       readonly seatsIndex?: number | undefined;
       readonly rule?: TableVotes | undefined;
     }
@@ -123,32 +139,37 @@ export type Body =
       readonly hops: number;
     }
   | { readonly type: "reply"; readonly request: RequestId; readonly result: TableResult }
+  /** Asks for a promise that only the sender may bootstrap the group; see `bootstrap.ts`. */
   | { readonly type: "found" }
   | { readonly type: "found-reply"; readonly promised: NodeId }
+  /** Asks for the state of the receiver's log, to plan a recovery; see `recovery.ts`. */
   | { readonly type: "survey"; readonly request: RequestId }
   | {
       readonly type: "survey-reply";
       readonly request: RequestId;
       readonly leads: boolean;
       readonly isDoubtful: boolean;
-      /** It was the leader of its present term. */
+      /** Whether the sender has served as the leader in its current term. */
       readonly hasServed: boolean;
-      /** Absent without rows. `wall` is that of the last committed entry. */
-      readonly last?: (LogPlace & { readonly wall: Millis }) | undefined;
-      readonly seats: KnownSeats;
+      /** The sender's last log position; absent if it has no rows. `wall` is from the last committed entry. */
+      readonly last?: (LogPosition & { readonly wall: Millis }) | undefined;
+      readonly seats: IndexedConfiguration;
       readonly promised?: NodeId | undefined;
     };
 
 export interface Envelope {
-  /** Always 0: there is one group, until groups can split. */
+  /** Always 0, because there is only one group. Reserved for splitting groups. */
   readonly group: number;
   readonly era: string;
   readonly term: number;
-  /** The receiver's, as far as the sender knows. A later one than its own shows that its disk went back in time. */
+  /**
+   * The receiver's incarnation as far as the sender knows. If it is later than the receiver's own, the receiver's disk
+   * was rolled back.
+   */
   readonly incarnation: number;
-  /** The sender wants no seat. */
+  /** The sender asks not to be made a voter. */
   readonly isSpare?: boolean | undefined;
-  /** The sender's vote does not count at present. */
+  /** The sender does not trust its disk, so its vote does not count at present. */
   readonly isSuspended?: boolean | undefined;
 }
 
@@ -182,7 +203,7 @@ function tuple<T>(...parts: readonly Shape<unknown>[]): Shape<T> {
   return (given, path) => whole(given, path).map((each, i) => parts[i]!(each, path)) as T;
 }
 
-/** One of several objects, chosen by the field `tag`. */
+/** Validates a tagged union, whose variant is chosen by the field `tag`. */
 function union<T>(tag: string, kinds: Readonly<Record<string, Parameters<typeof object>[0]>>): Shape<T> {
   const name = oneOf(...Object.keys(kinds));
   const head = object({ [tag]: name });
@@ -191,7 +212,7 @@ function union<T>(tag: string, kinds: Readonly<Record<string, Parameters<typeof 
 }
 
 export const era = text(0, 128, ERA);
-export const logPlace = object({ index: count, term: count });
+export const logPosition = object({ index: count, term: count });
 export const history: Shape<History> = object({
   from: count,
   starts: list(LIST_MAX, tuple<TermStart>(count, count, finite)),
@@ -324,13 +345,13 @@ const result = union<TableResult>("outcome", {
 });
 
 const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
-  vote: { last: logPlace, isTrial: flag, insists: flag },
+  vote: { last: logPosition, isTrial: flag, insists: flag },
   "vote-reply": { isTrial: flag, isGranted: flag, hasLeader: flag, quietMs: finite },
-  append: { round: count, before: logPlace, entries, committed: count, clock: finite, history: maybe(history) },
+  append: { round: count, before: logPosition, entries, committed: count, clock: finite, history: maybe(history) },
   copy: {
     round: count,
-    at: logPlace,
-    base: logPlace,
+    at: logPosition,
+    base: logPosition,
     seats: knownSeats,
     page,
     number: count,
@@ -346,7 +367,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     wall: finite,
   },
   stand: {},
-  dismiss: { at: logPlace, lastIndex: count, seats: knownSeats, history: maybe(history) },
+  dismiss: { at: logPosition, lastIndex: count, seats: knownSeats, history: maybe(history) },
   news: {
     leads: flag,
     isHolding: flag,
@@ -386,7 +407,7 @@ const message = union<GroupMessage>(
   Object.fromEntries(Object.entries(BODIES).map(([type, fields]) => [type, { ...envelope, ...fields }])),
 );
 
-/** Undefined if it is not JSON of this shape. */
+/** Parses and validates JSON. Returns undefined if it is malformed or does not have this shape. */
 export function parsed<T>(shape: Shape<T>, given: string | null | undefined): T | undefined {
   let value: unknown;
   try {

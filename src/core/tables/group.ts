@@ -1,36 +1,36 @@
 /**
- * One node's part in a group: connects the replica, the election, the leader and the requests. The host tells it what
- * happens, calls `settle` at the end of each such step, and again at `wakeAt`.
+ * One node's part in the Raft group. It connects the replica, the election, the leader and the request router. The host
+ * reports each event to it, calls `settle` at the end of each step, and calls `settle` again at `wakeAt`.
  */
 
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { fitting } from "../protocol/shapes.ts";
+import { Bootstrap } from "./bootstrap.ts";
 import { Divergence } from "./divergence.ts";
 import { Election } from "./election.ts";
 import { sharedUpTo } from "./era.ts";
-import { Founding } from "./founding.ts";
 import type { GroupHost } from "./group-host.ts";
 import { type GroupMessage, ask as askShape } from "./group-message.ts";
+import { InternalRequests } from "./internal-requests.ts";
 import { Leader } from "./leader.ts";
-import { OwnRequests } from "./own-requests.ts";
+import { votersOf } from "./quorum.ts";
+import { Reconfiguration } from "./reconfiguration.ts";
 import { Recovery } from "./recovery.ts";
 import { Replica, type SavedTables } from "./replica.ts";
 import { Requests } from "./requests.ts";
-import { Reseating } from "./reseating.ts";
-import { votersOf } from "./seats.ts";
 import { Resignation } from "./resignation.ts";
 import { Service } from "./serving.ts";
 import type { TableAsk, TablesView } from "./table-request.ts";
 import { ruleIn } from "./vote-rule.ts";
 
-/** A copy that is read and has heard of no leader for this long makes sure that it is still kept up to date. */
+/** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
 const UNHEARD_MS = 10_000;
 const TERMS_SHOWN = 32;
 
-/** What exists while this node leads. */
-interface Office {
+/** The components that exist only while this node is the leader. */
+interface Leadership {
   readonly leader: Leader;
-  readonly reseating: Reseating;
+  readonly reconfiguration: Reconfiguration;
   readonly service: Service;
 }
 
@@ -38,62 +38,69 @@ export class Group {
   readonly replica: Replica;
   readonly #host: GroupHost;
   readonly #election: Election;
-  readonly #founding: Founding;
+  readonly #bootstrap: Bootstrap;
   readonly #recovery: Recovery;
   readonly #requests: Requests;
-  readonly #own: OwnRequests;
+  readonly #internal: InternalRequests;
   readonly #divergence: Divergence;
   readonly #resignation: Resignation;
-  #office: Office | undefined;
-  /** The peers that have been sent this node's news. */
-  readonly #greeted = new Set<NodeId>();
-  #isGreeting = true;
-  #remindedAt: Millis;
-  /** As the last step left them. */
-  #was: { readonly era: string; readonly leader: NodeId | undefined; readonly seatsIndex: number };
-  /** What the last greetings said of this node's doubt and of the rule. */
+  #leadership: Leadership | undefined;
+  /** The peers that have been sent this node's current status (a `news` message). */
+  readonly #statusSentTo = new Set<NodeId>();
+  #isStatusDue = true;
+  #checkedAt: Millis;
+  /** The values at the end of the previous step, for detecting changes. */
+  #previous: { readonly era: string; readonly leader: NodeId | undefined; readonly seatsIndex: number };
+  /** What the last status said about this node's disk and about `tableVotes`. */
   #announced = "";
   #isClosing = false;
 
   constructor(host: GroupHost, saved: SavedTables = new Map()) {
     const replica = (this.replica = new Replica(host, saved));
     this.#host = host;
-    this.#remindedAt = host.now;
+    this.#checkedAt = host.now;
     this.#election = new Election(replica);
-    this.#founding = new Founding(replica);
-    this.#recovery = new Recovery(replica, this.#founding);
+    this.#bootstrap = new Bootstrap(replica);
+    this.#recovery = new Recovery(replica, this.#bootstrap);
     this.#requests = new Requests(replica, {
       election: this.#election,
-      founding: this.#founding,
+      bootstrap: this.#bootstrap,
       recovery: this.#recovery,
-      service: () => this.#office?.service,
-      ended: (ask, result) => this.#own.onEnded(ask, result),
+      service: () => this.#leadership?.service,
+      ended: (ask, result) => this.#internal.onEnded(ask, result),
     });
-    this.#own = new OwnRequests(replica, this.#requests);
+    this.#internal = new InternalRequests(replica, this.#requests);
     this.#divergence = new Divergence(replica);
     this.#resignation = new Resignation(replica);
-    this.#was = { era: replica.era, leader: undefined, seatsIndex: replica.log.seats.index };
+    this.#previous = { era: replica.era, leader: undefined, seatsIndex: replica.log.config.index };
   }
 
-  /** Infinity while the group sleeps. */
+  /** When `settle` must be called next; Infinity while the group is idle. */
   get wakeAt(): Millis {
-    const parts = [this.replica.disk, this.#election, this.#founding, this.#recovery, this.#requests, ...this.#offices];
+    const parts = [
+      this.replica.disk,
+      this.#election,
+      this.#bootstrap,
+      this.#recovery,
+      this.#requests,
+      ...this.#leaderParts,
+    ];
     return Math.min(this.#resignation.wakeAt, this.#divergence.wakeAt, ...parts.map(({ wakeAt }) => wakeAt));
   }
 
-  get #offices(): (Leader | Reseating | Service)[] {
-    const office = this.#office;
-    return office === undefined ? [] : [office.leader, office.reseating, office.service];
+  get #leaderParts(): (Leader | Reconfiguration | Service)[] {
+    const leadership = this.#leadership;
+    return leadership === undefined ? [] : [leadership.leader, leadership.reconfiguration, leadership.service];
   }
 
   get memory(): unknown {
-    const parts = [this.replica, this.#election, this.#founding, this.#recovery, this.#requests, ...this.#offices];
-    const own = [this.#greeted, this.#isGreeting, this.#was, this.#announced, this.#isClosing];
-    const others = [this.#own, this.#divergence, this.#resignation];
-    return [own, this.#remindedAt, [...parts, ...others].map(({ memory }) => memory)];
+    const parts = [this.replica, this.#election, this.#bootstrap, this.#recovery, this.#requests, ...this.#leaderParts];
+    const own = [this.#statusSentTo, this.#isStatusDue, this.#previous, this.#announced, this.#isClosing];
+    const others = [this.#internal, this.#divergence, this.#resignation];
+    return [own, this.#checkedAt, [...parts, ...others].map(({ memory }) => memory)];
   }
 
-  /** Undefined until this node knows of tables. */
+  /** A summary for diagnostics. Undefined until this node knows that tables exist. */
   get view(): TablesView | undefined {
     const { era, term, role, leader, log, isDoubtful, knownSeats, disk } = this.replica;
     if (era === "") return undefined;
@@ -106,11 +113,11 @@ export class Group {
       role: log.hasRows ? role : "away",
       leader,
       oldSeats: knownSeats.old,
-      committed: log.committed,
+      committed: log.commitIndex,
       lastIndex,
       terms: Array.from({ length: shown }, (_, i) => log.termAt(lastIndex - shown + 1 + i)!),
       tableVotes: this.replica.rule,
-      hasLease: role === "leading" && this.#office?.leader.votesOfLease() !== undefined,
+      hasLease: role === "leading" && this.#leadership?.leader.votesOfLease() !== undefined,
       isAsleep: this.wakeAt === Infinity && disk.isIdle,
       isDoubtful,
       items: log.rows.size - Number(ruleIn(log.rows) !== undefined),
@@ -118,53 +125,59 @@ export class Group {
     };
   }
 
-  /** Whether the group would lose a vote or items with this node's disk. If so, it asks again to be relieved. */
+  /**
+   * Whether the group would lose a vote or items along with this node's disk. If so, the node sends its status again,
+   * so that the leader can replace it.
+   */
   isNeeded(): boolean {
-    const { hasSeat, left } = this.replica;
-    if (!hasSeat && left.length === 0) return false;
-    this.#greeted.clear();
+    const { isVoter, left } = this.replica;
+    if (!isVoter && left.length === 0) return false;
+    this.#statusSentTo.clear();
     this.onMembers();
     return true;
   }
 
   onClient(request: RequestId, given: TableAsk, timeoutMs: Millis): void {
-    // Peers would drop it without an answer.
+    // Validate here, because peers would drop a malformed request without replying.
     const ask = fitting(askShape, given);
-    const failure = { code: "invalid", fault: "The request exceeds a limit of tables" } as const;
+    const failure = { code: "invalid", fault: "The request exceeds a size or nesting limit for tables" } as const;
     if (ask === undefined) this.#host.answer(request, { outcome: "failed", failure });
-    else if (ask.kind === "resign") this.#resignation.begin(request, timeoutMs, this.#office?.reseating);
+    else if (ask.kind === "resign") this.#resignation.begin(request, timeoutMs, this.#leadership?.reconfiguration);
     else this.#requests.start({ kind: "client", request }, ask, timeoutMs);
-    if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#remind();
+    if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
   }
 
-  /** Nothing repeats a dismissal that was lost, and silence is normal. So a copy could fall behind for ever. */
-  #remind(): void {
+  /**
+   * Sends this node's status if no leader has been heard from for a while. A lost `dismiss` is never resent and an idle
+   * leader is silent, so a replica could otherwise stay out of date forever.
+   */
+  #checkStillReplicated(): void {
     const { leads, log, heardAt = -Infinity } = this.replica;
     const { now } = this.#host;
-    if (leads || !log.hasRows || now - Math.max(heardAt, this.#remindedAt) < UNHEARD_MS) return;
-    this.#remindedAt = now;
-    this.#announce();
+    if (leads || !log.hasRows || now - Math.max(heardAt, this.#checkedAt) < UNHEARD_MS) return;
+    this.#checkedAt = now;
+    this.#scheduleStatus();
   }
 
   onAbandoned(request: RequestId): void {
     this.#requests.onCallerGone(request);
   }
 
-  /** False if the ticket is not the group's. */
+  /** Returns false if the ticket does not belong to this group. */
   onStored(ticket: Ticket, isStored: boolean): boolean {
     const { disk } = this.replica;
     const wasFailing = disk.isFailing;
     const held = disk.onStored(ticket, isStored);
     for (const [to, message] of held ?? []) this.replica.deliver(to, message);
-    if (wasFailing && !disk.isFailing) this.#election.want();
+    if (wasFailing && !disk.isFailing) this.#election.schedule();
     return held !== undefined;
   }
 
-  /** The peer can be reached now, or no longer. */
+  /** The peer has become reachable or unreachable. */
   onPeer(node: NodeId): void {
-    this.#greeted.delete(node);
-    this.#office?.leader.onLinkChanged(node);
-    this.#office?.reseating.onChange(node);
+    this.#statusSentTo.delete(node);
+    this.#leadership?.leader.onLinkChanged(node);
+    this.#leadership?.reconfiguration.onChange(node);
     if (this.#election.via === node) this.#election.via = undefined;
     if (!this.#host.reachable(node)) {
       this.#requests.reroute(node);
@@ -174,187 +187,197 @@ export class Group {
   }
 
   onMembers(): void {
-    this.#isGreeting = true;
-    this.#own.retry();
-    this.#office?.reseating.onChange();
+    this.#isStatusDue = true;
+    this.#internal.retry();
+    this.#leadership?.reconfiguration.onChange();
     this.#onIncarnation(this.#host.incarnationOf(this.#host.self));
-    if (!this.#isClosing) this.#election.want();
+    if (!this.#isClosing) this.#election.schedule();
   }
 
   onClosing(): void {
     this.#isClosing = true;
-    this.#office?.reseating.onClosing();
+    this.#leadership?.reconfiguration.onClosing();
   }
 
   onMessage(from: NodeId, message: GroupMessage): void {
     const { replica } = this;
     if (message.type === "reply") return this.#requests.onResult(from, message.request, message.result);
     if (this.#host.isLight) return;
-    // Requests and replies leave without waiting for the disk, so their era and term may not last.
+    // Requests and replies are sent without waiting for a flush, so their era and term may not survive a crash and must
+    // not be adopted.
     if (message.type === "request") return this.#requests.onRequest(from, message);
     if (replica.spares.has(from) !== (message.isSpare === true)) {
       if (!replica.spares.delete(from)) replica.spares.add(from);
-      this.#office?.reseating.onChange();
+      this.#leadership?.reconfiguration.onChange();
     }
     if (message.isSuspended === true) replica.suspended.add(from);
     else replica.suspended.delete(from);
     if (message.era > replica.era) {
-      // Only a greeting says which branch the era continues. The sender answers news of an earlier era with one.
+      // Only a status message says which branch the new era continues. Sending our status from the earlier era makes
+      // the peer reply with its own.
       const needsOrigin = replica.log.hasRows && sharedUpTo(replica.era, message.era) > 0 && !this.#host.isOlder(from);
-      if (needsOrigin && message.type !== "news") return replica.sendNews(from);
+      if (needsOrigin && message.type !== "news") return replica.sendStatus(from);
       replica.enterEra(message.era, message.type === "news" ? message.origin : undefined);
     }
     this.#onIncarnation(message.incarnation);
     if (message.era === replica.era && message.term > replica.term) replica.enterTerm(message.term);
-    // A term has two leaders only if one was restored from a backup. One has to follow, so that they compare histories.
+    // A term has two leaders only if one was restored from a backup. The one with the higher id steps down, so that the
+    // two compare histories.
     const isRival = message.type === "news" && message.leads && message.era === replica.era && from < this.#host.self;
     if (isRival && replica.leads && message.term === replica.term) replica.follow(from);
-    this.#leaveOffice();
-    // A node that has missed the end of its leader would refuse the recovery.
-    if (message.type === "survey" && votersOf(replica.knownSeats).includes(this.#host.self)) this.#announce();
+    this.#dropLeadershipIfLost();
+    // Tell the peers who leads: a node that still believes in a former leader would refuse the recovery.
+    if (message.type === "survey" && votersOf(replica.knownSeats).includes(this.#host.self)) this.#scheduleStatus();
     if (message.type === "survey") return this.#recovery.onSurvey(from, message.request);
     if (message.type === "survey-reply") this.#recovery.onReply(from, message);
-    if (message.era < replica.era) return from === this.#host.self ? undefined : replica.sendNews(from);
-    this.#onPassed(from, message);
-    this.#leaveOffice();
+    if (message.era < replica.era) return from === this.#host.self ? undefined : replica.sendStatus(from);
+    this.#dispatch(from, message);
+    this.#dropLeadershipIfLost();
   }
 
-  #onPassed(from: NodeId, message: GroupMessage): void {
+  #dispatch(from: NodeId, message: GroupMessage): void {
     const { replica } = this;
     const isCurrent = message.term === replica.term;
-    const office = this.#office;
-    if (message.type === "found" && replica.era === "") this.#founding.onAsked(from);
-    else if (message.type === "found-reply") this.#founding.onReply(from, message.promised);
+    const leadership = this.#leadership;
+    if (message.type === "found" && replica.era === "") this.#bootstrap.onRequest(from);
+    else if (message.type === "found-reply") this.#bootstrap.onReply(from, message.promised);
     else if (replica.era === "") return;
     else if (message.type === "append" || message.type === "copy" || message.type === "dismiss") {
       if (isCurrent && (replica.leads || this.#divergence.refuses(from, message))) return;
       if (message.type === "append") replica.onAppend(from, message);
-      else if (message.type === "copy") replica.onCopy(from, message);
+      else if (message.type === "copy") replica.onSnapshot(from, message);
       else replica.onDismiss(from, message);
-    } else if (message.type === "stand" && isCurrent && !replica.leads && replica.mayLead) this.#election.stand(true);
+    } else if (message.type === "stand" && isCurrent && !replica.leads && replica.mayLead)
+      this.#election.becomeCandidate(true);
     else if (message.type === "append-reply" && message.state === "diverged") {
       const { branch } = message;
       if (isCurrent && replica.leads && branch !== undefined && this.#divergence.onReport(from, branch))
         this.#beginEra();
     } else if (message.type === "append-reply" && isCurrent) {
-      office?.leader.onReply(from, message);
-      office?.reseating.onHeard(from);
+      leadership?.leader.onReply(from, message);
+      leadership?.reconfiguration.onHeard(from);
     } else if (message.type === "vote") {
       if (from !== this.#host.self) this.#divergence.advance(true);
       this.#election.onVote(from, message);
-      // The seats are to hear that there is a leader.
-      office?.leader.wantRound();
-      // It may have missed its dismissal, and still believe that it has a seat.
-      if (office?.leader.followers.includes(from) === false) office.reseating.onChange(from, true);
+      // Send a heartbeat round, so that the voters learn that there is a leader.
+      leadership?.leader.requestRound();
+      // The sender may have missed its `dismiss` and still believe that it is a voter.
+      if (leadership?.leader.followers.includes(from) === false) leadership.reconfiguration.onChange(from, true);
     } else if (message.type === "vote-reply" && this.#election.onReply(from, message)) {
-      const leader = new Leader(replica, this.#election.leaseOverAt);
+      const leader = new Leader(replica, this.#election.oldLeaseEndsAt);
       const service = new Service(replica, leader, (request, result) =>
         this.#requests.onResult(this.#host.self, request, result),
       );
-      this.#office = { leader, service, reseating: new Reseating(replica, leader) };
+      this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader) };
     } else if (message.type === "news") {
-      if (this.#divergence.onNews(from, message)) return this.#beginEra();
-      replica.onNews(from, message);
-      office?.reseating.onChange(from, message.isHolding);
-      // A former member is not greeted, but needs the leader to hand in its items. A holder is dismissed instead.
-      if (office !== undefined && !message.isHolding && this.#host.hasDeparted(from)) replica.sendNews(from);
-      if (!this.#isClosing) this.#election.want();
+      if (this.#divergence.onStatus(from, message)) return this.#beginEra();
+      replica.onStatus(from, message);
+      leadership?.reconfiguration.onChange(from, message.isHolding);
+      // Former members get no status broadcasts, but need to find the leader to hand in their left-behind items. One
+      // that still holds a replica is sent `dismiss` instead.
+      if (leadership !== undefined && !message.isHolding && this.#host.hasDeparted(from)) replica.sendStatus(from);
+      if (!this.#isClosing) this.#election.schedule();
     }
   }
 
   #beginEra(): void {
     this.replica.beginEra();
-    this.#election.stand();
-    this.#announce();
+    this.#election.becomeCandidate();
+    this.#scheduleStatus();
   }
 
-  /** Does all that follows from the events of this step. */
+  /** Does all the work that follows from the events of this step, then starts a disk transaction if one is due. */
   settle(): void {
     const { replica } = this;
     do {
       for (const message of replica.inbox.splice(0)) this.onMessage(this.#host.self, message);
-      if (this.#founding.advance()) this.#beginEra();
+      if (this.#bootstrap.advance()) this.#beginEra();
       for (const [request, plan] of this.#recovery.advance())
         this.#requests.onResult(this.#host.self, request, { outcome: "plan", plan });
       this.#divergence.advance();
-      // A leader that has just become doubtful must not judge itself to be leading again.
-      this.#leaveOffice();
-      this.#office?.leader.judge();
-      this.#leaveOffice();
-      this.#followChanges();
-      // A restored leader has to see this node's history before it serves one of this node's requests.
-      if (this.#isGreeting && replica.log.hasRows && !replica.leads) this.#greet();
+      // Step down first: `evaluate` must not return a leader to service that has just stopped trusting its disk.
+      this.#dropLeadershipIfLost();
+      this.#leadership?.leader.evaluate();
+      this.#dropLeadershipIfLost();
+      this.#reactToChanges();
+      // A restored leader must see this node's history before it serves any of this node's requests.
+      if (this.#isStatusDue && replica.log.hasRows && !replica.leads) this.#broadcastStatus();
       this.#requests.advance();
       this.#serve();
-      this.#leaveOffice();
-      this.#resignation.advance(this.#office?.reseating);
-      this.#office?.leader.send();
+      this.#dropLeadershipIfLost();
+      this.#resignation.advance(this.#leadership?.reconfiguration);
+      this.#leadership?.leader.send();
       this.#election.advance();
-    } while (replica.inbox.length > 0 || this.#was.leader !== replica.leader || this.#was.era !== replica.era);
-    if (this.#isGreeting) this.#greet();
+    } while (
+      replica.inbox.length > 0 ||
+      this.#previous.leader !== replica.leader ||
+      this.#previous.era !== replica.era
+    );
+    if (this.#isStatusDue) this.#broadcastStatus();
     replica.disk.flush(() => JSON.stringify(replica.saved));
   }
 
   #serve(): void {
-    if (this.#office === undefined) return;
-    const { leader, service, reseating } = this.#office;
-    this.#divergence.compareGreetings(leader);
+    if (this.#leadership === undefined) return;
+    const { leader, service, reconfiguration } = this.#leadership;
+    this.#divergence.compareStatuses(leader);
     if (leader.isDisputed || this.#divergence.isPausing) return;
-    service.advance(reseating.isHandingOver);
-    reseating.advance();
+    service.advance(reconfiguration.isTransferring);
+    reconfiguration.advance();
   }
 
-  #leaveOffice(): void {
-    const office = this.#office;
-    if (office === undefined || this.replica.leads) return;
-    this.#office = undefined;
-    this.#announce();
-    for (const [request, mayTakeEffect] of office.service.abandon()) this.#requests.onAbandoned(request, mayTakeEffect);
+  #dropLeadershipIfLost(): void {
+    const leadership = this.#leadership;
+    if (leadership === undefined || this.replica.leads) return;
+    this.#leadership = undefined;
+    this.#scheduleStatus();
+    for (const [request, mayTakeEffect] of leadership.service.abandon())
+      this.#requests.onAbandoned(request, mayTakeEffect);
   }
 
-  #followChanges(): void {
+  #reactToChanges(): void {
     const { era, leader, log, leads, isDoubtful, rule } = this.replica;
-    const was = this.#was;
-    const isSeated = log.seats.old === undefined && log.seats.index <= log.committed;
-    const seatsIndex = isSeated ? log.seats.index : was.seatsIndex;
+    const was = this.#previous;
+    const isConfigStable = log.config.old === undefined && log.config.index <= log.commitIndex;
+    const seatsIndex = isConfigStable ? log.config.index : was.seatsIndex;
     const hasLeaderChanged = era !== was.era || leader !== was.leader;
     if (hasLeaderChanged || seatsIndex !== was.seatsIndex) {
-      this.#was = { era, leader, seatsIndex };
+      this.#previous = { era, leader, seatsIndex };
       if (leads && !hasLeaderChanged) this.replica.note("seats");
-      // One that has lost its state may have been the leader.
-      if (leads || this.replica.isDoubtful) this.#announce();
+      // A node that has lost its state may have been the leader, and its peers must learn that it no longer is.
+      if (leads || this.replica.isDoubtful) this.#scheduleStatus();
     }
     if (hasLeaderChanged) {
       this.#election.via = undefined;
       this.#requests.reroute();
-      this.#own.retry();
+      this.#internal.retry();
     }
     const state = isDoubtful ? "doubtful" : leads && rule === "servers" ? rule : "";
     if (state !== this.#announced) {
       this.#announced = state;
-      this.#announce();
+      this.#scheduleStatus();
     }
-    this.#own.advance();
+    this.#internal.advance();
   }
 
-  #announce(): void {
-    this.#greeted.clear();
-    this.#isGreeting = true;
+  #scheduleStatus(): void {
+    this.#statusSentTo.clear();
+    this.#isStatusDue = true;
   }
 
-  /** Only members: a light client would have to load the code of tables. */
-  #greet(): void {
+  /** Sends the status to members only, because a light client would have to load the tables code to read it. */
+  #broadcastStatus(): void {
     const host = this.#host;
-    this.#isGreeting = false;
+    this.#isStatusDue = false;
     if (this.replica.era === "") return;
     for (const node of [...host.members().map((member) => member.node), ...votersOf(this.replica.knownSeats)]) {
-      if (node === host.self || this.#greeted.has(node) || !host.reachable(node)) continue;
-      this.#greeted.add(node);
-      this.replica.sendNews(node);
+      if (node === host.self || this.#statusSentTo.has(node) || !host.reachable(node)) continue;
+      this.#statusSentTo.add(node);
+      this.replica.sendStatus(node);
     }
   }
 
   #onIncarnation(known: number): void {
-    if (known > this.#host.incarnation && this.replica.era !== "") this.#divergence.onGoneBack();
+    if (known > this.#host.incarnation && this.replica.era !== "") this.#divergence.onRollback();
   }
 }

@@ -16,12 +16,12 @@ test("a follower has diverged if the leader lacks an entry that it has committed
   expect(hasDiverged(historyOf([9, 2, 200]), 9, leader)).toBe(true);
 });
 
-test("a term that began twice shows a divergence before anything of it is committed", () => {
+test("a term that began twice is a divergence even before any of its entries is committed", () => {
   expect(hasDiverged(historyOf([11, 2, 200]), 10, historyOf([11, 2, 201]))).toBe(true);
   expect(hasDiverged(historyOf([11, 2, 200]), 10, historyOf([11, 2, 200]))).toBe(false);
 });
 
-test("terms that one side has forgotten or never knew are no divergence", () => {
+test("terms that one side has forgotten or never knew do not count as a divergence", () => {
   const leader = historyOf([11, 2, 200], [21, 3, 300]);
   expect(hasDiverged(historyOf([11, 2, 200]), 20, lastTerms(leader, 1))).toBe(false);
   expect(hasDiverged(unknownUpTo(15), 20, leader)).toBe(false);

@@ -1,13 +1,13 @@
 /**
- * The term history of a log: where each term began, and when. Raft identifies an entry by its index and term, which
- * is sound only while no disk goes back in time. A node that was restored from a backup uses both again for other
- * entries. The leader's wall clock in the first entry of a term tells such terms apart, so two histories show where
- * their logs diverged. PostgreSQL's timeline history and Kafka's leader epochs serve the same purpose.
+ * The term history of a log: at which index and time each term began. Raft identifies an entry by index and term, which
+ * is sound only if no disk is ever rolled back. A node restored from a backup reuses both for different entries. The
+ * leader's wall-clock time in the first entry of a term distinguishes such terms, so comparing two histories shows
+ * where the logs diverged. PostgreSQL's timeline history and Kafka's leader epochs serve the same purpose.
  */
 
 import type { Millis } from "../protocol/identifiers.ts";
 
-/** A log remembers this many of the terms whose first entry it has compacted. Each election begins a term. */
+/** How many terms a log remembers after their first entries have been compacted. Each election begins a term. */
 export const TERMS_MAX = 128;
 
 /** The first entry of a term. */
@@ -47,7 +47,7 @@ function firstDifference(a: History, b: History): { readonly index: number; read
   return { index: Math.min(ofA[same]?.[0] ?? Infinity, ofB[same]?.[0] ?? Infinity), isExact: same > 0 || from === 0 };
 }
 
-/** The index up to which a log that ends at `lastIndex` agrees with the other log. It errs on the low side. */
+/** The index up to which a log that ends at `lastIndex` agrees with the other log. It never overestimates. */
 export function agreedUpTo(own: History, lastIndex: number, other: History): number {
   const { index, isExact } = firstDifference(own, other);
   if (index > lastIndex) return lastIndex;
@@ -55,8 +55,8 @@ export function agreedUpTo(own: History, lastIndex: number, other: History): num
 }
 
 /**
- * Whether a follower's log and that of a leader of the same or a later term contradict Raft's guarantees: the leader
- * lacks a committed entry, or one term had two leaders (Raft thesis, figure 3.2). Then a disk has gone back in time.
+ * Whether a follower's log and the log of a leader of the same or a later term violate Raft's guarantees (Raft thesis,
+ * figure 3.2): the leader lacks a committed entry, or one term had two leaders. Either means a disk was rolled back.
  */
 export function hasDiverged(follower: History, committed: number, leader: History): boolean {
   return (
@@ -65,7 +65,7 @@ export function hasDiverged(follower: History, committed: number, leader: Histor
   );
 }
 
-/** When a log's own branch began after this index, by the wall clock; 0 if it went on in the term that both had. */
+/** The wall-clock time at which this log branched off after `agreed`; 0 if it continued in the shared term. */
 export function branchedAt({ starts }: History, agreed: number): Millis {
   return starts.find((start) => start[0] === agreed + 1)?.[2] ?? 0;
 }

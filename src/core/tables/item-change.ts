@@ -14,11 +14,11 @@ interface Target {
   readonly path: Path;
 }
 
-/** The item after the update. `stored` is the JSON of the item before it, or null if there is none. */
+/** Returns the updated item. `stored` is the JSON of the item before the update, or null if there is none. */
 export function changed(settings: TableSettings, write: ItemWrite, stored: string | null): Item {
   const { set = {}, add = {}, remove = [] } = write.change ?? {};
   const keys = keyNames(settings).map((name) => [name, childOf(write.item, name)!] as const);
-  // Parsed anew, so that it can be changed in place.
+  // Parse a fresh copy, so that it can be modified in place.
   const item: Item = Object.fromEntries([...keys, ...Object.entries(shapes.parsed(shapes.item, stored) ?? {})]);
   const targetOf = (name: string): Target => {
     const path = resolve(name, item, settings);
@@ -43,9 +43,9 @@ export function changed(settings: TableSettings, write: ItemWrite, stored: strin
   return item;
 }
 
-/** The result of changing both `a` and `a.b` would depend on an order that the caller has not given. */
+/** Rejects overlapping paths such as `a` and `a.b`, whose result would depend on an unspecified order. */
 function assertDisjoint(targets: readonly Target[]): void {
-  // With a comma after each step, a path's text begins with that of its parent, and sorts directly after it.
+  // With a comma after each step, a path's string starts with that of its parent and sorts directly after it.
   const sorted = targets
     .map(({ name, path }) => ({ name, text: path.map((step) => `${JSON.stringify(step)},`).join("") }))
     .sort((a, b) => Number(a.text > b.text) - Number(a.text < b.text));
@@ -57,8 +57,8 @@ function assertDisjoint(targets: readonly Target[]): void {
 }
 
 /**
- * A missing parent is not created, as in DynamoDB. A program that means an attribute with a dot in its name would
- * otherwise get a nested object without noticing.
+ * As in DynamoDB, a missing parent is not created. Otherwise a program that means an attribute with a dot in its name
+ * would silently get a nested object.
  */
 function assign(item: Item, { name, path }: Target, value: Json): void {
   const [parent, step] = [valueAt(item, path.slice(0, -1)), path.at(-1)!];
@@ -78,7 +78,7 @@ function sumAt(item: Item, { name, path }: Target, amount: number): number {
   const before = valueAt(item, path);
   if (before === undefined) return amount;
   if (typeof before !== "number")
-    throw new Refused(`The attribute ${quoted(name)} is no number to which ${amount} can be added`);
+    throw new Refused(`The attribute ${quoted(name)} is not a number, so ${amount} cannot be added to it`);
   const sum = exactSum(before, amount);
   if (sum !== undefined) return sum;
   throw new Refused(
@@ -88,7 +88,7 @@ function sumAt(item: Item, { name, path }: Target, amount: number): number {
 }
 
 function removeAll(item: Item, targets: readonly Target[]): void {
-  // Removing an element shifts those behind it. So all parents are found first, and each array loses its last first.
+  // Removing an element shifts those after it. So resolve all parents first, and remove from the highest index down.
   const places = targets.map(({ path }) => [valueAt(item, path.slice(0, -1)) as Container, path.at(-1)!] as const);
   const elements: (readonly [array: Json[], index: number])[] = [];
   for (const [parent, step] of places)

@@ -14,7 +14,7 @@ import type { Item, ItemChange, ItemWrite, Json, TableReport, TableSettings } fr
 
 const NOW = 1_800_000_000_000;
 
-/** The table "t". Each method returns the fault if its request is refused. */
+/** The table "t". Each method returns the error message if its request is rejected. */
 class TestTable {
   wall = NOW;
   readonly rows = new Rows(1);
@@ -88,13 +88,13 @@ function after(before: Item | undefined, write: Partial<ItemWrite>): unknown {
   return new TestTable({ partition: "id", expires: "until" }, ...(before === undefined ? [] : [before])).write(write);
 }
 
-/** The attributes besides the key after this change, or the fault. */
+/** Returns the non-key attributes after this change, or the error message. */
 function changed(before: Item, change: ItemChange, knowsPaths = true): unknown {
   const result = after({ id: "a", ...before }, { change, knowsPaths });
   return typeof result === "string" ? result : Object.fromEntries(Object.entries(result as Item).slice(1));
 }
 
-test("addresses sort like their sort keys, and give their keys back", () => {
+test("addresses sort like their sort keys, and parse back into their keys", () => {
   const number = fc.double({ noNaN: true, noDefaultInfinity: true }).map((each) => each + 0);
   fc.assert(
     fc.property(fc.oneof(fc.tuple(number, number), fc.tuple(fc.string(), fc.string())), ([a, b]) => {
@@ -127,7 +127,7 @@ test.each([
   expect(after(item, { condition: [each] })).toEqual(holds ? item : "refused");
 });
 
-test("a version must be that of the item, or 0 for an absent one", () => {
+test("a version condition must match the item's version, or be 0 for an absent item", () => {
   const results = [
     after({ id: "a" }, { version: 2 }),
     after({ id: "a" }, { version: 0 }),
@@ -139,13 +139,13 @@ test("a version must be that of the item, or 0 for an absent one", () => {
 test.each([
   [{ item: {} }, /"id" is missing/],
   [{ item: { id: "a\0" } }, /U\+0000/],
-  [{ item: { id: "\ud800" } }, /half characters/],
+  [{ item: { id: "\ud800" } }, /lone surrogates/],
   [{ item: { id: "ä".repeat(513) } }, /1026 bytes/],
   [{ change: { set: { id: "b" } } }, /cannot change the key/],
-  [{ change: { add: { text: 1 } } }, /no number/],
+  [{ change: { add: { text: 1 } } }, /not a number/],
   [{ change: { set: { until: "tomorrow" } } }, /must be a number/],
   [{ change: { set: { text: "x".repeat(300_000) } } }, /over the limit/],
-])("a wrong write is refused in words (%#)", (write, fault) => {
+])("an invalid write is refused with an explanation (%#)", (write, fault) => {
   expect(after({ id: "a", text: "x" }, write)).toMatch(fault);
 });
 
@@ -198,7 +198,7 @@ describe("paths", () => {
     [{ a: [1] }, { set: { "a[-1]": 1 } }, /not a valid path/],
     [{ a: {} }, { set: { "a..b": 1 } }, /not a valid path/],
     [{ a: {} }, { set: { 'a["\\x"]': 1 } }, /not a valid path/],
-    [{ a: { b: null } }, { add: { "a.b": 1 } }, /no number/],
+    [{ a: { b: null } }, { add: { "a.b": 1 } }, /not a number/],
     [{ a: {} }, { set: { "a.b": 1, "a-": 1, a: {} } }, /"a" and "a.b", which overlap/],
     [{ a: [1] }, { add: { "a.0": 1 }, remove: ["a[0]"] }, /overlap/],
     [{ "a.b": 1, a: { b: 1 } }, { set: { "a.b": 2 } }, /ambiguous.*`\["a\.b"\]`.*`\["a"\]\["b"\]`/],
@@ -264,7 +264,7 @@ describe("deadlines", () => {
     (until) => expect(changed({}, { set: { until } })).toEqual({ until }),
   );
 
-  test("a clock that is set to 1970 makes its own times valid", () => {
+  test("with a clock set to 1970, deadlines near that time are accepted", () => {
     const table = Object.assign(new TestTable({ partition: "id", expires: "until" }), { wall: 1_000 });
     expect(table.put({ id: "a", until: 61_000 })).toEqual({ id: "a", until: 61_000 });
   });
@@ -282,7 +282,7 @@ describe("key types", () => {
   const SEATS = { partition: "show", sort: "seat" };
   const seat = (at: string | number): Item => ({ show: "s", seat: at });
 
-  test("a table with both types is readable and deletable, but takes no key that it has in the other type", () => {
+  test("a table with both types is readable and deletable, but rejects a key that exists in the other type", () => {
     const stored = [seat(12), seat(13), seat("12"), { show: 7, seat: 1 }];
     const table = new TestTable(SEATS, ...stored);
     expect(table.query("s", 13, "2")).toEqual([seat(13), seat("12")]);
@@ -292,11 +292,11 @@ describe("key types", () => {
     for (const item of [seat(12), seat("13"), seat("12")]) expect(table.write({ kind: "delete", item })).toBeNull();
   });
 
-  test("the first transaction of a table cannot bring both types", () => {
+  test("the first transaction of a table cannot use both key types", () => {
     expect(new TestTable(SEATS).write({ item: seat(1) }, { item: seat("A") })).toMatch(/both a number and a string/);
   });
 
-  test("a table takes the other type once it is empty, by rows that are not committed too", () => {
+  test("a table accepts the other key type once it is empty, counting uncommitted rows", () => {
     const { rows } = new TestTable(SEATS, seat(1));
     const put = (item: Item, ...pending: Row[]) =>
       decide([{ table: "t", kind: "put", item }], 9, viewOf(rows, new Map(pending.map((row) => [row[0], row]))), NOW);
@@ -306,7 +306,7 @@ describe("key types", () => {
     expect(put(seat("A"), deleted).rows).toHaveLength(1);
   });
 
-  test("types can be declared when the items fit, stay through calls without them, and never change", () => {
+  test("types can be declared if the items match, survive calls that omit them, and never change", () => {
     const table = new TestTable(SEATS, seat(1), seat("A"));
     const settingsRow = table.rows.get(settingsAddress("t"));
     expect(table.define({ sortType: "number" })).toMatch(/cannot be declared a number.*\["s","A"\]/);
@@ -321,7 +321,7 @@ describe("key types", () => {
     expect(table.rows.get(settingsAddress("t"))).toBe(settingsRow);
   });
 
-  test("an item stored against the declaration by an older leader stays reachable, and no other is created", () => {
+  test("an item of the wrong key type from an older leader stays accessible, but no new one is created", () => {
     const table = new TestTable(SEATS);
     table.define({ sortType: "number" });
     table.plant(seat("A"));
@@ -340,7 +340,7 @@ describe("key types", () => {
     expect(table.put(seat("12"))).toEqual(seat("12"));
   });
 
-  test("no item is created under an unsafe integer, but a stored one is reachable and a bound may be one", () => {
+  test("an unsafe integer is rejected as a new key, but accepted as a stored key or a query bound", () => {
     const table = new TestTable(SEATS, seat(2 ** 60));
     for (const unsafe of [2 ** 53, -(2 ** 53)]) expect(table.put(seat(unsafe))).toMatch(/MAX_SAFE_INTEGER/);
     expect(table.put(seat(2 ** 53 - 1))).toEqual(seat(2 ** 53 - 1));

@@ -1,4 +1,4 @@
-/** Finds the items that a request names, and turns its writes into the rows of an entry. */
+/** Looks up the items that a request refers to, and turns its writes into the rows of a log entry. */
 
 import { utf8Length } from "../../base/bytes.ts";
 import type { Millis } from "../protocol/identifiers.ts";
@@ -30,7 +30,7 @@ export type RowAt = (address: string) => Row | undefined;
 export const settingsAddress = (table: string): string => addressOf(SETTINGS, [table]);
 const itemIn = (row: Row): Item | undefined => (row[1] === null ? undefined : shapes.parsed(shapes.item, row[1]));
 
-/** Each request needs them. */
+/** A cache, because every request needs its table's settings. */
 const parsedSettings = new WeakMap<Row, TableSettings>();
 
 export function settingsOf(table: string, rowAt: RowAt): TableSettings {
@@ -43,7 +43,7 @@ export function settingsOf(table: string, rowAt: RowAt): TableSettings {
 
 export function checkedPart(name: string, part: Json | undefined): KeyPart {
   if (typeof part === "number" || (typeof part === "string" && !/[\0\p{Surrogate}]/u.test(part))) return part;
-  const what = part === undefined ? "is missing" : "must be a number, or text without U+0000 and half characters";
+  const what = part === undefined ? "is missing" : "must be a number, or a string without U+0000 or lone surrogates";
   const hint = part === undefined && name.includes(".") ? ". A key is a top-level attribute, not a path" : "";
   throw new Refused(`The key attribute ${quoted(name)} ${what}${hint}`);
 }
@@ -60,7 +60,7 @@ export function keyItem(settings: TableSettings, key: readonly KeyPart[]): Item 
   return Object.fromEntries(keyNames(settings).map((name, i) => [name, key[i] ?? null]));
 }
 
-/** The rows of the entry with this index. If a condition fails, all are as they stand. */
+/** Returns the rows for the log entry at `index`. If a condition fails, all rows are returned unchanged. */
 export function decide(
   writes: readonly ItemWrite[],
   index: number,
@@ -78,7 +78,7 @@ export function decide(
     return { write, settings, key, row };
   });
   if (new Set(targets.map(({ row }) => row[0])).size < targets.length)
-    throw new Refused("The transaction names an item twice");
+    throw new Refused("The transaction refers to the same item twice");
   const failed = targets.findIndex(
     ({ write, settings, row }) =>
       (write.version ?? row[2]) !== row[2] || (write.condition !== undefined && !holds(settings, write, itemIn(row))),

@@ -1,9 +1,9 @@
 /**
- * Keeps the keys of a table to one type, so that seat 12 and seat "12" cannot both be sold.
+ * Ensures that each key attribute of a table has one type, so that seat 12 and seat "12" cannot both be sold.
  *
- * A table may declare the types. Without a declaration, a key must have a type that some item of the table has. That is
- * derived from the rows, so it needs no migration, and tables in which an earlier build has mixed types stay readable.
- * The first row decides the usual case; only a wrong type or a mixed table costs a scan of the table's addresses.
+ * A table may declare its key types. Otherwise a key must have a type that some item in the table already has. This is
+ * derived from the rows, so it needs no migration, and tables in which an earlier build mixed types stay readable.
+ * Usually the first row settles the check; only a wrong type or a mixed table costs a scan of the table's addresses.
  */
 
 import { KEY_TYPES, addressOf, parseAddress, tablePrefix, typeIn } from "./address.ts";
@@ -13,13 +13,13 @@ import { Refused, quoted } from "./refused.ts";
 import type { RowView } from "./row-view.ts";
 import type { KeyPart, KeyType, TableSettings } from "./table-request.ts";
 
-/** For the partition key and the sort key. */
+/** The types of the partition key and the sort key, in that order. */
 export type DeclaredTypes = readonly (KeyType | undefined)[];
 
 export const keyNames = ({ partition, sort }: TableSettings): string[] =>
   sort === undefined ? [partition] : [partition, sort];
 
-/** A row of its own: a leader of protocol 3 compares the text of the settings' row with each `setTable`. */
+/** Key types have a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */
 export const typesAddress = (table: string): string => addressOf(KEY_TYPES, [table]);
 
 export function declaredTypes(table: string, view: RowView): DeclaredTypes {
@@ -28,7 +28,7 @@ export function declaredTypes(table: string, view: RowView): DeclaredTypes {
   return [declared?.partitionType, declared?.sortType];
 }
 
-/** The same value in the other type: "12" for 12, and 12 for "12". Undefined for a string that is not a number's. */
+/** The same value in the other type: "12" for 12, and 12 for "12". Undefined for a string that no number prints as. */
 export function twinOf(part: KeyPart): KeyPart | undefined {
   if (typeof part === "number") return String(part);
   return Number.isFinite(Number(part)) && String(Number(part)) === part ? Number(part) : undefined;
@@ -37,28 +37,28 @@ export function twinOf(part: KeyPart): KeyPart | undefined {
 /** Checks the keys of one request. */
 export class KeyChecker {
   readonly #view: RowView;
-  /** The type that each part of a table's key has been found to allow, so that a request scans once for each. */
+  /** Caches the types found to be allowed for each key part, so that a request scans at most once for each. */
   readonly #allowed = new Set<string>();
 
   constructor(view: RowView) {
     this.#view = view;
   }
 
-  /** For every key and bound of a request. An undefined part is skipped. */
+  /** Checks a key or a query bound against the table's types. Undefined parts are skipped. */
   assertKnownTypes(table: string, settings: TableSettings, key: readonly (KeyPart | undefined)[]): void {
     const declared = declaredTypes(table, this.#view);
     for (const [place, part] of key.entries()) {
       if (part === undefined || fits(part, declared[place])) continue;
       const name = `${table} ${place} ${typeof part}`;
       if (this.#allowed.has(name)) continue;
-      // Even against a declaration, what is stored stays reachable: a leader of protocol 3 may have written it.
+      // A leader of protocol 3 may have stored items that violate the declaration. They must stay accessible.
       const held = this.#heldType(table, place, typeof part) ?? declared[place];
       if (held !== undefined && held !== typeof part) throw wrongType(table, settings, place, part, held);
       this.#allowed.add(name);
     }
   }
 
-  /** For an item that the request creates. `rows` are all that the request writes. */
+  /** Checks the key of an item that the request creates. `rows` are all the rows that the request writes. */
   assertNewKey(table: string, settings: TableSettings, key: readonly KeyPart[], rows: readonly Row[]): void {
     const declared = declaredTypes(table, this.#view);
     const prefix = tablePrefix(table);
@@ -77,7 +77,7 @@ export class KeyChecker {
           `The transaction has both a number and a string for the key attribute ${quoted(keyNames(settings)[place]!)}`,
         );
     }
-    // A table that holds both types accepts both, but not the same key twice.
+    // A table that holds both types accepts both, but not the same key in both types.
     const [partitions = [], sorts = [undefined]] = key.map((part, place) =>
       declared[place] === "mixed" ? [part] : [part, twinOf(part) ?? part],
     );
@@ -92,7 +92,7 @@ export class KeyChecker {
     }
   }
 
-  /** `wanted` if some item has that type, otherwise the type of all items; undefined if the table is empty. */
+  /** Returns `wanted` if some item has that type, otherwise the type of all items; undefined for an empty table. */
   #heldType(table: string, place: number, wanted: string): string | undefined {
     let held: string | undefined;
     for (const [address] of this.#view.within(tablePrefix(table)))
@@ -101,7 +101,7 @@ export class KeyChecker {
   }
 }
 
-/** The types after a `setTable` with these settings. A call that declares none leaves them as they are. */
+/** The key types after a `setTable` with these settings. A call that declares none leaves them unchanged. */
 export function mergedTypes(table: string, settings: TableSettings, view: RowView): DeclaredTypes {
   const wanted = [settings.partitionType, settings.sortType];
   return declaredTypes(table, view).map((before, place) => {

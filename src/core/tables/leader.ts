@@ -1,30 +1,35 @@
 /**
- * The leader of one term: sends entries and copies, commits, and knows whether it still leads. Each follower has one
- * message in flight, so entries that wait travel together. With nothing to send, there is no timer: the group sleeps.
+ * The leader of one term. It replicates entries and snapshots, advances the commit index, and tracks whether it still
+ * has a quorum. Each follower has at most one message in flight, so waiting entries are sent as one batch. When there
+ * is nothing to send, no timer is set and the group is idle.
  *
- * **The lease** is the last round that enough votes have answered. It lasts `leaseMs` from when the round was sent, by
- * whichever clock has gone farther, because the monotonic one may stand still while the computer sleeps.
+ * Messages are numbered in **rounds**, which serve as heartbeats. The **lease** (Raft thesis, 6.4.1) rests on the last
+ * round that a quorum has acknowledged, and lasts `leaseMs` from when that round was sent. It is measured on both the
+ * monotonic clock and the wall clock, because the monotonic clock may stand still while the computer sleeps.
  *
- * Limits: a follower for each seat and for the spare copy; BATCH_WEIGHT in a message.
+ * Limits: one follower for each voter and learner; BATCH_WEIGHT per message.
  */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Entry } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
 import type { Snapshot } from "./log.ts";
+import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import { isQuorum, votersOf } from "./seats.ts";
 
 const BATCH_WEIGHT = 256 * 1_024;
-const AGAIN_MS = 400;
-const AGAIN_MS_MAX = 1_000;
-/** A follower that has left a message unanswered this often is silent. It is not a time: the leader may have slept. */
-const SILENT_AFTER = 5;
-/** How long news of a commit waits for an entry to travel with. */
-const NOTICE_MS = 50;
-/** While it waits out a lease, the leader shows this often that it is there. */
+const RETRY_MS = 400;
+const RETRY_MS_MAX = 1_000;
+/**
+ * A follower is unresponsive once a message has been sent more often than this without a reply. Count retries, not
+ * elapsed time, because the leader itself may have been suspended.
+ */
+const UNRESPONSIVE_AFTER = 5;
+/** How long a new commit index waits to piggyback on an entry before it is sent alone. */
+const COMMIT_NOTICE_MS = 50;
+/** The heartbeat interval of a new leader that is waiting for the old lease to expire. */
 const WAITING_ROUND_MS = 500;
-/** A newcomer may take a seat when it is at most this far behind. */
+/** A learner may be promoted to voter when it is at most this many entries behind (Raft thesis, 4.2.1). */
 const LAG_MAX = 64;
 
 interface Round {
@@ -33,75 +38,82 @@ interface Round {
   readonly wall: Millis;
 }
 
-interface Follower {
-  next: number;
-  /** Its disk agrees with the log up to here; undefined until it has said so. */
-  match: number | undefined;
-  flight: { readonly round: Round; tries: number; againAt: Millis } | undefined;
-  answered: Round | undefined;
-  toldCommitted: number;
-  copy: { readonly snapshot: Snapshot; page: number } | undefined;
-  isDoubtful: boolean;
-  /** Whether it has accepted the leader's history on this link. "disputed": its greeting contradicts that history. */
+interface Progress {
+  nextIndex: number;
+  /** The follower's flushed log matches the leader's up to this index. Undefined until the follower has replied. */
+  matchIndex: number | undefined;
+  inFlight: { readonly round: Round; attempts: number; retryAt: Millis } | undefined;
+  /** The latest round that the follower has acknowledged. */
+  ackedRound: Round | undefined;
+  /** The commit index that the follower was last sent. -1 forces another message. */
+  sentCommitIndex: number;
+  /** The snapshot that is being sent, and its next page. */
+  transfer: { readonly snapshot: Snapshot; page: number } | undefined;
+  isUntrusted: boolean;
+  /**
+   * Whether the follower has accepted the leader's term history on this link. "disputed" means that the follower's
+   * status contradicts that history.
+   */
   history: "unchecked" | "disputed" | "accepted";
   mayLead: boolean;
-  /** Its wall clock minus the leader's monotonic one. */
+  /** The follower's wall clock minus the leader's monotonic clock. */
   wallOffsetMs: Millis;
 }
 
 export class Leader {
   readonly term: number;
   readonly #replica: Replica;
-  readonly #followers = new Map<NodeId, Follower>();
-  readonly #firstIndex: number;
-  readonly #leaseOverAt: Millis;
+  readonly #followers = new Map<NodeId, Progress>();
+  readonly #noOpIndex: number;
+  readonly #oldLeaseEndsAt: Millis;
   #round = 0;
-  #wantedRound = 0;
-  /** Up to where this node's own disk has been asked, and has answered. */
-  #ownAsked = 0;
-  #ownMatch = 0;
+  #requestedRound = 0;
+  /** The last index for which the leader has requested a flush of its own disk, and the last that is flushed. */
+  #ownFlushIndex = 0;
+  #ownMatchIndex = 0;
   #noticeAt: Millis = Infinity;
   #waitingRoundAt: Millis = 0;
 
-  constructor(replica: Replica, leaseOverAt: Millis) {
+  constructor(replica: Replica, oldLeaseEndsAt: Millis) {
     this.#replica = replica;
     this.term = replica.term;
-    this.#leaseOverAt = leaseOverAt;
+    this.#oldLeaseEndsAt = oldLeaseEndsAt;
     replica.lead();
-    for (const node of votersOf(replica.log.seats)) this.add(node);
-    // Entries of earlier terms count as committed only through one of its own.
-    this.#firstIndex = this.append({ rows: [] });
+    for (const node of votersOf(replica.log.config)) this.add(node);
+    // Append a no-op: entries of earlier terms can be committed only through an entry of this term (Raft thesis,
+    // 3.6.2).
+    this.#noOpIndex = this.append({ rows: [] });
   }
 
   get memory(): unknown {
-    const own = [this.#ownAsked, this.#ownMatch, this.#noticeAt, this.#waitingRoundAt];
-    return [this.#followers, this.#firstIndex, this.#leaseOverAt, this.#round, this.#wantedRound, own];
+    const own = [this.#ownFlushIndex, this.#ownMatchIndex, this.#noticeAt, this.#waitingRoundAt];
+    return [this.#followers, this.#noOpIndex, this.#oldLeaseEndsAt, this.#round, this.#requestedRound, own];
   }
 
   get wakeAt(): Millis {
     const { role, host } = this.#replica;
-    const flights = [...this.#followers.values()].map(({ flight }) => flight?.againAt ?? Infinity);
-    const isWaiting = role === "waiting" && host.now < this.#leaseOverAt;
-    return Math.min(this.#noticeAt, ...flights, ...(isWaiting ? [this.#leaseOverAt, this.#waitingRoundAt] : []));
+    const retries = [...this.#followers.values()].map(({ inFlight }) => inFlight?.retryAt ?? Infinity);
+    const isWaiting = role === "waiting" && host.now < this.#oldLeaseEndsAt;
+    return Math.min(this.#noticeAt, ...retries, ...(isWaiting ? [this.#oldLeaseEndsAt, this.#waitingRoundAt] : []));
   }
 
   get followers(): NodeId[] {
     return [...this.#followers.keys()];
   }
 
-  /** Another copy may have writes that this leader lacks, so no request is served until that copy has answered. */
+  /** Whether another replica may have writes that this leader lacks. No request is served until it has replied. */
   get isDisputed(): boolean {
     for (const [node, { history }] of this.#followers)
-      if (history === "disputed" && this.#replica.host.reachable(node) && !this.isUseless(node)) return true;
+      if (history === "disputed" && this.#replica.host.reachable(node) && !this.isUnresponsive(node)) return true;
     return false;
   }
 
   dispute(node: NodeId): void {
     this.add(node);
-    Object.assign(this.#followers.get(node)!, { history: "disputed", isDoubtful: false, toldCommitted: -1 });
+    Object.assign(this.#followers.get(node)!, { history: "disputed", isUntrusted: false, sentCommitIndex: -1 });
   }
 
-  /** Returns its index. */
+  /** Appends an entry in this term and returns its index. */
   append(entry: Omit<Entry, "term" | "wall">): number {
     const { log, host } = this.#replica;
     log.append({ ...entry, term: this.term, wall: Math.max(1, host.wall) });
@@ -111,13 +123,13 @@ export class Leader {
   add(node: NodeId): void {
     if (node === this.#replica.host.self || this.#followers.has(node)) return;
     this.#followers.set(node, {
-      next: this.#replica.log.last.index + 1,
-      match: undefined,
-      flight: undefined,
-      answered: undefined,
-      toldCommitted: 0,
-      copy: undefined,
-      isDoubtful: false,
+      nextIndex: this.#replica.log.last.index + 1,
+      matchIndex: undefined,
+      inFlight: undefined,
+      ackedRound: undefined,
+      sentCommitIndex: 0,
+      transfer: undefined,
+      isUntrusted: false,
       history: "unchecked",
       mayLead: false,
       wallOffsetMs: 0,
@@ -128,50 +140,54 @@ export class Leader {
     this.#followers.delete(node);
   }
 
-  /** The peer may have restarted, and be asked again at once. Its last answer still supports the lease. */
+  /** The peer may have restarted, so resend immediately. Its last acknowledgement still counts for the lease. */
   onLinkChanged(node: NodeId): void {
     const follower = this.#followers.get(node);
     if (follower === undefined) return;
-    follower.flight = follower.copy = undefined;
+    follower.inFlight = follower.transfer = undefined;
     if (follower.history === "accepted") follower.history = "unchecked";
-    follower.toldCommitted = -1;
+    follower.sentCommitIndex = -1;
   }
 
-  // What followers have answered
+  // Follower progress
 
-  /** It can be reached, but does not acknowledge. */
-  isUseless(node: NodeId): boolean {
+  /** Whether the follower fails to acknowledge entries, although it may be reachable. */
+  isUnresponsive(node: NodeId): boolean {
     const follower = this.#followers.get(node);
-    return follower !== undefined && (follower.isDoubtful || (follower.flight?.tries ?? 0) > SILENT_AFTER);
+    return follower !== undefined && (follower.isUntrusted || (follower.inFlight?.attempts ?? 0) > UNRESPONSIVE_AFTER);
   }
 
   has(node: NodeId, index: number): boolean {
-    return (node === this.#replica.host.self ? this.#ownMatch : (this.#followers.get(node)?.match ?? -1)) >= index;
+    return (
+      (node === this.#replica.host.self ? this.#ownMatchIndex : (this.#followers.get(node)?.matchIndex ?? -1)) >= index
+    );
   }
 
   hasCaughtUp(node: NodeId): boolean {
-    return this.has(node, Math.max(this.#firstIndex, this.#replica.log.committed - LAG_MAX));
+    return this.has(node, Math.max(this.#noOpIndex, this.#replica.log.commitIndex - LAG_MAX));
   }
 
-  mayInherit(node: NodeId): boolean {
-    return this.#replica.host.reachable(node) && !this.isUseless(node) && this.#followers.get(node)?.mayLead === true;
+  canTakeOver(node: NodeId): boolean {
+    return (
+      this.#replica.host.reachable(node) && !this.isUnresponsive(node) && this.#followers.get(node)?.mayLead === true
+    );
   }
 
-  /** The number of a round that begins after this moment. */
+  /** The number of the first round that starts after this moment. */
   get nextRound(): number {
     return this.#round + 1;
   }
 
-  wantRound(number = this.nextRound): void {
-    this.#wantedRound = Math.max(this.#wantedRound, number);
+  requestRound(number = this.nextRound): void {
+    this.#requestedRound = Math.max(this.#requestedRound, number);
   }
 
-  /** The seats that have answered this round or a later one; undefined if they are too few. */
+  /** The voters that have acknowledged this round or a later one; undefined if they are not a quorum. */
   votesOfRound(number: number): NodeId[] | undefined {
     return this.#votes((round) => round.number >= number);
   }
 
-  /** The same for the lease, if more than this share of it is left. */
+  /** The voters on which the lease rests; undefined unless more than `share` of the lease is left. */
   votesOfLease(share = 0): NodeId[] | undefined {
     const { now, wall, leaseMs } = this.#replica.host;
     const lastsMs = leaseMs * (1 - share);
@@ -180,14 +196,17 @@ export class Leader {
 
   #votes(counts: (round: Round) => boolean): NodeId[] | undefined {
     const { host, log } = this.#replica;
-    const votes = votersOf(log.seats).filter((node) => {
-      const answered = this.#followers.get(node)?.answered;
-      return node === host.self || (answered !== undefined && counts(answered));
+    const votes = votersOf(log.config).filter((node) => {
+      const ackedRound = this.#followers.get(node)?.ackedRound;
+      return node === host.self || (ackedRound !== undefined && counts(ackedRound));
     });
-    return isQuorum(log.seats, (node) => votes.includes(node)) ? votes : undefined;
+    return isQuorum(log.config, (node) => votes.includes(node)) ? votes : undefined;
   }
 
-  /** The median of these seats' wall clocks, and the lower of two: one clock that is ahead expires nothing. */
+  /**
+   * The median of these voters' wall clocks, or the lower of the middle two. A single clock that is ahead therefore
+   * cannot expire items.
+   */
   clockOf(votes: readonly NodeId[]): Millis {
     const { now, wall } = this.#replica.host;
     const walls = votes.map((node) => now + (this.#followers.get(node)?.wallOffsetMs ?? wall - now));
@@ -196,104 +215,108 @@ export class Leader {
 
   onReply(from: NodeId, { round, state, upTo, mayLead, wall }: MessageOf<"append-reply">): void {
     const { host, log } = this.#replica;
-    if (from === host.self) return void (this.#ownMatch = upTo);
+    if (from === host.self) return void (this.#ownMatchIndex = upTo);
     const follower = this.#followers.get(from);
-    const flight = follower?.flight;
-    if (follower === undefined || flight === undefined || round < flight.round.number) return;
-    follower.flight = undefined;
-    follower.isDoubtful = state === "doubtful";
+    const inFlight = follower?.inFlight;
+    if (follower === undefined || inFlight === undefined || round < inFlight.round.number) return;
+    follower.inFlight = undefined;
+    follower.isUntrusted = state === "doubtful";
     follower.history = state === "doubtful" ? "unchecked" : "accepted";
     follower.mayLead = mayLead;
-    if (state === "doubtful") return void (follower.match = follower.answered = undefined);
-    follower.answered = flight.round;
+    if (state === "doubtful") return void (follower.matchIndex = follower.ackedRound = undefined);
+    follower.ackedRound = inFlight.round;
     follower.wallOffsetMs = wall - host.now;
     if (state === "empty") {
-      follower.match = undefined;
-      follower.copy ??= { snapshot: log.snapshot(), page: 0 };
-      follower.copy.page = Math.min(upTo, follower.copy.snapshot.pages.length - 1);
+      follower.matchIndex = undefined;
+      follower.transfer ??= { snapshot: log.snapshot(), page: 0 };
+      follower.transfer.page = Math.min(upTo, follower.transfer.snapshot.pages.length - 1);
       return;
     }
-    follower.copy = undefined;
-    follower.next = Math.min(upTo, log.last.index) + 1;
-    if (state === "has") follower.match = follower.next - 1;
-    else follower.toldCommitted = -1;
+    follower.transfer = undefined;
+    follower.nextIndex = Math.min(upTo, log.last.index) + 1;
+    if (state === "has") follower.matchIndex = follower.nextIndex - 1;
+    else follower.sentCommitIndex = -1;
   }
 
-  // Each step
+  // Called in each step
 
-  /** Commits what enough disks have. Steps down if too few can answer, so that they may elect another. */
-  judge(): void {
+  /**
+   * Advances the commit index, and starts serving once the no-op is committed and the old lease has expired. Steps down
+   * if no quorum is responsive, so that the others can elect a new leader (Raft thesis, 6.2).
+   */
+  evaluate(): void {
     const replica = this.#replica;
     const { host, log } = replica;
-    const answers = (node: NodeId): boolean => host.reachable(node) && !this.isUseless(node);
-    // Its own disk is always among them, so the last leader has all that was answered.
-    const indexes = [this.#ownMatch, ...[...this.#followers.values()].map(({ match = 0 }) => match)];
+    const answers = (node: NodeId): boolean => host.reachable(node) && !this.isUnresponsive(node);
+    // Unlike Raft, require the leader's own disk in every quorum, so the last leader has every acknowledged write.
+    const indexes = [this.#ownMatchIndex, ...[...this.#followers.values()].map(({ matchIndex = 0 }) => matchIndex)];
     const isCommitted = (index: number): boolean =>
-      index >= this.#firstIndex && index <= this.#ownMatch && isQuorum(log.seats, (node) => this.has(node, index));
-    const index = Math.max(...indexes.filter((each) => each > log.committed && isCommitted(each)));
-    if (index > log.committed) {
+      index >= this.#noOpIndex && index <= this.#ownMatchIndex && isQuorum(log.config, (node) => this.has(node, index));
+    const index = Math.max(...indexes.filter((each) => each > log.commitIndex && isCommitted(each)));
+    if (index > log.commitIndex) {
       log.commit(index);
-      if (this.#followers.size > 0) this.#noticeAt = Math.min(this.#noticeAt, host.now + NOTICE_MS);
+      if (this.#followers.size > 0) this.#noticeAt = Math.min(this.#noticeAt, host.now + COMMIT_NOTICE_MS);
     }
-    if (replica.disk.isFailing || !isQuorum(log.seats, answers)) return replica.follow();
-    if (replica.role === "leading" || log.committed < this.#firstIndex || host.now < this.#leaseOverAt) return;
+    if (replica.disk.isFailing || !isQuorum(log.config, answers)) return replica.follow();
+    if (replica.role === "leading" || log.commitIndex < this.#noOpIndex || host.now < this.#oldLeaseEndsAt) return;
     replica.role = "leading";
     replica.served = this.term;
-    replica.answeredAt = -Infinity;
+    replica.ackedAt = -Infinity;
     replica.disk.changed("lazy");
     replica.note("leading");
   }
 
-  /** Sends to each follower that lacks something and has nothing in flight, or whose answer is overdue. */
+  /** Sends to each follower that is behind and has nothing in flight, or whose reply is overdue. */
   send(): void {
     const replica = this.#replica;
     const { host, log } = replica;
     const { now, wall } = host;
     const lastIndex = log.last.index;
-    if (lastIndex > this.#ownAsked) {
-      this.#ownAsked = lastIndex;
+    if (lastIndex > this.#ownFlushIndex) {
+      this.#ownFlushIndex = lastIndex;
       replica.send(host.self, { type: "append-reply", round: 0, state: "has", upTo: lastIndex, mayLead: true, wall });
     }
     if (replica.role === "waiting" && now >= this.#waitingRoundAt) {
       this.#waitingRoundAt = now + WAITING_ROUND_MS;
-      this.wantRound();
+      this.requestRound();
     }
     const isNoticeDue = now >= this.#noticeAt;
     if (isNoticeDue) this.#noticeAt = Infinity;
     const round = { number: this.nextRound, at: now, wall };
     for (const [node, follower] of this.#followers) {
-      const { flight, next, match, copy, answered, toldCommitted } = follower;
-      if (!host.reachable(node)) follower.flight = undefined;
-      if (!host.reachable(node) || follower.isDoubtful) continue;
-      const lacks = next <= lastIndex || match === undefined || copy !== undefined || toldCommitted < 0;
-      const isStale = (answered?.number ?? 0) < this.#wantedRound || (isNoticeDue && toldCommitted < log.committed);
-      if (flight === undefined ? lacks || isStale : now >= flight.againAt) this.#sendTo(node, follower, round);
-      else if (flight === undefined && toldCommitted < log.committed)
-        this.#noticeAt = Math.min(this.#noticeAt, now + NOTICE_MS);
+      const { inFlight, nextIndex, matchIndex, transfer, ackedRound, sentCommitIndex } = follower;
+      if (!host.reachable(node)) follower.inFlight = undefined;
+      if (!host.reachable(node) || follower.isUntrusted) continue;
+      const lacks = nextIndex <= lastIndex || matchIndex === undefined || transfer !== undefined || sentCommitIndex < 0;
+      const isStale =
+        (ackedRound?.number ?? 0) < this.#requestedRound || (isNoticeDue && sentCommitIndex < log.commitIndex);
+      if (inFlight === undefined ? lacks || isStale : now >= inFlight.retryAt) this.#sendTo(node, follower, round);
+      else if (inFlight === undefined && sentCommitIndex < log.commitIndex)
+        this.#noticeAt = Math.min(this.#noticeAt, now + COMMIT_NOTICE_MS);
     }
   }
 
-  #sendTo(node: NodeId, follower: Follower, round: Round): void {
+  #sendTo(node: NodeId, follower: Progress, round: Round): void {
     const replica = this.#replica;
     const { log } = replica;
     this.#round = round.number;
-    // The lease counts from the first try, because the answer may be to that one.
-    const flight = (follower.flight ??= { round, tries: 0, againAt: 0 });
-    flight.againAt = round.at + Math.min(AGAIN_MS_MAX, AGAIN_MS * ++flight.tries);
-    const index = follower.next - 1;
+    // The lease counts from the first attempt, because a reply may belong to that attempt.
+    const inFlight = (follower.inFlight ??= { round, attempts: 0, retryAt: 0 });
+    inFlight.retryAt = round.at + Math.min(RETRY_MS_MAX, RETRY_MS * ++inFlight.attempts);
+    const index = follower.nextIndex - 1;
     const term = log.termAt(index);
-    if (term === undefined) follower.copy ??= { snapshot: log.snapshot(), page: 0 };
-    if (follower.copy !== undefined) {
-      const { snapshot, page: number } = follower.copy;
+    if (term === undefined) follower.transfer ??= { snapshot: log.snapshot(), page: 0 };
+    if (follower.transfer !== undefined) {
+      const { snapshot, page: number } = follower.transfer;
       const { pages, ...whole } = snapshot;
       const page = { page: pages[number]!, number, count: pages.length };
-      follower.toldCommitted = -1;
+      follower.sentCommitIndex = -1;
       return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
     }
-    const entries = log.entriesFrom(follower.next, BATCH_WEIGHT);
-    const { committed } = log;
+    const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT);
+    const committed = log.commitIndex;
     const clock = this.clockOf(this.votesOfLease() ?? []);
-    follower.toldCommitted = Math.min(committed, index + entries.length);
+    follower.sentCommitIndex = Math.min(committed, index + entries.length);
     const before = { index, term: term! };
     const unchecked = follower.history !== "accepted" && { history: log.history };
     replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock, ...unchecked });

@@ -1,4 +1,6 @@
-/** The items of a history that has lost: how a node finds them, and how the leader keeps them for `leftBehind()`. */
+/**
+ * Items from a history that was abandoned: how a node finds them, and how the leader stores them for `leftBehind()`.
+ */
 
 import { hash52 } from "../../base/hash52.ts";
 import type { Millis } from "../protocol/identifiers.ts";
@@ -10,7 +12,7 @@ import { type LeftItem, TABLE_NAME } from "./table-request.ts";
 
 const KEPT_MS = 30 * 24 * 3_600_000;
 
-/** Other reserved tables hold the group's own settings, which no application has written. */
+/** Excludes the other reserved tables, which hold the group's internal settings and not application data. */
 const isOfApplication = (table: string): boolean => table === SETTINGS || TABLE_NAME.test(table);
 
 /** The last state of each item that changed after this index, committed or not. */
@@ -26,12 +28,12 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
   });
 }
 
-/** The rows of the entry that keeps these items. */
+/** The rows of the log entry that stores these items. */
 export function leftRows(items: readonly LeftItem[], index: number, wall: Millis): Row[] {
   return items
     .filter(({ table }) => isOfApplication(table))
     .map((left) => {
-      // Different states of one item are all kept. Two branches of an era can give them the same version.
+      // Keep every distinct state of an item. The hash is needed because two branches can reuse a version.
       const name = JSON.stringify([left.table, left.key, left.version, hash52(JSON.stringify(left.item))]);
       return [tablePrefix(LEFT_BEHIND) + left.era + name, JSON.stringify(left), index, wall + KEPT_MS];
     });

@@ -1,14 +1,15 @@
 /**
- * A replica's log, and the rows that its committed entries have made. The disk has a snapshot of the rows and the
- * entries; a start applies those that came after the snapshot. So a write costs the disk one entry.
+ * A replica's Raft log, and the state machine (`rows`) to which its committed entries have been applied. The disk holds
+ * a snapshot of the rows plus the entries, and a restart replays the entries after the snapshot. A write therefore
+ * costs one entry on disk.
  *
- *   base  <=  snapshot  <=  committed  <=  last
+ *   base <= snapshot <= commitIndex <= last
  *
- * Limits: LOG_WEIGHT_MAX of committed entries. The leader limits the others.
+ * Limits: committed entries beyond LOG_WEIGHT_MAX are compacted. The leader limits the uncommitted ones.
  */
 
 import type { Shape } from "../protocol/shapes.ts";
-import { type Entry, type LogPlace, type Page, entryWeight, runsOf } from "./entry.ts";
+import { type Entry, type LogPosition, type Page, entryWeight, batchesOf } from "./entry.ts";
 import * as shapes from "./group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./history.ts";
 import { PAGE_WEIGHT, Rows } from "./rows.ts";
@@ -17,47 +18,47 @@ import type { TableDisk } from "./table-disk.ts";
 const LOG_WEIGHT_MAX = 4 * 1_048_576;
 
 export interface SavedLog {
-  /** The entry before the first. Without rows: the newest entry that this node may have acknowledged. */
-  readonly base: LogPlace;
-  /** They hold unless an entry has others. */
-  readonly seats: shapes.KnownSeats;
+  /** The position before the first entry. Without rows, the newest entry that this node may have acknowledged. */
+  readonly base: LogPosition;
+  /** The committed configuration. It applies unless a later entry has another. */
+  readonly seats: shapes.IndexedConfiguration;
   readonly hasRows: boolean;
   readonly snapshot: number;
   readonly pages: number;
   readonly committed: number;
   readonly lastIndex: number;
   /**
-   * The key "history" has the terms up to `base`. A build of protocol 3 drops this field when it writes the state, so
-   * a key that such a build has left out of date is never trusted.
+   * Whether the key "history" holds the terms up to `base`. A build of protocol 3 drops this field when it writes the
+   * state, so a history that such a build has left out of date is never trusted.
    */
   readonly hasHistory?: boolean | undefined;
 }
 
 export interface Snapshot {
-  readonly at: LogPlace;
-  readonly base: LogPlace;
-  readonly seats: shapes.KnownSeats;
+  readonly at: LogPosition;
+  readonly base: LogPosition;
+  readonly seats: shapes.IndexedConfiguration;
   readonly pages: readonly Page[];
 }
 
-export const NO_SEATS: shapes.KnownSeats = { now: [], index: 0 };
-export const START: LogPlace = { index: 0, term: 0 };
+export const NO_CONFIG: shapes.IndexedConfiguration = { now: [], index: 0 };
+export const START: LogPosition = { index: 0, term: 0 };
 
 export class Log {
   base = START;
   hasRows = false;
-  committed = 0;
+  commitIndex = 0;
   rows: Rows;
-  /** The latest in the log. They count from when they are appended, committed or not. */
-  seats = NO_SEATS;
-  committedSeats = NO_SEATS;
+  /** The latest configuration in the log. It takes effect when appended, committed or not (Raft thesis, 4.1). */
+  config = NO_CONFIG;
+  committedConfig = NO_CONFIG;
   readonly #disk: TableDisk;
   readonly #operationsMax: number;
   #entries: Entry[] = [];
-  /** The terms that began up to `base`, and those that began among the entries. */
+  /** The terms that began up to `base`, and those that began within the remaining entries. */
   #compacted = NO_HISTORY;
   #starts: TermStart[] = [];
-  /** Of the committed entries. */
+  /** The total weight of the committed entries. */
   #weight = 0;
   #snapshot = 0;
   #pages = 0;
@@ -68,7 +69,10 @@ export class Log {
     this.rows = new Rows(operationsMax);
   }
 
-  /** False if something is damaged or missing. The log then has what could be read before the first lost entry. */
+  /**
+   * Loads the log from disk. Returns false if anything is corrupt or missing; the log then holds what could be read
+   * before the first lost entry.
+   */
   restore(saved: SavedLog, read: <T>(shape: Shape<T>, key: string) => T | undefined): boolean {
     const pages = Array.from({ length: saved.pages }, (_, i) => read(shapes.page, `page/${i}`));
     this.rows = new Rows(
@@ -79,11 +83,11 @@ export class Log {
     this.hasRows = saved.hasRows;
     this.#pages = saved.pages;
     this.base = saved.base;
-    this.committed = this.#snapshot = saved.snapshot;
-    this.seats = this.committedSeats = saved.seats;
+    this.commitIndex = this.#snapshot = saved.snapshot;
+    this.config = this.committedConfig = saved.seats;
     for (let index = saved.base.index + 1; index <= saved.lastIndex; index++) {
       const entry = read(shapes.entry, `log/${index}`);
-      // The snapshot has what a lost entry before it had written.
+      // An entry that is lost before the snapshot gets a placeholder, because the snapshot has its effects.
       if (entry === undefined && index > saved.snapshot) break;
       this.#push(entry ?? { term: this.last.term, wall: 0, rows: [] });
       if (index <= saved.snapshot) this.#weight += entryWeight(this.#entries.at(-1)!);
@@ -91,14 +95,14 @@ export class Log {
     const isWhole = this.last.index === saved.lastIndex && !pages.includes(undefined);
     const hasAllEntries = this.#entries.every(({ wall }) => wall > 0);
     this.#apply(Math.min(saved.committed, this.last.index));
-    // A lost entry may have begun a term.
+    // A lost entry may have started a term, so the term history is unknown.
     if (!hasAllEntries) [this.#compacted, this.#starts] = [unknownUpTo(saved.lastIndex), []];
     return isWhole && hasAllEntries;
   }
 
   get saved(): SavedLog {
-    const { base, hasRows, committed } = this;
-    const [seats, snapshot, pages] = [this.committedSeats, this.#snapshot, this.#pages];
+    const { base, hasRows, commitIndex: committed } = this;
+    const [seats, snapshot, pages] = [this.committedConfig, this.#snapshot, this.#pages];
     const hasHistory = this.#compacted.from < base.index;
     return { base, seats, hasRows, snapshot, pages, committed, lastIndex: this.last.index, hasHistory };
   }
@@ -111,7 +115,7 @@ export class Log {
     return [this.saved, this.#compacted, this.#entries, this.rows.memory];
   }
 
-  get last(): LogPlace {
+  get last(): LogPosition {
     return { index: this.base.index + this.#entries.length, term: this.#entries.at(-1)?.term ?? this.base.term };
   }
 
@@ -119,12 +123,12 @@ export class Log {
     return this.#entries[index - this.base.index - 1];
   }
 
-  /** Undefined outside the log. */
+  /** Returns undefined for an index outside the log. */
   termAt(index: number): number | undefined {
     return index === this.base.index ? this.base.term : this.entry(index)?.term;
   }
 
-  /** From this index on, up to a weight, but one at least if there is any. */
+  /** Returns the entries from `index` on, up to `weightMax` in total, but at least one if any exists. */
   entriesFrom(index: number, weightMax: number): Entry[] {
     const entries: Entry[] = [];
     for (let weight = 0, entry = this.entry(index); entry !== undefined; entry = this.entry(++index)) {
@@ -139,20 +143,20 @@ export class Log {
     this.#disk.set(`log/${this.last.index}`, JSON.stringify(entry));
   }
 
-  /** Drops the entries from this index on. None of them is committed. */
-  cut(from: number): void {
+  /** Deletes the entries from this index on, none of which may be committed. */
+  truncate(from: number): void {
     for (let index = this.last.index; index >= from; index--) this.#disk.set(`log/${index}`, null);
     const kept = this.#entries.slice(0, from - this.base.index - 1);
     this.#entries = [];
     this.#starts = [];
-    this.seats = this.committedSeats;
+    this.config = this.committedConfig;
     for (const entry of kept) this.#push(entry);
   }
 
   commit(index: number): void {
-    if (index <= this.committed) return;
+    if (index <= this.commitIndex) return;
     this.#apply(index);
-    // A start that does not know it yet learns it from the leader.
+    // The commit index need not be flushed: after a restart the node learns it again from the leader.
     this.#disk.changed("lazy");
     while (this.#weight > LOG_WEIGHT_MAX) {
       if (this.base.index === this.#snapshot) this.#storeSnapshot(this.rows.pages());
@@ -168,16 +172,16 @@ export class Log {
   }
 
   /**
-   * Only what is committed, in one page at least. It includes the whole log, so that cursors of changes stay valid if
-   * the receiver becomes the leader.
+   * A snapshot of the committed state, in at least one page. It also includes the committed entries still in the log,
+   * so that change cursors stay valid if the receiver becomes the leader.
    */
   snapshot(): Snapshot {
-    const entries = this.#entries.slice(0, this.committed - this.base.index);
-    const runs = entries.length === 0 ? [[]] : runsOf(entries, entryWeight, PAGE_WEIGHT);
+    const entries = this.#entries.slice(0, this.commitIndex - this.base.index);
+    const runs = entries.length === 0 ? [[]] : batchesOf(entries, entryWeight, PAGE_WEIGHT);
     return {
-      at: { index: this.committed, term: this.termAt(this.committed)! },
+      at: { index: this.commitIndex, term: this.termAt(this.commitIndex)! },
       base: this.base,
-      seats: this.committedSeats,
+      seats: this.committedConfig,
       pages: [...this.rows.pages(), ...runs.map((run) => ({ rows: [], outcomes: [], entries: run }))],
     };
   }
@@ -190,21 +194,21 @@ export class Log {
       this.append(entry);
       this.#weight += entryWeight(entry);
     }
-    this.committed = this.last.index;
+    this.commitIndex = this.last.index;
     this.#storeSnapshot(this.rows.pages());
   }
 
   /**
-   * Drops all rows and entries. `base` stays as the last entry, so that this node elects nobody who lacks it. A leader
-   * of protocol 3 sends no `history`.
+   * Drops all rows and entries. `base` remains as the last log position, so that this node never votes for a candidate
+   * that lacks that entry. `history` is undefined if the leader speaks protocol 3.
    */
-  clear(base: LogPlace, seats: shapes.KnownSeats, history: History | undefined): void {
+  clear(base: LogPosition, seats: shapes.IndexedConfiguration, history: History | undefined): void {
     for (let index = this.last.index; index > this.base.index; index--) this.#disk.set(`log/${index}`, null);
     this.base = base;
     this.hasRows = false;
-    this.committed = base.index;
+    this.commitIndex = base.index;
     this.rows = new Rows(this.#operationsMax);
-    this.seats = this.committedSeats = seats;
+    this.config = this.committedConfig = seats;
     this.#entries = [];
     this.#starts = [];
     this.#storeHistory(history ?? unknownUpTo(base.index));
@@ -216,16 +220,16 @@ export class Log {
   #push(entry: Entry): void {
     if (entry.term !== this.last.term) this.#starts.push([this.last.index + 1, entry.term, entry.wall]);
     const index = this.base.index + this.#entries.push(entry);
-    if (entry.seats !== undefined && index > this.seats.index) this.seats = { ...entry.seats, index };
+    if (entry.seats !== undefined && index > this.config.index) this.config = { ...entry.seats, index };
   }
 
   #apply(last: number): void {
-    while (this.committed < last) {
-      const entry = this.entry(++this.committed)!;
-      this.rows.apply(this.committed, entry);
+    while (this.commitIndex < last) {
+      const entry = this.entry(++this.commitIndex)!;
+      this.rows.apply(this.commitIndex, entry);
       this.#weight += entryWeight(entry);
-      if (entry.seats !== undefined && this.committed > this.committedSeats.index)
-        this.committedSeats = { ...entry.seats, index: this.committed };
+      if (entry.seats !== undefined && this.commitIndex > this.committedConfig.index)
+        this.committedConfig = { ...entry.seats, index: this.commitIndex };
     }
   }
 
@@ -238,6 +242,6 @@ export class Log {
     for (let i = 0; i < Math.max(pages.length, this.#pages); i++)
       this.#disk.set(`page/${i}`, i < pages.length ? JSON.stringify(pages[i]) : null);
     this.#pages = pages.length;
-    this.#snapshot = this.committed;
+    this.#snapshot = this.commitIndex;
   }
 }

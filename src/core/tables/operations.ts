@@ -1,9 +1,9 @@
-/** Tells a retry of a write from another write under the same operation id. */
+/** Distinguishes a retry of a write from a different write that reuses its operation id. */
 
 import { hash52 } from "../../base/hash52.ts";
 import type { ItemWrite, Json } from "./table-request.ts";
 
-/** A retry may list the attributes of an object, or the tests of a condition, in another order. */
+/** Normalizes a value, because a retry may list an object's attributes or a condition's tests in another order. */
 function canonical(value: Json | undefined): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(canonical);
@@ -13,9 +13,9 @@ function canonical(value: Json | undefined): unknown {
 
 const textOf = (value: unknown): string => JSON.stringify(canonical(value as Json));
 
-/** Equal for requests that ask for the same. Never 0, which stands for an unknown digest. */
+/** A hash that is equal for equivalent requests. Never 0, which stands for an unknown digest. */
 export function digestOf(writes: readonly ItemWrite[]): number {
-  // `knowsPaths` describes the caller's build, which a reload between two tries may change.
+  // Ignore `knowsPaths`: it describes the caller's build, which a reload between two attempts may change.
   const texts = writes.map(({ condition, knowsPaths: _, ...rest }) => [
     textOf(rest),
     typeof condition === "object" ? condition.map(textOf).sort() : condition,

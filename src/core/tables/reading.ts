@@ -1,4 +1,4 @@
-/** Answers reads from what a replica has committed. Whether that is the latest state is the caller's concern. */
+/** Evaluates reads against a replica's committed state. The caller must ensure that this state is recent enough. */
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { END, LEFT_BEHIND, addressOf, encodePart, parseAddress, tablePrefix } from "./address.ts";
@@ -62,8 +62,9 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
     const settings = settingsOf(ask.table, rowAt);
     const { partition, sort } = settings;
     if (sort === undefined && (ask.from ?? ask.to) !== undefined)
-      throw new Refused("The table has no sort key, so a query takes neither `from` nor `to`");
-    if (after !== undefined && !/^[ns]/.test(after)) throw new Refused("`after` is not the `next` of a query");
+      throw new Refused("The table has no sort key, so a query cannot use `from` or `to`");
+    if (after !== undefined && !/^[ns]/.test(after))
+      throw new Refused("`after` must be the `next` of a previous query");
     const prefix = addressOf(ask.table, [checkedPart(partition, ask.partition)]);
     for (const bound of [ask.from, ask.to]) checker.assertKnownTypes(ask.table, settings, [ask.partition, bound]);
     let first = ask.from === undefined ? "" : encodePart(ask.from);
@@ -79,16 +80,16 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
 
 function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, rowAt: RowAt): TableResult {
   const settings = settingsOf(table, rowAt);
-  if (since === undefined) return { outcome: "changes", changes: [], cursor: cursorAt(era, log.committed + 1) };
+  if (since === undefined) return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };
   const [, ofEra, from, skipped] = /^([\d.a-f]+):(\d{1,16}):(\d{1,6})$/.exec(since) ?? [];
-  if (ofEra === undefined) throw new Refused("`since` is not the cursor of a change");
+  if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");
   const first = Number(from);
-  if (ofEra !== era || first <= log.base.index || first > log.committed + 1)
+  if (ofEra !== era || first <= log.base.index || first > log.commitIndex + 1)
     throw new Refused({ code: "changes-gone" });
   const changes: ItemChanged[] = [];
   let index = first;
-  // A page ends between entries, so that it has the whole of a transaction.
-  for (let weight = 0; index <= log.committed && weight < PAGE_BYTES_MAX && changes.length < PAGE_ITEMS_MAX; index++)
+  // End a page only between entries, so that it never splits a transaction.
+  for (let weight = 0; index <= log.commitIndex && weight < PAGE_BYTES_MAX && changes.length < PAGE_ITEMS_MAX; index++)
     for (const [i, row] of log.entry(index)!.rows.entries()) {
       if (row[2] !== index || !row[0].startsWith(tablePrefix(table)) || (index === first && i < Number(skipped)))
         continue;

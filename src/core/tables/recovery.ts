@@ -1,38 +1,38 @@
 /**
- * Plans a recovery: asks all reachable members what they have, and names the newest log and what may be lost with it.
- * The recovery itself is `Replica.beginEra` at that node. It is an operator's act and no consensus: two sides of a
- * partition can both recover, and one is left behind when they meet.
+ * Plans a recovery from the loss of a quorum. It surveys all reachable members, picks the newest log, and reports what
+ * may be lost. The recovery itself is `Replica.beginEra` on the node with that log. An operator triggers it, without
+ * consensus: both sides of a network partition can recover, and one side's writes are left behind when they meet.
  *
- * Limits: one survey for each waiting request; each ends after SURVEY_MS.
+ * Limits: one survey per waiting request, each ending after SURVEY_MS.
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { Bootstrap } from "./bootstrap.ts";
 import { isNewer } from "./entry.ts";
-import type { Founding } from "./founding.ts";
 import type { MessageOf } from "./group-message.ts";
+import { isEnough, votersOf, weakestCount } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import { isEnough, votersOf, weakestCount } from "./seats.ts";
 import type { RecoveryPlan } from "./table-request.ts";
 
 const SURVEY_MS = 2_000;
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 
 type Reply = MessageOf<"survey-reply">;
 
 interface Survey {
   readonly replies: Map<NodeId, Reply | undefined>;
   readonly until: Millis;
-  againAt: Millis;
+  retryAt: Millis;
 }
 
 export class Recovery {
   readonly #replica: Replica;
-  readonly #founding: Founding;
+  readonly #bootstrap: Bootstrap;
   readonly #surveys = new Map<RequestId, Survey>();
 
-  constructor(replica: Replica, founding: Founding) {
+  constructor(replica: Replica, bootstrap: Bootstrap) {
     this.#replica = replica;
-    this.#founding = founding;
+    this.#bootstrap = bootstrap;
   }
 
   get memory(): unknown {
@@ -40,21 +40,22 @@ export class Recovery {
   }
 
   get wakeAt(): Millis {
-    return Math.min(...[...this.#surveys.values()].map(({ againAt }) => againAt));
+    return Math.min(...[...this.#surveys.values()].map(({ retryAt }) => retryAt));
   }
 
   survey(request: RequestId): void {
     const { host, knownSeats } = this.#replica;
-    // A seat that was removed from the cluster may have the newest log.
+    // Include the voters: one that was removed from the cluster may still have the newest log.
     const nodes = [host.self, ...host.members().map(({ node }) => node), ...votersOf(knownSeats)];
     const replies = new Map(nodes.map((node) => [node, undefined]));
-    this.#surveys.set(request, { replies, until: host.now + SURVEY_MS, againAt: host.now });
+    this.#surveys.set(request, { replies, until: host.now + SURVEY_MS, retryAt: host.now });
   }
 
   onSurvey(from: NodeId, request: RequestId): void {
     const { log, leads, isDoubtful, served, term, promised, knownSeats: seats } = this.#replica;
-    // Not the time of the last entry: a leader that wakes up late may log one after its successor's writes.
-    const last = log.hasRows ? { ...log.last, wall: log.entry(log.committed)?.wall ?? 0 } : undefined;
+    // Report the time of the last committed entry. A leader that wakes up late may have appended its last entry after
+    // its successor's writes.
+    const last = log.hasRows ? { ...log.last, wall: log.entry(log.commitIndex)?.wall ?? 0 } : undefined;
     const hasServed = served > 0 && served === term;
     this.#replica.send(from, { type: "survey-reply", request, leads, isDoubtful, hasServed, last, seats, promised });
   }
@@ -64,7 +65,7 @@ export class Recovery {
     if (survey?.replies.has(from) === true) survey.replies.set(from, reply);
   }
 
-  /** Returns the plans that are ready. */
+  /** Sends or repeats the surveys, and returns the plans that are ready. */
   advance(): (readonly [RequestId, RecoveryPlan])[] {
     const { host } = this.#replica;
     return [...this.#surveys].flatMap(([request, survey]) => {
@@ -73,8 +74,8 @@ export class Recovery {
         this.#surveys.delete(request);
         return [[request, this.#planOf(survey)] as const];
       }
-      if (host.now < survey.againAt) return [];
-      survey.againAt = host.now + AGAIN_MS;
+      if (host.now < survey.retryAt) return [];
+      survey.retryAt = host.now + RETRY_MS;
       for (const node of silent) this.#replica.send(node, { type: "survey", request });
       return [];
     });
@@ -89,10 +90,10 @@ export class Recovery {
       isNewer(a.last!, b.last!) || (a.hasServed && !isNewer(b.last!, a.last!));
     const [first, ...others] = sound.length > 0 ? sound : holders;
     const source = first && others.reduce((best, reply) => (isBetter(reply, best) ? reply : best), first);
-    // An older log may end with seats that were never committed.
+    // Use the source's configuration, because an older log may end with one that was never committed.
     const seats = source?.seats ?? knownSeats;
-    const hasSay = (node: NodeId): boolean => replies.some((reply) => reply.node === node && !reply.isDoubtful);
-    const count = era === "" ? this.#founding.count : weakestCount(seats, hasSay);
+    const canVote = (node: NodeId): boolean => replies.some((reply) => reply.node === node && !reply.isDoubtful);
+    const count = era === "" ? this.#bootstrap.count : weakestCount(seats, canVote);
     const isStuck =
       era === ""
         ? replies.some(

@@ -1,8 +1,8 @@
-/** How the evaluation of a request ends when the request does not fit its table. */
+/** The exception that aborts the evaluation of an invalid request. */
 
 import type { TableFailure } from "./table-request.ts";
 
-/** Ends the work on a request that cannot be served. A string is a sentence for the caller, without its full stop. */
+/** Thrown for a request that cannot be served. A string argument is a sentence for the caller, without a full stop. */
 export class Refused extends Error {
   readonly failure: TableFailure;
   constructor(failure: TableFailure | string) {
@@ -13,7 +13,7 @@ export class Refused extends Error {
 
 const QUOTED_LENGTH_MAX = 120;
 
-/** A name or a value for a message. Refusals are logged, so a long string is shortened. */
+/** Quotes a name or value for an error message. Long strings are shortened, because rejections go into the log. */
 export function quoted(value: string | number): string {
   const isLong = typeof value === "string" && value.length > QUOTED_LENGTH_MAX;
   return JSON.stringify(isLong ? `${value.slice(0, QUOTED_LENGTH_MAX)}…` : value);

@@ -1,11 +1,11 @@
-/** Which protocol version a node must read to serve a request as its caller means it. */
+/** The protocol version that a node must support to serve a request as its caller intends. */
 
 import { mayBePath } from "./attribute-path.ts";
 import type { ItemWrite, TableAsk } from "./table-request.ts";
 
 /**
- * Returns 4 for a request that a leader of protocol 3 would misread without an error: that leader drops declared key
- * types, takes a path for the name of one attribute, and adds in binary floating point.
+ * Returns 4 for a request that a leader of protocol 3 would silently misread. Such a leader drops declared key types,
+ * treats a path as the name of a single attribute, and adds in binary floating point.
  */
 export function protocolOf(ask: TableAsk): 3 | 4 {
   if (ask.kind === "set-votes") return 4;

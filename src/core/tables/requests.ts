@@ -1,35 +1,36 @@
 /**
- * Brings requests to the leader: those of this node's callers, and those that peers pass on. A request tries the
- * leader, then the seats, then other members, which may reach what this node does not. Each try has a number of its
- * own, and the first answer counts. Operation ids make the tries of a write count once.
+ * Routes requests to the leader, both from this node's callers and from peers that forward them. A request tries the
+ * leader, then the voters, then other members, which may have a route that this node lacks. Each attempt has its own
+ * request id, and the first reply wins. Operation ids ensure that a write is applied once however often it is sent.
  *
- * A request fails early when all whom it can reach lack votes, and otherwise at the end of its time.
- * Limits: REQUESTS_MAX requests; HOPS_MAX nodes on the way of each.
+ * A request fails early if the nodes that it can reach have no quorum, and otherwise at its deadline.
+ *
+ * Limits: REQUESTS_MAX requests, and HOPS_MAX hops for each.
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { Bootstrap } from "./bootstrap.ts";
 import type { Election } from "./election.ts";
 import { isBegunBy } from "./era.ts";
-import type { Founding } from "./founding.ts";
 import type { MessageOf } from "./group-message.ts";
+import { isEnough, votersOf, weakestCount } from "./quorum.ts";
 import { read } from "./reading.ts";
 import type { Recovery } from "./recovery.ts";
 import type { Replica } from "./replica.ts";
 import { protocolOf } from "./request-protocol.ts";
-import { isEnough, votersOf, weakestCount } from "./seats.ts";
 import type { Service } from "./serving.ts";
 import type { TableAsk, TableFailure, TableResult, VoteCount } from "./table-request.ts";
 
 const REQUESTS_MAX = 10_000;
-/** From a light client to a member, to a seat, to the leader. */
+/** The longest route: from a light client to a member, then to a voter, then to the leader. */
 const HOPS_MAX = 3;
 const OTHERS_TRIED = 2;
-/** After this long without an answer, the next node is tried as well. */
-const TRY_MS = 1_500;
-const AGAIN_MS = 300;
-/** After this long, a leader that answers pings may be replaced. */
+/** After this long without a reply, the next node is tried as well. */
+const ATTEMPT_MS = 1_500;
+const RETRY_MS = 300;
+/** After a request has waited this long, even a leader that answers pings may be replaced. */
 const INSIST_MS = 2_500;
-/** No request fails early before links have had this time to come up, or in its first moments. */
+/** A request does not fail early while links are still coming up (LINKING_MS) or just after it began (EARLIEST_MS). */
 const LINKING_MS = 3_000;
 const EARLIEST_MS = 300;
 const SEEN_MAX = 4_096;
@@ -46,23 +47,23 @@ interface Request {
   readonly hops: number;
   readonly startedAt: Millis;
   readonly deadline: Millis;
-  againAt: Millis;
-  /** The tries without an answer, and whom they went to. */
+  retryAt: Millis;
+  /** The attempts in flight, and the node that each was sent to. */
   readonly open: Map<RequestId, NodeId>;
-  /** Since it last began with the leader. */
+  /** The nodes tried since the request last started over with the leader. */
   readonly tried: Set<NodeId>;
   mayTakeEffect: boolean;
-  /** What another node has said of the votes. */
+  /** The last "no-majority" failure from another node, with that node's vote count. */
   refusal: NoMajority | undefined;
 }
 
 export interface RequestParts {
   readonly election: Election;
-  readonly founding: Founding;
+  readonly bootstrap: Bootstrap;
   readonly recovery: Recovery;
-  /** Undefined unless this node leads. */
+  /** Undefined unless this node is the leader. */
   service(): Service | undefined;
-  /** A request of this node itself has ended. */
+  /** Called when one of this node's internal requests has ended. */
   ended(ask: TableAsk, result: TableResult): void;
 }
 
@@ -73,13 +74,16 @@ export class Requests {
   readonly #replica: Replica;
   readonly #parts: RequestParts;
   readonly #requests = new Set<Request>();
-  readonly #byTry = new Map<RequestId, Request>();
-  /** A try that came twice could succeed after it was refused. When the first set is full, it replaces the second. */
+  readonly #byAttempt = new Map<RequestId, Request>();
+  /**
+   * The attempts already received. Duplicates are dropped, because one could succeed after the original was rejected.
+   * When the first set is full, it replaces the second.
+   */
   #seen = [new Set<string>(), new Set<string>()] as const;
   readonly #linkedAt: Millis;
-  /** The node that gave the last answer. Light clients know no other way. */
-  #answerer: NodeId | undefined;
-  /** No request is due before this. */
+  /** The node that served the last request. Light clients have no other way to find the leader. */
+  #lastResponder: NodeId | undefined;
+  /** No request needs attention before this time. */
   #dueAt: Millis = Infinity;
 
   constructor(replica: Replica, parts: RequestParts) {
@@ -93,12 +97,12 @@ export class Requests {
   }
 
   get memory(): unknown {
-    return [[...this.#requests], this.#seen, this.#linkedAt, this.#answerer, this.#dueAt];
+    return [[...this.#requests], this.#seen, this.#linkedAt, this.#lastResponder, this.#dueAt];
   }
 
   get count(): VoteCount {
     const replica = this.#replica;
-    if (replica.era === "") return this.#parts.founding.count;
+    if (replica.era === "") return this.#parts.bootstrap.count;
     return weakestCount(replica.knownSeats, (node) => replica.canVote(node));
   }
 
@@ -111,7 +115,7 @@ export class Requests {
       hops,
       startedAt: now,
       deadline: now + timeoutMs,
-      againAt: now,
+      retryAt: now,
       open: new Map(),
       tried: new Set(caller.kind === "peer" ? [caller.from] : []),
       mayTakeEffect: false,
@@ -131,10 +135,10 @@ export class Requests {
   }
 
   onResult(from: NodeId, number: RequestId, result: TableResult): void {
-    const request = this.#byTry.get(number);
+    const request = this.#byAttempt.get(number);
     if (request?.open.get(number) !== from) return;
     request.open.delete(number);
-    this.#byTry.delete(number);
+    this.#byAttempt.delete(number);
     const failure = result.outcome === "failed" ? result.failure : undefined;
     if (failure?.code === "forgotten") {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
@@ -142,10 +146,10 @@ export class Requests {
     }
     if (failure?.code === "older-node") return this.#refuseAsOlder(request, failure.node);
     if (failure?.code !== "no-majority" && failure?.code !== "not-ready" && failure?.code !== "overloaded") {
-      if ("report" in result && result.report.proof !== "copy") this.#answerer = result.report.by;
+      if ("report" in result && result.report.proof !== "copy") this.#lastResponder = result.report.by;
       return this.#end(request, result);
     }
-    // "Overloaded" says that nothing was written, which an earlier try may yet refute.
+    // "overloaded" promises that nothing was written, so report it only if no earlier attempt can take effect.
     if (failure.code === "overloaded" && !this.#mayTakeEffect(request)) return this.#end(request, result);
     if (failure.code === "no-majority") {
       request.mayTakeEffect ||= failure.mayTakeEffect;
@@ -154,7 +158,7 @@ export class Requests {
     this.#wake(request, this.#replica.host.now);
   }
 
-  /** This node has stopped leading while it served this try. */
+  /** This node stepped down while it was serving this attempt. */
   onAbandoned(number: RequestId, mayTakeEffect: boolean): void {
     this.onResult(this.#replica.host.self, number, this.#noMajority(mayTakeEffect));
   }
@@ -164,14 +168,14 @@ export class Requests {
       if (request.caller.kind === "client" && request.caller.request === number) this.#forget(request);
   }
 
-  /** There is another leader, or this peer was lost: requests that depend on it try again. */
+  /** Retries the requests that depend on the peer `lost`. Without one, the leader has changed and all are retried. */
   reroute(lost?: NodeId): void {
     for (const request of this.#requests) {
       const open = [...request.open].filter(([, node]) => node === lost);
       if (lost !== undefined && open.length === 0) continue;
       for (const [number] of open) {
         request.open.delete(number);
-        this.#byTry.delete(number);
+        this.#byAttempt.delete(number);
         request.mayTakeEffect = true;
       }
       if (lost === undefined) request.tried.clear();
@@ -186,63 +190,63 @@ export class Requests {
     this.#dueAt = Infinity;
     for (const request of this.#requests)
       if (now >= request.deadline) this.#fail(request);
-      else if (now >= request.againAt) this.#route(request);
-      else this.#wake(request, request.againAt);
+      else if (now >= request.retryAt) this.#route(request);
+      else this.#wake(request, request.retryAt);
   }
 
   #route(request: Request): void {
     const replica = this.#replica;
     const { host, log } = replica;
     const { ask, hops, open } = request;
-    const { election, founding } = this.#parts;
+    const { election, bootstrap } = this.#parts;
     if ([...open.values()].includes(host.self)) return this.#wake(request, Infinity);
     if (ask.kind === "plan-recovery" && !host.isLight)
-      return this.#parts.recovery.survey(this.#try(request, host.self));
+      return this.#parts.recovery.survey(this.#attempt(request, host.self));
     if (ask.kind === "recover") return this.#recover(request, ask);
-    // `Group` answers it for its own node, and no peer may ask for it.
+    // `Group` handles "resign" for its own node. Peers may not request it.
     if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
     if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
       request.tried.add(host.self);
       const result = read(ask, log, this.#copyReport(), host.wall + replica.clockOffsetMs);
-      // This copy may only be older than the table.
+      // On "no-table", ask the leader: this replica may simply not have the table yet.
       if (result.outcome !== "failed" || result.failure.code !== "no-table") return this.#end(request, result);
     }
     const service = this.#parts.service();
     if (service !== undefined && ask.kind !== "plan-recovery")
-      return service.take(this.#try(request, host.self), ask, request.deadline - host.now);
-    // It waits for changes at the leader, so silence means nothing.
-    if (ask.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#answerer!))
+      return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
+    // A long poll is already waiting at the leader, so the lack of a reply is no reason to retry.
+    if (ask.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
       return this.#wake(request, Infinity);
     const isReadable = (node: NodeId): boolean => protocolOf(ask) === 3 || !host.isOlder(node);
     const targets = this.#targets(hops, isReadable);
     if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(request, replica.leader!);
-    const isFounder = replica.era === "" && !host.isLight && founding.founder === host.self;
+    const isFounder = replica.era === "" && !host.isLight && bootstrap.founder === host.self;
     const mayBeServed = host.isLight || isEnough(this.count);
     const [older] = targets.length === 0 && mayBeServed && !replica.mayLead && !isFounder ? this.#targets(hops) : [];
     if (older !== undefined && host.now >= this.#linkedAt) return this.#refuseAsOlder(request, older);
     const waitedMs = host.now - request.startedAt;
-    if (replica.era === "" && !host.isLight) founding.want();
-    else election.want(waitedMs >= INSIST_MS && ask.kind !== "changes");
-    // This node is about to found the group or to stand, so other nodes are not asked in the first moments.
-    const canServe = replica.era === "" ? founding.wakeAt < Infinity : replica.mayLead && !replica.reachesLeader;
-    const isAlone = hops > 0 || (waitedMs < AGAIN_MS && election.via === undefined) || replica.era === "";
+    if (replica.era === "" && !host.isLight) bootstrap.begin();
+    else election.schedule(waitedMs >= INSIST_MS && ask.kind !== "changes");
+    // If this node is about to bootstrap the group or to campaign, do not ask other nodes at first.
+    const canServe = replica.era === "" ? bootstrap.wakeAt < Infinity : replica.mayLead && !replica.reachesLeader;
+    const isAlone = hops > 0 || (waitedMs < RETRY_MS && election.via === undefined) || replica.era === "";
     const target = canServe && isAlone ? undefined : targets.find((node) => !request.tried.has(node));
     if (target !== undefined) return this.#send(request, target);
     const isEarly = hops === 0 && (host.now < this.#linkedAt || waitedMs < EARLIEST_MS);
     const isHopeless = !canServe && open.size === 0 && (hops > 0 || !isEnough(request.refusal ?? this.count));
-    // The node to which this one has conceded is about to lead.
+    // The node to which this node has conceded is about to become the leader.
     const awaitsWinner = replica.concededTo !== undefined && host.reachable(replica.concededTo);
     if (isHopeless && !isEarly && !awaitsWinner) return this.#fail(request);
     request.tried.clear();
     if (request.caller.kind === "peer") request.tried.add(request.caller.from);
-    this.#wake(request, host.now + AGAIN_MS);
+    this.#wake(request, host.now + RETRY_MS);
   }
 
-  /** A node of protocol 3 would drop a part of the request and serve the rest, so it is never sent one. */
+  /** A node of protocol 3 would drop part of this request and serve the rest, so the request is never sent to it. */
   #refuseAsOlder(request: Request, node: NodeId): void {
-    // This failure says that nothing was written.
-    if (this.#mayTakeEffect(request)) this.#wake(request, this.#replica.host.now + AGAIN_MS);
+    // "older-node" promises that nothing was written, so keep waiting if an earlier attempt may take effect.
+    if (this.#mayTakeEffect(request)) this.#wake(request, this.#replica.host.now + RETRY_MS);
     else this.#end(request, failed({ code: "older-node", node }));
   }
 
@@ -251,12 +255,12 @@ export class Requests {
     if (hops >= HOPS_MAX) return [];
     const isOthers = (node: NodeId | undefined): node is NodeId =>
       node !== undefined && node !== host.self && host.reachable(node) && suits(node);
-    const seats = votersOf(knownSeats);
-    const first = era === "" && !host.isLight ? this.#parts.founding.founder : leader;
-    if (hops > 1 || (hops === 1 && seats.includes(host.self))) return [first].filter(isOthers);
-    const others = hops > 0 ? [] : host.members().filter(({ node }) => isOthers(node) && !seats.includes(node));
+    const voters = votersOf(knownSeats);
+    const first = era === "" && !host.isLight ? this.#parts.bootstrap.founder : leader;
+    if (hops > 1 || (hops === 1 && voters.includes(host.self))) return [first].filter(isOthers);
+    const others = hops > 0 ? [] : host.members().filter(({ node }) => isOthers(node) && !voters.includes(node));
     const spare = others.sort((a, b) => Number(b.isServer) - Number(a.isServer)).slice(0, OTHERS_TRIED);
-    const all = [first, this.#parts.election.via, this.#answerer, ...seats, ...spare.map(({ node }) => node)];
+    const all = [first, this.#parts.election.via, this.#lastResponder, ...voters, ...spare.map(({ node }) => node)];
     return all.filter(isOthers);
   }
 
@@ -270,48 +274,48 @@ export class Requests {
       const mayGo = target !== undefined && host.reachable(target) && request.hops < HOPS_MAX;
       if (mayGo && !request.tried.has(target)) return this.#send(request, target);
       request.tried.clear();
-      return this.#wake(request, host.now + AGAIN_MS);
+      return this.#wake(request, host.now + RETRY_MS);
     }
-    // A plan that is committed twice recovers once.
+    // Committing the same plan twice must recover only once.
     if (!isBegunBy(replica.era, plan.era, host.self)) {
       if (!plan.isNeeded || replica.reachesLeader) return invalid("The tables need no recovery");
       if (replica.era !== plan.era || (plan.lastIndex > 0 && (!log.hasRows || log.last.index < plan.lastIndex)))
         return invalid("The tables have changed since the plan was made");
       replica.beginEra();
-      this.#parts.election.stand();
+      this.#parts.election.becomeCandidate();
       request.mayTakeEffect = true;
     }
     const service = this.#parts.service();
-    if (service !== undefined) return service.take(this.#try(request, host.self), ask, request.deadline - host.now);
-    if (!replica.reachesLeader) return this.#wake(request, host.now + AGAIN_MS);
+    if (service !== undefined) return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
+    if (!replica.reachesLeader) return this.#wake(request, host.now + RETRY_MS);
     this.#end(request, { outcome: "written", items: [], report: this.#copyReport() });
   }
 
   #copyReport() {
     const { host, era, term, log, heardAt, leads } = this.#replica;
     const heardAgoMs = leads ? 0 : heardAt === undefined ? undefined : host.now - heardAt;
-    return { by: host.self, era, term, index: log.committed, proof: "copy", votes: [], heardAgoMs } as const;
+    return { by: host.self, era, term, index: log.commitIndex, proof: "copy", votes: [], heardAgoMs } as const;
   }
 
   #send(request: Request, to: NodeId): void {
     const { now } = this.#replica.host;
     const { ask, deadline, hops } = request;
-    const number = this.#try(request, to);
+    const number = this.#attempt(request, to);
     this.#replica.sendNow(to, { type: "request", request: number, ask, ttlMs: deadline - now, hops: hops + 1 });
-    this.#wake(request, now + TRY_MS);
+    this.#wake(request, now + ATTEMPT_MS);
   }
 
-  #try(request: Request, node: NodeId): RequestId {
+  #attempt(request: Request, node: NodeId): RequestId {
     const number = this.#replica.host.nextRequest();
     request.open.set(number, node);
     request.tried.add(node);
-    this.#byTry.set(number, request);
+    this.#byAttempt.set(number, request);
     this.#wake(request, Infinity);
     return number;
   }
 
   #wake(request: Request, at: Millis): void {
-    request.againAt = at;
+    request.retryAt = at;
     this.#dueAt = Math.min(this.#dueAt, at, request.deadline);
   }
 
@@ -325,8 +329,8 @@ export class Requests {
 
   #fail(request: Request): void {
     const mayTakeEffect = this.#mayTakeEffect(request);
-    // A light client knows the seats only from members. And the count that explains the failure is the one that falls
-    // short, which may be that of a seat with fewer links than this node.
+    // A light client knows the voters only through members. Also prefer a peer's count if it lacks a quorum and ours
+    // does not: a voter with fewer links than this node explains the failure.
     const { refusal } = request;
     const isBetter = refusal !== undefined && !isEnough(refusal) && isEnough(this.count);
     const told = this.#replica.host.isLight || isBetter ? refusal : undefined;
@@ -344,7 +348,7 @@ export class Requests {
   #forget(request: Request): void {
     this.#requests.delete(request);
     for (const number of request.open.keys()) {
-      this.#byTry.delete(number);
+      this.#byAttempt.delete(number);
       this.#parts.service()?.drop(number);
     }
   }

@@ -1,11 +1,13 @@
 /**
- * A server that is about to stop hands its vote to another server, if the tables would otherwise stop with it. It never
- * hands the vote to tabs, which may all close before it returns. Limits: one request at a time.
+ * A server that is about to stop hands its vote to another server if the tables would otherwise lose their quorum. It
+ * never hands the vote to tabs, because they may all close before it returns.
+ *
+ * Limits: one request at a time.
  */
 
 import type { Millis, RequestId } from "../protocol/identifiers.ts";
+import type { Reconfiguration } from "./reconfiguration.ts";
 import type { Replica } from "./replica.ts";
-import type { Reseating } from "./reseating.ts";
 
 export class Resignation {
   readonly #replica: Replica;
@@ -23,29 +25,29 @@ export class Resignation {
     return this.#waiting?.until ?? Infinity;
   }
 
-  /** `reseating` is undefined unless this node leads. */
-  begin(request: RequestId, timeoutMs: Millis, reseating: Reseating | undefined): void {
+  /** `reconfiguration` is undefined unless this node is the leader. */
+  begin(request: RequestId, timeoutMs: Millis, reconfiguration: Reconfiguration | undefined): void {
     const { host, spares } = this.#replica;
     this.#end();
     this.#waiting = { request, until: host.now + timeoutMs };
-    if (reseating?.hasSuccessor !== true) return this.#end();
+    if (reconfiguration?.hasSuccessor !== true) return this.#end();
     spares.add(host.self);
-    reseating.onChange();
+    reconfiguration.onChange();
   }
 
-  advance(reseating: Reseating | undefined): void {
+  advance(reconfiguration: Reconfiguration | undefined): void {
     if (this.#waiting === undefined) return;
     const { host, spares } = this.#replica;
-    if (reseating?.hasSuccessor === true && host.now < this.#waiting.until) return;
-    // The successor has gone, or is too slow. This node keeps its vote for its next start.
-    if (reseating !== undefined) spares.delete(host.self);
+    if (reconfiguration?.hasSuccessor === true && host.now < this.#waiting.until) return;
+    // If this node still leads, the successor is gone or too slow, so it keeps its vote for its next start.
+    if (reconfiguration !== undefined) spares.delete(host.self);
     this.#end();
   }
 
   #end(): void {
     if (this.#waiting === undefined) return;
     const { host, era, term, log } = this.#replica;
-    const report = { by: host.self, era, term, index: log.committed, proof: "copy", votes: [] } as const;
+    const report = { by: host.self, era, term, index: log.commitIndex, proof: "copy", votes: [] } as const;
     host.answer(this.#waiting.request, { outcome: "written", items: [], report });
     this.#waiting = undefined;
   }

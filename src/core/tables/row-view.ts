@@ -1,4 +1,4 @@
-/** The rows that a request is evaluated against. Deleted items are not among them. */
+/** The rows that a request is evaluated against, excluding deleted items. */
 
 import { END } from "./address.ts";
 import type { Row } from "./entry.ts";
@@ -12,7 +12,7 @@ export interface RowView {
 
 const NONE: ReadonlyMap<string, Row> = new Map();
 
-/** The committed rows, as changed by the leader's uncommitted rows in `pending`. */
+/** The committed rows, overlaid with the leader's uncommitted rows in `pending`. */
 export function viewOf(committed: Pick<Rows, "get" | "between">, pending = NONE): RowView {
   return {
     at(address) {

@@ -1,14 +1,14 @@
-/** The items of a group after its last committed entry, and the outcomes of its last operations. */
+/** The state machine: all items as of the last committed entry, and the outcomes of the most recent operations. */
 
 import type { Millis } from "../protocol/identifiers.ts";
-import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, runsOf } from "./entry.ts";
+import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 
 const OUTCOME_WEIGHT = 64;
-/** Chromium puts a value of 64 KiB into a file of its own. */
+/** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
 export const PAGE_WEIGHT = 48_000;
 
-/** The first place in a sorted list whose item is not `before`. */
-function placeIn<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
+/** Binary search: the first index in a sorted array whose element does not satisfy `isBefore`. */
+function lowerBound<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -20,9 +20,9 @@ function placeIn<T>(sorted: readonly T[], isBefore: (item: T) => boolean): numbe
 
 export class Rows {
   bytes = 0;
-  /** By address. */
+  /** Sorted by address. */
   readonly #rows: Row[] = [];
-  /** Those that expire: by that time, then by address. */
+  /** The rows that can expire, sorted by expiry time and then by address. */
   readonly #expiring: Row[] = [];
   /** Oldest first. */
   readonly #outcomes = new Map<string, { readonly outcome: Outcome; readonly digest: number }>();
@@ -60,18 +60,18 @@ export class Rows {
   }
 
   get(address: string): Row | undefined {
-    const row = this.#rows[this.#placeOf(address)];
+    const row = this.#rows[this.#indexOf(address)];
     return row?.[0] === address ? row : undefined;
   }
 
   /** Both bounds are included. */
   *between(first: string, last: string, isReverse = false): Generator<Row> {
-    const [from, before] = [this.#placeOf(first), placeIn(this.#rows, ([address]) => address <= last)];
+    const [from, before] = [this.#indexOf(first), lowerBound(this.#rows, ([address]) => address <= last)];
     for (let i = 0; i < before - from; i++) yield this.#rows[isReverse ? before - 1 - i : from + i]!;
   }
 
   expiredAt(clock: Millis): Row[] {
-    const count = placeIn(this.#expiring, (row) => row[3] <= clock);
+    const count = lowerBound(this.#expiring, (row) => row[3] <= clock);
     return this.#expiring.slice(0, count);
   }
 
@@ -79,7 +79,7 @@ export class Rows {
     return this.#outcomes.get(operation)?.outcome;
   }
 
-  /** 0 if the operation is unknown, or has passed through a build of protocol 3. */
+  /** Returns 0 if the operation is unknown, or if a build of protocol 3 has dropped its digest. */
   digestOf(operation: string): number {
     return this.#outcomes.get(operation)?.digest ?? 0;
   }
@@ -88,7 +88,7 @@ export class Rows {
     for (const row of rows) if (row[2] === index) this.#set(row);
     if (operation === undefined) return;
     this.#remember([operation, index, failure === undefined ? failed : INVALID], digest);
-    // Many at once, because a map finds its first entry slowly after deletes.
+    // Evict in batches, because a Map is slow to find its first entry after deletions.
     if (this.#outcomes.size < this.#outcomesMax * (1 + 1 / 64)) return;
     for (const [oldest, { outcome }] of this.#outcomes) {
       this.#oldest = outcome[1];
@@ -97,11 +97,11 @@ export class Rows {
     }
   }
 
-  /** A snapshot. Rows are never changed in place, so it shares them. */
+  /** Takes a snapshot. Rows are immutable, so it shares them instead of copying. */
   pages(): Page[] {
-    const ofOutcomes = runsOf(this.#outcomes.values(), () => OUTCOME_WEIGHT, PAGE_WEIGHT);
+    const ofOutcomes = batchesOf(this.#outcomes.values(), () => OUTCOME_WEIGHT, PAGE_WEIGHT);
     return [
-      ...runsOf(this.#rows, rowWeight, PAGE_WEIGHT).map((rows) => ({ rows, outcomes: [], entries: [] })),
+      ...batchesOf(this.#rows, rowWeight, PAGE_WEIGHT).map((rows) => ({ rows, outcomes: [], entries: [] })),
       ...ofOutcomes.map((run) => ({
         rows: [],
         outcomes: run.map(({ outcome }) => outcome),
@@ -117,20 +117,20 @@ export class Rows {
   }
 
   #set(row: Row): void {
-    const at = this.#placeOf(row[0]);
+    const at = this.#indexOf(row[0]);
     const old = this.#rows[at]?.[0] === row[0] ? this.#rows[at] : undefined;
     const kept = row[1] === null ? [] : [row];
     this.#rows.splice(at, old === undefined ? 0 : 1, ...kept);
     this.bytes += (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
-    if (old !== undefined && old[3] > 0) this.#expiring.splice(this.#placeByExpiry(old), 1);
-    if (row[3] > 0) this.#expiring.splice(this.#placeByExpiry(row), 0, ...kept);
+    if (old !== undefined && old[3] > 0) this.#expiring.splice(this.#expiryIndexOf(old), 1);
+    if (row[3] > 0) this.#expiring.splice(this.#expiryIndexOf(row), 0, ...kept);
   }
 
-  #placeOf(wanted: string): number {
-    return placeIn(this.#rows, ([address]) => address < wanted);
+  #indexOf(wanted: string): number {
+    return lowerBound(this.#rows, ([address]) => address < wanted);
   }
 
-  #placeByExpiry([address, , , expiresAt]: Row): number {
-    return placeIn(this.#expiring, (row) => row[3] < expiresAt || (row[3] === expiresAt && row[0] < address));
+  #expiryIndexOf([address, , , expiresAt]: Row): number {
+    return lowerBound(this.#expiring, (row) => row[3] < expiresAt || (row[3] === expiresAt && row[0] < address));
   }
 }

@@ -1,11 +1,11 @@
-/** What a node keeps of its group under the key "state". Each transaction of the group writes it. */
+/** The persistent Raft state, stored under the key "state". Every transaction of the group writes it. */
 
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type Shape, node, object, oneOf, or } from "../protocol/shapes.ts";
-import { type KnownSeats, count, era, flag, knownSeats, logPlace } from "./group-message.ts";
+import { type IndexedConfiguration, count, era, flag, knownSeats, logPosition } from "./group-message.ts";
 import type { SavedLog } from "./log.ts";
 
-/** This build takes any other for damage, and replaces it. So a later format needs other keys. */
+/** This build treats any other format as corruption and overwrites it, so a later format must use other keys. */
 export const STATE_FORMAT = 1;
 
 export interface SavedState {
@@ -15,11 +15,13 @@ export interface SavedState {
   readonly vote?: NodeId | undefined;
   /** The last term in which this node has served as the leader. */
   readonly served: number;
-  /** The node that may found the group; see `founding.ts`. */
+  /** The node that this node has allowed to bootstrap the group; see `bootstrap.ts`. */
   readonly promised?: NodeId | undefined;
+  /** The disk is untrusted, so the node must not vote or acknowledge. */
   readonly isDoubtful: boolean;
-  readonly rumour: KnownSeats;
-  /** How many pages of items that were left behind wait to be handed in. */
+  /** The newest committed configuration that peers have reported. */
+  readonly rumour: IndexedConfiguration;
+  /** The number of pages of left-behind items that are waiting to be handed in. */
   readonly left: number;
   readonly log: SavedLog;
 }
@@ -35,7 +37,7 @@ export const savedState: Shape<SavedState> = object({
   rumour: knownSeats,
   left: count,
   log: object({
-    base: logPlace,
+    base: logPosition,
     seats: knownSeats,
     hasRows: flag,
     snapshot: count,

@@ -1,33 +1,38 @@
 /**
- * Serves requests at the leader. All wait until it leads.
+ * Serves requests on the leader. Requests wait until the leader's role is "leading".
  *
- *   a write  is decided against the latest state, committed or not, becomes an entry, and is answered when that is
- *            committed. A known operation gets its old answer, unless its id has been used for another write
- *   a read   waits for the lease or for a round that began after it, and is answered from what is committed
+ * A write is evaluated against the latest state, including uncommitted entries. Its result is appended to the log, and
+ * the reply is sent once that entry is committed. A retry with a known operation id gets the original reply (Raft
+ * thesis, 6.3), unless the id was used for a different write.
  *
- * Expired items are deleted by entries before a request sees them: the next leader's clocks must not bring them back.
- * Limits: those of `requests.ts`; PENDING_WEIGHT_MAX of entries that are not committed.
+ * A read is answered from the committed state once the leader has confirmed that it still leads: by its lease, or else
+ * by a heartbeat round that began after the read arrived, as in the read index protocol (Raft thesis, 6.4).
+ *
+ * Expired items are deleted through the log before a request would see them, so that the next leader's clocks cannot
+ * bring them back.
+ *
+ * Limits: those of `requests.ts`, and PENDING_WEIGHT_MAX of uncommitted entries.
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { define } from "./define.ts";
-import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, runsOf } from "./entry.ts";
+import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, batchesOf } from "./entry.ts";
 import { Refused, decide } from "./item.ts";
 import type { Leader } from "./leader.ts";
 import { leftRows } from "./left-behind.ts";
 import { digestOf } from "./operations.ts";
+import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
 import { viewOf } from "./row-view.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
-import { votersOf } from "./seats.ts";
 import { GROUP_BYTES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
 import { ruleRow } from "./vote-rule.ts";
 
 const PENDING_WEIGHT_MAX = 1_048_576;
-/** A read renews a lease of which less than this share is left. */
+/** A read renews the lease if less than this share of it is left. */
 const RENEW_SHARE = 0.5;
-/** A request for changes waits for them for this share of its time. */
+/** A request for changes is a long poll that waits for this share of its timeout. */
 const WATCH_SHARE = 0.75;
 
 export type ServedAsk = Exclude<TableAsk, { kind: "plan-recovery" | "resign" }>;
@@ -36,14 +41,14 @@ type Decision = Omit<Entry, "term" | "wall">;
 
 interface Served {
   readonly ask: ServedAsk;
-  /** The first round that shows that this node led after the request came. */
+  /** The first round that can prove that this node was still the leader after the request arrived. */
   readonly round: number;
   readonly watchUntil: Millis;
-  /** Of a write; see `operations.ts`. */
+  /** The digest of a write; see `operations.ts`. */
   readonly digest: number | undefined;
-  /** The time by which it sees items expire. */
+  /** The time by which items count as expired for this request. */
   clock?: Millis;
-  /** The entry that a write waits for, or the last one in which a watcher found no changes. */
+  /** For a write, the entry that it waits for. For a long poll, the last entry up to which it found no changes. */
   index?: number;
 }
 
@@ -60,7 +65,10 @@ export class Service {
   readonly #leader: Leader;
   readonly #answer: (request: RequestId, result: TableResult) => void;
   readonly #served = new Map<RequestId, Served>();
-  /** The entries that are not committed; what they write; their operations; their weight; their rows that expire. */
+  /**
+   * The uncommitted entries, followed by what is derived from them: the rows that they write, their operation ids,
+   * their total weight, and the number of their rows that can expire.
+   */
   readonly #pending: (readonly [index: number, entry: Entry])[] = [];
   readonly #latest = new Map<string, Row>();
   readonly #operations = new Map<string, number>();
@@ -95,13 +103,13 @@ export class Service {
     this.#served.delete(request);
   }
 
-  /** This node no longer leads. Returns its requests, and for each whether an entry of it may be committed yet. */
+  /** Called after stepping down. Returns the open requests, each with whether its entry may still be committed. */
   abandon(): (readonly [RequestId, mayTakeEffect: boolean])[] {
     return [...this.#served].map(([request, { ask, index }]) => [request, !isRead(ask) && index !== undefined]);
   }
 
-  /** `isHolding`: new writes wait, so that an heir can catch up. */
-  advance(isHolding: boolean): void {
+  /** With `isTransferring`, new writes wait so that the target of a leadership transfer can catch up. */
+  advance(isTransferring: boolean): void {
     const { role } = this.#replica;
     if (role !== "leading") return;
     this.#answerWrites();
@@ -110,24 +118,24 @@ export class Service {
     const lease = leader.votesOfLease();
     for (const [request, served] of this.#served) {
       const { ask } = served;
-      if (!isRead(ask) && (served.index !== undefined || isHolding || this.#pendingWeight > PENDING_WEIGHT_MAX))
+      if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#pendingWeight > PENDING_WEIGHT_MAX))
         continue;
-      // A write needs a round only for the seats' clocks.
+      // A write needs a round only to read the voters' clocks for expiry.
       const needsRound = isRead(ask) || this.#hasExpiring();
       const isWatching = ask.kind === "changes" && served.index !== undefined;
       const votes = needsRound && !isWatching ? (lease ?? leader.votesOfRound(served.round)) : [];
       if (votes === undefined) {
-        leader.wantRound(served.round);
+        leader.requestRound(served.round);
         continue;
       }
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
       if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
       else if (this.#mayHaveForgotten(ask)) {
-        const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.committed } as const;
+        const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex } as const;
         this.#end(request, { outcome: "failed", failure });
       } else served.index = this.#write(ask, served);
     }
-    // An operation that is repeated may be committed already.
+    // A retried operation may be committed already.
     this.#answerWrites();
   }
 
@@ -135,22 +143,22 @@ export class Service {
     const { log, host } = this.#replica;
     if (log.rows.firstExpiry <= served.clock!) return this.#sweep(served.clock!);
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
-    if (mayWatch && served.index === log.committed) return;
+    if (mayWatch && served.index === log.commitIndex) return;
     const result = read(ask, log, report, 0);
     if (mayWatch && result.outcome === "changes" && result.changes.length === 0)
-      return void (served.index = log.committed);
+      return void (served.index = log.commitIndex);
     if (report.proof === "lease" && ask.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
-      this.#leader.wantRound();
+      this.#leader.requestRound();
     this.#end(request, result);
   }
 
-  /** Whether an earlier try of this write may have been applied so long ago that its outcome is gone. */
+  /** Whether an earlier attempt of this write may have been applied so long ago that its outcome is forgotten. */
   #mayHaveForgotten(ask: WriteAsk): boolean {
     if (ask.kind !== "write" || this.#indexOf(ask.operation) !== undefined) return false;
     return (ask.since ?? Infinity) < this.#replica.log.rows.forgottenUpTo;
   }
 
-  /** Returns the index of its entry. */
+  /** Appends the write unless its operation is known already. Returns the index of its entry. */
   #write(ask: WriteAsk, { clock = 0, digest }: Served): number {
     const { log } = this.#replica;
     const operation = "operation" in ask ? ask.operation : undefined;
@@ -161,7 +169,7 @@ export class Service {
     try {
       decision = this.#decide(ask, log.last.index + 1, clock);
       const growth = decision.rows.reduce((sum, row) => sum + weightOf(row) - weightOf(this.#rowAt(row[0])), 0);
-      // What was left behind, and the group's own settings, must find room in a full group too.
+      // Left-behind items and the group's internal settings must fit even when the group is full.
       const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
       if (growth > 0 && log.rows.bytes + this.#pendingWeight + growth > bytesMax) throw new Refused({ code: "full" });
     } catch (error) {
@@ -186,7 +194,11 @@ export class Service {
     if (log.rows.firstExpiry > clock && this.#pendingExpiring === 0) return;
     const committed = log.rows.expiredAt(clock).filter(([address]) => !this.#latest.has(address));
     const pending = [...this.#latest.values()].filter((row) => row[3] > 0 && row[3] <= clock);
-    for (const run of runsOf([...committed, ...pending], ([address]) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))
+    for (const run of batchesOf(
+      [...committed, ...pending],
+      ([address]) => rowWeight([address, null, 0, 0]),
+      PAGE_WEIGHT,
+    ))
       this.#append({ rows: run.map(([address]) => [address, null, log.last.index + 1, 0]) });
   }
 
@@ -211,9 +223,9 @@ export class Service {
 
   #answerWrites(): void {
     const { log } = this.#replica;
-    // Kept here, because a large commit may push them out of the log at once.
+    // Keep the entries here, because a large commit may compact them out of the log immediately.
     const done = new Map<number, Entry>();
-    while ((this.#pending[0]?.[0] ?? Infinity) <= log.committed) {
+    while ((this.#pending[0]?.[0] ?? Infinity) <= log.commitIndex) {
       const [index, entry] = this.#pending.shift()!;
       done.set(index, entry);
       for (const row of entry.rows)
@@ -222,7 +234,7 @@ export class Service {
       this.#count(entry, -1);
     }
     for (const [request, { ask, digest, index = Infinity }] of this.#served)
-      if (index <= log.committed && !isRead(ask)) {
+      if (index <= log.commitIndex && !isRead(ask)) {
         const entry = done.get(index) ?? log.entry(index);
         const first = entry?.digest ?? (ask.kind === "write" ? log.rows.digestOf(ask.operation) : 0);
         this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry));
@@ -231,7 +243,7 @@ export class Service {
 
   #resultOf(ask: WriteAsk, index: number, entry: Entry | undefined): TableResult {
     const { log } = this.#replica;
-    const votes = votersOf(log.seats).filter((node) => this.#leader.has(node, index));
+    const votes = votersOf(log.config).filter((node) => this.#leader.has(node, index));
     const report = { ...this.#report("log", votes), index };
     if (entry?.failure !== undefined) return { outcome: "failed", failure: entry.failure };
     if (entry !== undefined) {
@@ -254,7 +266,7 @@ export class Service {
 
   #report(proof: TableReport["proof"], votes: readonly NodeId[]): TableReport {
     const { host, log, era } = this.#replica;
-    return { by: host.self, era, term: this.#leader.term, index: log.committed, proof, votes };
+    return { by: host.self, era, term: this.#leader.term, index: log.commitIndex, proof, votes };
   }
 
   #end(request: RequestId, result: TableResult): void {

@@ -1,8 +1,10 @@
 /**
- * A group's way to its disk. Memory is ahead of the disk. One transaction runs at a time and takes all changes so far,
- * so the disk always has a state that memory once had. A transaction that fails is part of the next one.
+ * The group's write path to disk. Memory is ahead of the disk. One transaction runs at a time and includes all changes
+ * so far, so the disk always holds a state that memory once had. A failed transaction is merged into the next one.
  *
- * Messages that promise something wait here until it is flushed. Limits: one change for each key; HELD_MAX messages.
+ * A message that promises something, such as a vote or an acknowledgement, waits here until that is flushed.
+ *
+ * Limits: one pending change per key; HELD_MAX waiting messages.
  */
 
 import type { Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
@@ -11,9 +13,9 @@ import type { GroupMessage } from "./group-message.ts";
 
 /** Keys begin with the number of their group. */
 export const DISK_PREFIX = "table/0/";
-/** How long a change that promises nothing waits for one that does. */
+/** How long a change that needs no flush waits to be batched with one that does. */
 const LAZY_MS = 200;
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 const FAILURES_MAX = 2;
 const HELD_MAX = 1_024;
 
@@ -31,7 +33,7 @@ export class TableDisk {
   readonly #host: GroupHost;
   #next = newBatch();
   #running: (Batch & { readonly ticket: Ticket }) | undefined;
-  /** When the next transaction is due; Infinity without changes. */
+  /** When the next transaction is due; Infinity if nothing has changed. */
   #dueAt: Millis = Infinity;
   #failures = 0;
 
@@ -55,20 +57,20 @@ export class TableDisk {
     return this.#failures >= FAILURES_MAX;
   }
 
-  /** Later messages wait for this change. */
+  /** Writes or deletes a key. Later messages wait until this change is flushed. */
   set(key: string, text: string | null): void {
     this.#next.writes.set(DISK_PREFIX + key, text);
     this.changed("strict");
   }
 
-  /** The replica's state has changed, which is part of each transaction. */
+  /** Schedules a transaction because the replica's state has changed. "strict" requires a flush. */
   changed(how: "strict" | "lazy"): void {
     if (how === "strict") this.#next.isStrict = true;
     if (this.#failures > 0 && this.#dueAt < Infinity) return;
     this.#dueAt = Math.min(this.#dueAt, this.#host.now + (how === "strict" ? 0 : LAZY_MS));
   }
 
-  /** Keeps the message until all strict changes so far are flushed. False if they are. */
+  /** Holds the message until all strict changes so far are flushed. Returns false if they already are. */
   holds(to: NodeId, message: GroupMessage): boolean {
     const batch = this.#next.isStrict ? this.#next : this.#running;
     if (batch?.isStrict !== true) return false;
@@ -86,7 +88,7 @@ export class TableDisk {
     this.#dueAt = Infinity;
   }
 
-  /** Returns the messages that may leave now; undefined if the ticket is not of this disk. */
+  /** Returns the messages that may be sent now, or undefined if the ticket does not belong to this disk. */
   onStored(ticket: Ticket, isStored: boolean): readonly Held[] | undefined {
     const [batch, next] = [this.#running, this.#next];
     if (batch?.ticket !== ticket) return undefined;
@@ -99,7 +101,7 @@ export class TableDisk {
       held,
       isStrict: batch.isStrict || next.isStrict,
     };
-    this.#dueAt = this.#host.now + (this.isFailing ? AGAIN_MS : 0);
+    this.#dueAt = this.#host.now + (this.isFailing ? RETRY_MS : 0);
     return [];
   }
 }

@@ -1,4 +1,4 @@
-/** What callers ask of tables, and what they get. All of it is JSON, because it travels between nodes as such. */
+/** The requests to tables and their results. All of them are JSON values, because nodes exchange them as JSON. */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 
@@ -6,22 +6,22 @@ export type Json = null | boolean | number | string | readonly Json[] | Item;
 export interface Item {
   readonly [attribute: string]: Json;
 }
-/** A partition key or a sort key: a finite number, or text without U+0000. Numbers sort before texts. */
+/** A partition key or sort key: a finite number, or a string without U+0000. Numbers sort before strings. */
 export type KeyPart = string | number;
 
 export const TABLES_MAX = 64;
-/** As JSON in UTF-8. */
+/** The maximum size of an item, as JSON in UTF-8. */
 export const ITEM_BYTES_MAX = 256 * 1_024;
 export const ITEM_DEPTH_MAX = 32;
-/** Of the tests of one condition, and of the names in one `remove`. */
+/** The maximum number of tests in one condition, and of names in one `remove`. */
 export const ATTRIBUTES_MAX = 1_024;
-/** The partition key and the sort key together. */
+/** The maximum size of the partition key and the sort key together. */
 export const TABLE_KEY_BYTES_MAX = 1_024;
 export const TRANSACTION_ITEMS_MAX = 32;
-/** Of a transaction, and of a page. */
+/** The maximum size of a transaction, and of a page of results. */
 export const PAGE_BYTES_MAX = 1_048_576;
 export const PAGE_ITEMS_MAX = 1_000;
-/** Beyond this, writes that add to the group are refused. */
+/** The maximum size of all tables together. Beyond it, writes that add data are rejected. */
 export const GROUP_BYTES_MAX = 16 * 1_048_576;
 export const TABLE_NAME = /^[\w.-]{1,64}$/;
 
@@ -29,21 +29,27 @@ export const TABLE_NAME = /^[\w.-]{1,64}$/;
 export type KeyType = "string" | "number" | "mixed";
 
 export interface TableSettings {
-  /** The attribute whose value is the partition key. A query reads the items of one such value. */
+  /** The attribute whose value is the partition key. A query reads the items that share one such value. */
   readonly partition: string;
-  /** The attribute that orders the items of a partition key, and is the second part of their key. */
+  /** The attribute that orders the items within a partition key. It is the second part of their key. */
   readonly sort?: string | undefined;
-  /** The attribute with the time, in milliseconds since 1970, at which an item is deleted. Seconds are refused. */
+  /**
+   * The attribute that holds the time, in milliseconds since 1970, at which an item is deleted. Times in seconds are
+   * rejected.
+   */
   readonly expires?: string | undefined;
-  /** The type of the partition key. By default a key must have the type of the keys that the table holds. */
+  /** The type of the partition key. By default, a key must have the same type as the keys already in the table. */
   readonly partitionType?: KeyType | undefined;
   /** The type of the sort key, with the same default. */
   readonly sortType?: KeyType | undefined;
 }
 
-/** Holds if all that is given holds. `atLeast` and `atMost` compare two numbers or two texts, and fail otherwise. */
+/**
+ * Passes if every given test passes. `atLeast` and `atMost` compare two numbers or two strings, and fail for any other
+ * pair.
+ */
 export interface AttributeTest {
-  /** A name or a path, as in a change. `attribute-path.ts` says how they are told apart. */
+  /** An attribute name or a path, as in a change. `attribute-path.ts` explains how the two are distinguished. */
   readonly attribute: string;
   readonly is?: Json | undefined;
   readonly not?: Json | undefined;
@@ -54,38 +60,39 @@ export interface AttributeTest {
 
 export interface ItemChange {
   readonly set?: Item | undefined;
-  /** Exact in decimal. A missing attribute counts as 0. */
+  /** Adds exactly, in decimal. A missing attribute counts as 0. */
   readonly add?: Readonly<Record<string, number>> | undefined;
   readonly remove?: readonly string[] | undefined;
 }
 
 export interface ItemWrite {
   readonly table: string;
-  /** "update" creates an item that is absent. "check" only takes part in a transaction with its condition. */
+  /** "update" creates the item if it is absent. "check" writes nothing and only adds its condition to a transaction. */
   readonly kind: "put" | "update" | "delete" | "check";
-  /** The item of a put. Of the others, only the attributes of the key are read. */
+  /** The item to put. For the other kinds, only the key attributes are read. */
   readonly item: Item;
   readonly change?: ItemChange | undefined;
-  /** An absent item has no attributes. */
+  /** An absent item is tested as if it had no attributes. */
   readonly condition?: "absent" | "present" | readonly AttributeTest[] | undefined;
   /** The item must have this version; 0 if it must be absent. */
   readonly version?: number | undefined;
   /**
-   * Set by callers of protocol 4 on a write that has a path. Older callers know no paths, so for them a dotted name
-   * that leads into no object of the item still creates an attribute with that name.
+   * Set by callers of protocol 4 on a write that contains a path. Older callers do not support paths, so for them a
+   * dotted name still creates an attribute of that name unless it leads into an object of the item.
    */
   readonly knowsPaths?: boolean | undefined;
 }
 
-/** Who votes for the tables: only servers, or servers and tabs. */
+/** Which nodes may be voters for the tables: only servers, or both servers and tabs. */
 export type TableVotes = "servers" | "shared";
 
 export type TableAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
   /**
-   * All or none. Answered by "written". `since` is an index that was committed before the operation was first sent. If
-   * the leader no longer remembers all operations after that index, it refuses an unknown one as "forgotten".
+   * An atomic transaction, answered by "written". `since` is an index that was committed before the operation was first
+   * sent. If the leader no longer remembers all operations after that index, it rejects an unknown operation as
+   * "forgotten".
    */
   | {
       readonly kind: "write";
@@ -93,13 +100,13 @@ export type TableAsk =
       readonly operation: string;
       readonly since?: number | undefined;
     }
-  /** All as they were at one moment. Answered by "read", with an item for each key. */
+  /** Reads all keys at a single point in time. Answered by "read", with one item per key. */
   | {
       readonly kind: "get";
       readonly keys: readonly { readonly table: string; readonly key: Item }[];
       readonly isEventual: boolean;
     }
-  /** Answered by "read". Both bounds are included. `after` is the `next` of the page before. */
+  /** Answered by "read". Both bounds are inclusive. `after` is the `next` of the previous page. */
   | {
       readonly kind: "query";
       readonly table: string;
@@ -112,17 +119,17 @@ export type TableAsk =
       readonly isEventual: boolean;
     }
   /**
-   * Answered by "changes": without `since` at once, with the present cursor; otherwise when there are any, or without
-   * any before the time is over.
+   * Answered by "changes". Without `since`, the reply is immediate and has the current cursor. With `since`, it comes
+   * as soon as there are changes, or empty shortly before the timeout.
    */
   | { readonly kind: "changes"; readonly table: string; readonly since?: string | undefined }
   /** Answered by "read". Each item is a `LeftItem`. */
   | { readonly kind: "left-behind"; readonly after?: string | undefined }
-  /** A node that returns from an earlier era gives the leader what the present one may lack. */
+  /** A node returning from an earlier era gives the leader the items that the current era may lack. */
   | { readonly kind: "hand-in"; readonly items: readonly LeftItem[] }
   /** Sets the cluster's `tableVotes`. Answered by "written". */
   | { readonly kind: "set-votes"; readonly rule: TableVotes }
-  /** For a server that is about to stop. Answered by "written" once no other server should take its vote. */
+  /** Sent by a server that is about to stop. Answered by "written" once it has no vote left to hand over. */
   | { readonly kind: "resign" }
   /** Answered by "plan". */
   | { readonly kind: "plan-recovery" }
@@ -130,30 +137,31 @@ export type TableAsk =
   | { readonly kind: "recover"; readonly plan: RecoveryPlan };
 
 export interface FoundItem {
-  /** The index of the entry that wrote it; 0 if it is absent. */
+  /** The index of the log entry that wrote the item; 0 if the item is absent. */
   readonly version: number;
   /** The item as JSON; undefined if it is absent. */
   readonly text?: string | undefined;
 }
 
 export interface ItemChanged extends FoundItem {
-  /** The attributes of its key. `version` is that of the change, also of a delete. */
+  /** The item's key attributes. `version` is the version of the change, even for a delete. */
   readonly key: Item;
-  /** Continues after this change. */
+  /** The cursor from which to continue after this change. */
   readonly cursor: string;
 }
 
-/** The last state of an item in a history that has lost, after a recovery or a restore. It is kept for 30 days. */
+/** The last state of an item in a history that a recovery or a restore has abandoned. It is kept for 30 days. */
 export interface LeftItem {
   readonly era: string;
   readonly table: string;
   /** The partition key, and the sort key if there is one. */
   readonly key: readonly KeyPart[];
   readonly version: number;
-  /** Null if it was deleted. */
+  /** Null if the item was deleted. */
   readonly item: Item | null;
 }
 
+/** A voter of the Raft group, with the number of votes that it holds. */
 export interface Seat {
   readonly node: NodeId;
   readonly votes: number;
@@ -164,17 +172,20 @@ export interface TableReport {
   readonly by: NodeId;
   readonly era: string;
   readonly term: number;
-  /** The answer shows the tables as they were after this entry of the log. */
+  /** The result reflects the tables as of this log index. */
   readonly index: number;
-  /** What vouches for it: an entry on enough disks, the lease, a round of the seats, or only the copy of `by`. */
+  /**
+   * What backs the result: an entry flushed by a quorum ("log"), the leader's lease ("lease"), a heartbeat round that a
+   * quorum acknowledged ("round"), or only the local replica of `by` ("copy").
+   */
   readonly proof: "log" | "lease" | "round" | "copy";
-  /** The seats whose votes made that proof. */
+  /** The voters that provided this proof. */
   readonly votes: readonly NodeId[];
-  /** For a copy: the time since its node last heard from a leader; undefined if it has not since it started. */
+  /** For "copy": the time since the node last heard from a leader, or undefined if it has not since it started. */
   readonly heardAgoMs?: Millis | undefined;
 }
 
-/** The seats as far as the node knows them. Before the first table exists, those that have to agree to it. */
+/** The voters as far as the node knows them. Before the first table exists, the nodes that must agree to create it. */
 export interface VoteCount {
   readonly needed: number;
   readonly reached: readonly Seat[];
@@ -182,26 +193,29 @@ export interface VoteCount {
 }
 
 export interface RecoveryPlan extends VoteCount {
-  /** False if a leader or enough votes can be reached. Such a plan cannot be committed. */
+  /** False if a leader or a quorum is reachable. Such a plan cannot be committed. */
   readonly isNeeded: boolean;
-  /** The era that ends; empty if no reachable node knows of tables. */
+  /** The era that the recovery ends. Empty if no reachable node knows of any tables. */
   readonly era: string;
-  /** The reachable node with the newest log. The new era begins with all that it has. */
+  /** The reachable node with the newest log. The new era begins with everything in that log. */
   readonly source: NodeId;
-  /** The last entry of that log; 0 if there is none, so that all items are lost. */
+  /** The last index of that log. It is 0 if there is no log, in which case all items are lost. */
   readonly lastIndex: number;
-  /** When its last committed entry was made, by the leader's wall clock. What was answered later may be lost. */
+  /** The leader's wall-clock time of the log's last committed entry. Writes acknowledged later may be lost. */
   readonly lastWallMs: Millis;
-  /** The source is the last leader that any reachable node knows of: nothing is lost, unless the missing went on. */
+  /**
+   * Whether the source is the last leader that any reachable node knows of. If so, nothing is lost unless the
+   * unreachable nodes continued without it.
+   */
   readonly isLastLeader: boolean;
-  /** Some of the source's rows were damaged, or its disk went back in time. */
+  /** Whether the source's disk is untrusted, because some of its data was corrupt or it was rolled back. */
   readonly isDoubtful: boolean;
 }
 
 export type TableFailure =
   /**
-   * `mayTakeEffect` is false for reads, and for a write that no leader can have got. `countedBy` is the node that has
-   * counted the votes, if that is not the caller's own.
+   * `mayTakeEffect` is false for reads, and for a write that cannot have reached a leader. `countedBy` is the node that
+   * counted the votes, if that is not the caller's own node.
    */
   | ({
       readonly code: "no-majority";
@@ -210,13 +224,13 @@ export type TableFailure =
       readonly countedBy?: NodeId | undefined;
     } & VoteCount)
   /**
-   * `fault` is a sentence without its full stop. Nothing was written. A reused operation id has no code of its own,
-   * because a caller of protocol 3 would drop the reply.
+   * Nothing was written. `fault` is a sentence without a full stop. A reused operation id has no code of its own,
+   * because a caller of protocol 3 would drop a reply with an unknown code.
    */
   | { readonly code: "invalid"; readonly fault: string; readonly isReused?: boolean | undefined }
-  /** `mayTakeEffect`: another try of this request may have been applied. `index` is the leader's last committed one. */
+  /** `mayTakeEffect` means that another attempt may have been applied. `index` is the leader's commit index. */
   | { readonly code: "forgotten"; readonly mayTakeEffect: boolean; readonly index: number }
-  /** The request needs protocol 4, which this node does not speak. Nothing was written. */
+  /** The request needs protocol 4, which `node` does not speak. Nothing was written. */
   | { readonly code: "older-node"; readonly node: NodeId }
   | { readonly code: "no-table"; readonly table: string }
   | { readonly code: "full" | "overloaded" | "changes-gone" | "not-ready" };
@@ -224,11 +238,11 @@ export type TableFailure =
 export type TableResult =
   | {
       readonly outcome: "written";
-      /** The first write whose condition did not hold; undefined if all were written. */
+      /** The position of the first write whose condition failed; undefined if all were written. */
       readonly failed?: number | undefined;
       /**
-       * Each item as it is now; the version of one that was deleted is 0. Empty if the operation was repeated after
-       * its entry had left the log.
+       * The resulting state of each item; a deleted item has version 0. Empty if the operation was retried after its
+       * log entry had been compacted.
        */
       readonly items: readonly FoundItem[];
       readonly report: TableReport;
@@ -247,10 +261,13 @@ export type TableResult =
 export interface TablesView extends VoteCount {
   readonly era: string;
   readonly term: number;
-  /** `replica.ts` explains them. "away": it has no rows. */
+  /**
+   * The node's Raft role: "following" is a follower, "asking" a pre-candidate, "standing" a candidate, "waiting" a
+   * leader that does not serve yet, and "leading" one that does. "away" means that the node has no replica.
+   */
   readonly role: "away" | "following" | "asking" | "standing" | "waiting" | "leading";
   readonly leader: NodeId | undefined;
-  /** During a change of seats, the old ones. They must agree, too. */
+  /** The old voters during a configuration change (joint consensus). A majority of them must agree too. */
   readonly oldSeats: readonly Seat[] | undefined;
   readonly committed: number;
   readonly lastIndex: number;
@@ -258,15 +275,21 @@ export interface TablesView extends VoteCount {
   readonly terms: readonly number[];
   readonly tableVotes: TableVotes | undefined;
   readonly hasLease: boolean;
-  /** No timer is set and nothing is under way. */
+  /** Whether the group is idle: no timer is set and no disk transaction is pending. */
   readonly isAsleep: boolean;
-  /** Its disk was damaged or went back in time, so it has no say until its seat is given away. */
+  /**
+   * Whether the node's disk was corrupt or rolled back. The node then cannot vote until it has been replaced as a
+   * voter.
+   */
   readonly isDoubtful: boolean;
   readonly items: number;
   readonly bytes: number;
 }
 
-/** What the note "table" reports. "elected" comes before "leading", which begins when the old lease is over. */
+/**
+ * What the note "table" reports. "elected" precedes "leading", which begins once the old lease has expired. "founded"
+ * is the bootstrap, "seats" a configuration change, and "doubtful" the discovery of an untrusted disk.
+ */
 export type GroupChange =
   | "founded"
   | "elected"
@@ -278,5 +301,5 @@ export type GroupChange =
   | "diverged"
   | "recovered";
 
-/** A cursor of changes is `era:index:row`, and names the next row of the log to look at. */
+/** A change cursor has the form `era:index:row`, and points to the next row of the log to read. */
 export const cursorAt = (era: string, index: number, row = 0): string => `${era}:${index}:${row}`;

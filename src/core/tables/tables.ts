@@ -1,6 +1,6 @@
 /**
- * The one door between a node and its tables. The node shows it each event and each note, and calls `settle` at the end
- * of each step. Until something concerns tables, it does nothing. Pages load this folder on demand.
+ * The only interface between a node and its tables. The node passes in every event and note, and calls `settle` at the
+ * end of each step. Nothing runs until something concerns tables. Pages load this folder as a lazy chunk.
  */
 
 import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
@@ -21,25 +21,25 @@ export type { SavedTables } from "./replica.ts";
 
 export interface TablesNode {
   readonly isLight: boolean;
-  /** Of this start, by the node's own disk. */
+  /** The incarnation number of this start, according to the node's own disk. */
   readonly incarnation: number;
   wall(): Millis;
-  /** It has flushed its start, and with it all that an earlier one had stored. */
+  /** Whether the node has flushed its start, and with it everything that earlier starts had stored. */
   isStarted(): boolean;
   /** The protocol version in which this node talks to the peer. */
   versionWith(peer: NodeId): number;
 }
 
 export class Tables {
-  /** Undefined until something has concerned tables. */
+  /** Created when something first concerns tables. */
   group: Group | undefined;
-  /** Counts the changes of links and members that the group has been told. */
+  /** Counts the link and membership changes that have been passed to the group. */
   peerChanges = 0;
   readonly #env: Environment;
   readonly #node: TablesNode;
-  /** What the disk has, until the node has started. */
+  /** The state read from disk, held until the node has started. */
   #saved: SavedTables | undefined;
-  /** Peers that have come or gone in this step; undefined for a change of the members. */
+  /** Peers that have come or gone in this step. An undefined element stands for a membership change. */
   readonly #changes = new Set<NodeId | undefined>();
   #isTouched = false;
   #wakeAt: Millis = Infinity;
@@ -55,7 +55,7 @@ export class Tables {
     return this.group?.memory;
   }
 
-  /** Whether this node knows that its cluster has tables. Undefined if its rows are not read yet, or are damaged. */
+  /** Whether this node knows that its cluster has tables. Undefined if its stored state is unread or corrupt. */
   get isKnown(): boolean | undefined {
     const replica = this.group?.replica;
     if (replica !== undefined && replica.era !== "") return true;
@@ -80,13 +80,13 @@ export class Tables {
     else if (event.kind === "closing") this.#touch().onClosing();
   }
 
-  /** What does not parse changes nothing. */
+  /** A message that does not parse is ignored. */
   onMessage(from: NodeId, { text }: TableMessage): void {
     const message = parseMessage(text);
     if (message !== undefined) this.#touch().onMessage(from, message);
   }
 
-  /** Notes come in the middle of other work, so they are only collected. */
+  /** Notes arrive in the middle of other work, so they are only collected here and processed later. */
   onNote(note: Note): void {
     if (this.group === undefined) return;
     if (note.what === "peer-up" || note.what === "peer-suspect" || note.what === "peer-down")
@@ -108,7 +108,7 @@ export class Tables {
     this.#wakeAt = wakeAt;
   }
 
-  /** The group, once it knows all changes of the links so far. */
+  /** Returns the group, after creating it if necessary and passing it all pending link and membership changes. */
   #touch(): Group {
     this.#isTouched = true;
     if (this.group === undefined) this.#changes.add(undefined);
@@ -125,7 +125,8 @@ export class Tables {
   #membersNow(): readonly GroupMember[] {
     const view = this.#env.ring?.view;
     if (view === this.#members.view) return this.#members.list;
-    // Dormant members count as leaving: they get no seats, but their votes and what they know of tables still matter.
+    // Dormant members count as leaving: they are not made voters, but their existing votes and what they know about
+    // tables still matter.
     const list = (view?.members ?? [])
       .filter((member) => !hasDeparted(member) && reads(member.protocolMax, "table-message"))
       .map((member) => ({

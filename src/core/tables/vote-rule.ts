@@ -1,6 +1,6 @@
 /**
- * The cluster's `tableVotes` setting. It is stored as a row, because builds of protocol 3 replicate any row but drop
- * the fields that they do not know. Tables from before the setting have no such row.
+ * The cluster's `tableVotes` setting. It is stored as a row, because builds of protocol 3 replicate every row but drop
+ * unknown fields. Tables created before the setting existed have no such row.
  */
 
 import { addressOf } from "./address.ts";
@@ -9,7 +9,7 @@ import type { GroupMember } from "./group-host.ts";
 import type { Rows } from "./rows.ts";
 import type { TableVotes } from "./table-request.ts";
 
-/** No table of an application can have the name "#". */
+/** "#" is not a valid name for an application's table, so this address cannot collide. */
 const ADDRESS = addressOf("#", ["votes"]);
 const RULES = ["servers", "shared"] as const;
 const textOf = (votes: TableVotes): string => JSON.stringify({ votes });
@@ -19,7 +19,7 @@ export const ruleIn = (rows: Rows): TableVotes | undefined =>
 
 export const ruleRow = (rule: TableVotes, index: number): Row => [ADDRESS, textOf(rule), index, 0];
 
-/** The rule of new tables for which no operator has chosen one. */
+/** The setting for a new group if no operator has chosen one. */
 export function defaultRule(members: readonly GroupMember[]): TableVotes {
   return members.some(({ isKeeper }) => isKeeper) ? "servers" : "shared";
 }

@@ -3,8 +3,8 @@
 import { mutantsIn } from "../mutants/mutants.ts";
 import type { ExploredMutant } from "./explored-mutants.ts";
 
-const STALE = "A strong read shows what was replaced before it began.";
-const LOST = "A write that was answered is lost.";
+const STALE = "A strong read returns a value that was overwritten before the read began.";
+const LOST = "An acknowledged write is lost.";
 const SOLD_TWICE = "The last ticket is sold twice.";
 
 export const exploredTableMutants = mutantsIn<ExploredMutant>({
@@ -12,7 +12,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "elected-though-behind": {
       world: "table-two-writers-and-crash",
       trap: LOST,
-      bug: "A seat votes for one whose log is older than its own.",
+      bug: "A voter votes for a candidate whose log is older than its own.",
       caughtBy: ["committed-stays"],
       find: "const isBehind = isNewer(log.last, last);",
       replace: "const isBehind = false;",
@@ -20,7 +20,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "votes-for-its-rival-too": {
       world: "table-two-stand",
       trap: SOLD_TWICE,
-      bug: "A seat votes twice in one term.",
+      bug: "A voter votes twice in one term.",
       caughtBy: ["one-leader"],
       find: "(replica.vote ?? from) === from",
       replace: "true",
@@ -28,7 +28,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "lease-awaited-without-margin": {
       world: "table-lease-in-steps",
       trap: STALE,
-      bug: "A new leader waits for one lease by its own clock, although that of the old leader may be slower.",
+      bug: "A new leader waits only one lease duration, although the old leader's clock may be slower.",
       caughtBy: ["linearizable"],
       find: "LEASES_WAITED * host.leaseMs",
       replace: "host.leaseMs",
@@ -38,7 +38,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "lease-without-the-wall-clock": {
       world: "table-lease",
       trap: STALE,
-      bug: "The lease ends by the monotonic clock alone, which stands still in sleep.",
+      bug: "The lease uses only the monotonic clock, which stands still during sleep.",
       caughtBy: ["linearizable"],
       find: "Math.max(now - round.at, Math.abs(wall - round.wall))",
       replace: "now - round.at",
@@ -46,7 +46,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "lease-without-the-monotonic-clock": {
       world: "table-lease",
       trap: STALE,
-      bug: "The lease ends by the wall clock alone, which may be set back.",
+      bug: "The lease uses only the wall clock, which may be set back.",
       caughtBy: ["linearizable"],
       find: "Math.max(now - round.at, Math.abs(wall - round.wall))",
       replace: "Math.abs(wall - round.wall)",
@@ -54,10 +54,10 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "lease-from-a-late-answer": {
       world: "table-lease-and-late-answer",
       trap: STALE,
-      bug: "The lease begins when the answer arrives, not when the round was sent.",
+      bug: "The lease begins when the reply arrives, not when the round was sent.",
       caughtBy: ["linearizable"],
-      find: "follower.answered = flight.round;",
-      replace: "follower.answered = { ...flight.round, at: host.now, wall: host.wall };",
+      find: "follower.ackedRound = inFlight.round;",
+      replace: "follower.ackedRound = { ...inFlight.round, at: host.now, wall: host.wall };",
     },
   },
   "core/tables/serving.ts": {
@@ -79,7 +79,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     },
     "finished-twice-by-the-next-leader": {
       world: "table-write-and-crash",
-      trap: "A write counts twice.",
+      trap: "A write is applied twice.",
       bug: "A leader knows only the operations of its own term.",
       caughtBy: ["linearizable"],
       find: " ?? this.#replica.log.rows.outcomeOf(operation)?.[1]",
@@ -89,7 +89,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
     "acknowledged-from-memory": {
       world: "table-slow-disks",
       trap: LOST,
-      bug: "Replies to other nodes leave before what they promise is flushed.",
+      bug: "Replies to other nodes are sent before what they promise is flushed.",
       caughtBy: ["durable-before-ack"],
       find: "if (!this.disk.holds(to, message)) this.deliver(to, message);",
       replace: "if (to !== this.host.self || !this.disk.holds(to, message)) this.deliver(to, message);",
@@ -103,11 +103,11 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "this.surplus(Infinity);",
     },
   },
-  "core/tables/seats.ts": {
+  "core/tables/quorum.ts": {
     "old-seats-not-asked": {
       world: "table-one-seat-to-three-and-crash",
       trap: SOLD_TWICE,
-      bug: "During a change, the new seats decide without the old ones.",
+      bug: "During joint consensus, the new voters decide without the old ones.",
       caughtBy: ["durable-before-ack", "one-leader"],
       find: "const ofOld = old && countOf(old, agrees);",
       replace: "const ofOld = old && countOf(now, agrees);",
@@ -116,23 +116,23 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
   "core/tables/log.ts": {
     "copy-ends-at-the-last-entry": {
       world: "table-copy-beside-writes",
-      trap: "A copy takes entries for committed that may yet be replaced.",
+      trap: "A replica treats entries as committed that may still be replaced.",
       bug: "A snapshot also has the entries that are not committed.",
       caughtBy: ["durable-before-ack", "linearizable"],
-      find: "this.#entries.slice(0, this.committed - this.base.index)",
+      find: "this.#entries.slice(0, this.commitIndex - this.base.index)",
       replace: "this.#entries.slice(0)",
     },
   },
-  "core/tables/founding.ts": {
+  "core/tables/bootstrap.ts": {
     "founded-by-any-reply": {
       world: "table-two-found",
       trap: SOLD_TWICE,
       bug: "A founder counts every reply as a promise, and does not give way to a rival.",
       caughtBy: ["one-leader"],
-      find: "(node) => this.#backs(node)",
+      find: "(node) => this.#supports(node)",
       replace: "(node) => this.#replies.get(node) !== undefined",
       also: [
-        { file: "core/tables/founding.ts", find: "promised === host.self && rival < host.self", replace: "false" },
+        { file: "core/tables/bootstrap.ts", find: "promised === host.self && rival < host.self", replace: "false" },
       ],
     },
   },

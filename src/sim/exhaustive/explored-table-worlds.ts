@@ -1,13 +1,13 @@
 /**
- * The small worlds of tables; `group-world.ts` says what may happen in them. Unless a world says otherwise, the tabs a,
- * b and c have one vote each, a leads, and strong reads wait for a round.
+ * The small worlds in which tables are model-checked; `group-world.ts` lists the possible transitions. Unless a world
+ * says otherwise, the tabs a, b and c have one vote each, a is the leader, and strong reads wait for a heartbeat round.
  */
 
 import type { GroupWorldOptions, ScriptStep } from "./group-world.ts";
 import type { Place } from "./world-state.ts";
 
 interface World extends GroupWorldOptions {
-  /** The question that this world answers. */
+  /** The situation and the property that this world checks. */
   readonly about: string;
 }
 
@@ -21,7 +21,10 @@ const [plan, recover] = [doing("plan"), doing("recover")];
 const cut = (...off: Place[]): ScriptStep => ({ do: "cut", off });
 const heal = cut();
 
-/** At a, the monotonic clock stands still, or the wall clock is set back, or both run as slowly as a lease allows. */
+/**
+ * Time passes, but on node a the monotonic clock stands still, or the wall clock is set back, or both run as slowly as
+ * the lease tolerates.
+ */
 function oddTime(ms: number): ScriptStep {
   const slowMs = Math.ceil(ms / 1.5);
   const ways = [
@@ -40,7 +43,7 @@ const links = ["news", "lost", "back"] as const;
 const worlds: Readonly<Record<string, World>> = {
   "table-write-and-crash": {
     ...three,
-    about: "the leader ends during a write: the next one finishes it, once",
+    about: "the leader crashes during a write: the next leader applies it exactly once",
     scripts: [[take(b)], [crash(a)]],
   },
   "table-slow-disks": {
@@ -52,20 +55,20 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-two-writers-and-crash": {
     ...three,
-    about: "two writers want the last ticket, and the leader ends: one gets it",
+    about: "two writers want the last ticket, and the leader crashes: one gets it",
     scripts: [[take(b)], [take(c)], [crash(a)]],
     slowDisks: [a],
   },
   "table-leader-closes": {
     ...three,
-    about: "the leader closes and names an heir, which may lack a write",
+    about: "the leader closes and transfers leadership to a voter that may lack a write",
     scripts: [[add(b)], [close(a), read(c)]],
     strays: 1,
     prompt: greetings,
   },
   "table-leader-restarts": {
     ...three,
-    about: "the leader starts again with or without the entry that it has sent",
+    about: "the leader restarts with or without the entry that it has sent",
     scripts: [
       [add(a), add(a)],
       [crash(a), start(a)],
@@ -76,7 +79,7 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-two-stand": {
     ...three,
-    about: "two seats stand after the leader's end, also in the same term: that takes early timers and a late message",
+    about: "two voters campaign after the leader crashes, even in one term, given early timers and a late message",
     scripts: [[crash(a)]],
     timers: 2,
     strays: 1,
@@ -84,14 +87,14 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-two-stand-beside-a-write": {
     ...three,
-    about: "two seats with slow disks stand while a write waits, and a timer fires early",
+    about: "two voters with slow disks campaign while a write waits, and a timer fires early",
     scripts: [[crash(a)], [take(b)]],
     slowDisks: [b, c],
     timers: 1,
   },
   "table-read-by-round": {
     ...three,
-    about: "a leader that is cut off and does not know it answers no read from the past",
+    about: "a leader that is partitioned without knowing it serves no stale read",
     scripts: [[cut(a), add(b)], [read(a)], [read(a)]],
     strays: 1,
     prompt: greetings,
@@ -99,7 +102,7 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-lease": {
     ...leased,
-    about: "a leader is cut off, and time passes on either of its clocks: its lease ends before the next one writes",
+    about: "a leader is partitioned, and only one of its clocks may run: its lease ends before the next leader writes",
     scripts: [
       [cut(a), add(b)],
       [oddTime(3_000), read(a)],
@@ -120,7 +123,7 @@ const worlds: Readonly<Record<string, World>> = {
   "table-lease-and-late-answer": {
     ...three,
     leaseMs: 2_000,
-    about: "the answer to a round comes after time has passed: the lease counts from when the round was sent",
+    about: "the reply to a round is delayed: the lease counts from when the round was sent",
     scripts: [[read(a)], [cut(a), { do: "time", ms: 3_000 }, add(b), read(a)]],
     strays: 1,
     prompt: greetings,
@@ -128,7 +131,7 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-one-seat-to-three": {
     ...three,
-    about: "a third tab joins beside two writes, and the only seat becomes three",
+    about: "a third tab joins during two writes, and the group grows from one voter to three",
     hasNewcomer: true,
     scripts: [[start(c)], [add(a), add(a)]],
     strays: 1,
@@ -136,7 +139,7 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-one-seat-to-three-and-crash": {
     ...three,
-    about: "the only seat restarts while it becomes three, and may have lost the entry that says so",
+    about: "the only voter restarts during the change to three voters, and may lose the configuration entry",
     hasNewcomer: true,
     scripts: [[start(c)], [crash(a), start(a)]],
     slowDisks: [a],
@@ -145,7 +148,7 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-one-seat-to-three-and-cut": {
     ...three,
-    about: "the only seat is cut off while it becomes three, and both sides try to write",
+    about: "the only voter is partitioned during the change to three voters, and both sides try to write",
     hasNewcomer: true,
     scripts: [[start(c)], [cut(a), add(a), heal], [add(b)]],
     prompt: links,
@@ -153,7 +156,7 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-copy-beside-writes": {
     tabs: 4,
-    about: "a fourth tab gets a copy while writes are under way: it has only what is committed",
+    about: "a fourth tab gets a snapshot while writes are in flight: the snapshot has only committed entries",
     hasNewcomer: true,
     scripts: [[start(d)], [add(a), add(a)]],
     slowDisks: [a, d],
@@ -170,13 +173,13 @@ const worlds: Readonly<Record<string, World>> = {
   },
   "table-two-found": {
     ...three,
-    about: "two tabs found the group at once: there is one",
+    about: "two tabs bootstrap the group at the same time: only one group results",
     isUnfounded: true,
     scripts: [[define(a)], [define(b)]],
   },
   "table-three-found": {
     ...three,
-    about: "all three found the group at once, and one message is late or lost",
+    about: "all three tabs bootstrap the group at the same time, and one message is late or lost",
     isUnfounded: true,
     scripts: [[define(a)], [define(b)], [define(c)]],
     strays: 1,

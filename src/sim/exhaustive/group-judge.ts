@@ -1,16 +1,17 @@
 /**
- * Judges the worlds of tables after each step of a node. It remembers who led each term and what was committed, and
- * repeats the committed operations on a counter of its own. It shares no rule with the code that it judges.
+ * Checks the invariants of the table worlds after each step of a node. It records the leader of each term and the
+ * committed entries, and replays the committed operations on a counter of its own. It shares no logic with the code
+ * that it checks.
  *
- *   one-leader          a term has one leader, and only a recovery begins a second era
- *   committed-stays     all commit the same entries, and each later leader has them
- *   durable-before-ack  an entry is committed, and answered, only when more than half of the votes have flushed it
- *   linearizable        rows and answers are those of the counter; a read shows all that was committed before it
- *                       began; an operation counts once, and never after its caller was told that it had failed
+ *   one-leader          each term has one leader, and only a recovery begins a second era
+ *   committed-stays     all nodes commit the same entries, and every later leader has them
+ *   durable-before-ack  an entry is committed and acknowledged only after a majority of the votes has flushed it
+ *   linearizable        rows and replies match the counter; a read sees everything committed before it began; an
+ *                       operation is applied once, and never after its caller was told that it failed
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { Seats } from "../../core/tables/seats.ts";
+import type { Configuration } from "../../core/tables/quorum.ts";
 import type { TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { Fingerprint } from "./fingerprint.ts";
@@ -18,26 +19,26 @@ import { type Counter, type GroupView, type LogView, counterOf, kindOf } from ".
 
 interface Commit {
   readonly index: number;
-  /** The term in which it was committed, which may be later than its own. */
+  /** The term in which the entry was committed, which may be later than the entry's own term. */
   readonly term: number;
   /** Undefined for the rows with which an era begins. */
   readonly name: string | undefined;
   readonly operation: string | undefined;
   readonly isRefused: boolean;
-  /** After it. */
+  /** The counter after this entry. */
   readonly counter: Counter;
 }
 
 interface Facts {
-  /** By era and term. */
+  /** Keyed by era and term. */
   readonly leaders: Readonly<Record<string, NodeId>>;
-  /** By era, without gaps. */
+  /** Keyed by era. Each array has no gaps. */
   readonly commits: Readonly<Record<string, readonly Commit[]>>;
   /** Operations whose callers were told that nothing was written. */
   readonly failed: readonly string[];
 }
 
-/** The version of the counter in each era when a request began. */
+/** The counter's version in each era when a read began. The read must not return an older one. */
 export type Floor = Readonly<Record<string, number>>;
 
 const print = new Fingerprint();
@@ -48,15 +49,15 @@ function holds({ base, hasRows, entries }: LogView, { index, name }: Commit): bo
   return hasRows && (index <= base || entries[index - base - 1]?.name === name);
 }
 
-function isMajority({ now, old = now }: Seats, agrees: (node: NodeId) => boolean): boolean {
+function isMajority({ now, old = now }: Configuration, agrees: (node: NodeId) => boolean): boolean {
   return [now, old].every(
     (seats) => seats.reduce((sum, { node, votes }) => sum + (agrees(node) ? votes : -votes), 0) > 0,
   );
 }
 
-/** An immutable value. */
+/** Immutable: each method that records a fact returns a new checker. */
 export class ExploredGroupChecker {
-  /** Its fingerprint. */
+  /** The fingerprint of the recorded facts. */
   readonly marks: readonly [number, number];
   readonly #facts: Facts;
   readonly #erasMax: number;
@@ -117,7 +118,7 @@ export class ExploredGroupChecker {
       const commit = { index, term, name, operation, ...this.#effectOf(operation, index, commits) };
       const hasFlushed = (seat: NodeId): boolean =>
         viewOf(seat).durable().era === era && holds(viewOf(seat).durable(), commit);
-      // The seats before this step: the leader may have appended others after it committed.
+      // Use the configuration from before this step: the leader may have appended a new one after committing.
       if (!isMajority((before.running ?? running).seats, hasFlushed))
         throw new InvariantViolation("durable-before-ack", `entry ${index} is committed, but on too few disks`);
       commits = [...commits, commit];

@@ -1,7 +1,6 @@
 /**
- * A real `Group` on the smallest host that it can run on: two clocks, a disk, and an opinion of who can be reached. It
- * takes events and returns effects like a whole node, at a small part of the cost. The explored worlds of tables and
- * the classes of `npm run tables:bell` are made of these.
+ * A real `Group` on a minimal host: two clocks, a disk, and a set of reachable peers. Like a full node it takes events
+ * and returns effects, but at a fraction of the cost. The model checker and `npm run tables:bell` use it.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -16,7 +15,7 @@ import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-
 
 const WALL_AT_START = 1_700_000_000_000;
 export const TIMEOUT_MS = 5_000;
-/** A group runs one transaction at a time. */
+/** One ticket is enough, because a group runs one transaction at a time. */
 const TICKET = 1;
 
 export type GroupDisk = ReadonlyMap<string, string>;
@@ -31,7 +30,7 @@ export interface GroupNodeOptions {
   readonly random: (below: number) => number;
 }
 
-/** What a crash leaves on the disk: only what is flushed, all that is stored, or also the running transaction. */
+/** What survives a crash: only flushed writes, all stored writes, or also the transaction in progress. */
 export type Remains = "flushed" | "stored" | "storing";
 
 export type GroupEvent =
@@ -43,9 +42,9 @@ export type GroupEvent =
   | { readonly kind: "members"; readonly members: readonly GroupMember[] }
   | { readonly kind: "client"; readonly request: RequestId; readonly ask: TableAsk }
   | { readonly kind: "stored" }
-  /** The clocks go on, and the group is not told. */
+  /** The clocks advance without waking the group. */
   | { readonly kind: "time"; readonly ms: Millis; readonly wallMs: Millis }
-  /** Both clocks go on to the group's timer, unless that is due already. */
+  /** Both clocks advance to the group's timer, unless it is already due. */
   | { readonly kind: "wake" };
 
 export type GroupEffect =
@@ -53,7 +52,7 @@ export type GroupEffect =
   | { readonly kind: "store" }
   | { readonly kind: "answer"; readonly request: RequestId; readonly result: TableResult };
 
-/** A visible tab or a server, with the current build, that has met the cluster. */
+/** A visible tab or a server that runs the current build and is acquainted with the cluster. */
 export function plainMember(zone: string, isServer = false): Omit<GroupMember, "node"> {
   return {
     zone,
@@ -77,9 +76,9 @@ export class GroupNode implements GroupHost {
   readonly incarnation = 1;
   now: Millis = 0;
   wall: Millis = WALL_AT_START;
-  /** Undefined unless it runs. */
+  /** Undefined unless the node is running. */
   group: Group | undefined;
-  /** What outlasts a power cut. */
+  /** The data that survives a power failure. */
   readonly flushed: Map<string, string>;
   #unflushed: Writes = [];
   #storing: { readonly writes: Writes; readonly isStrict: boolean } | undefined;
@@ -103,13 +102,13 @@ export class GroupNode implements GroupHost {
     return [this.now, this.wall, disks, peers, this.#requests, this.group?.memory];
   }
 
-  /** The crashes that would differ now. */
+  /** The crash outcomes that would leave different data on the disk right now. */
   get remains(): Remains[] {
     const hasUnflushed = this.#unflushed.length > 0;
     return ["flushed", ...(hasUnflushed ? ["stored" as const] : []), ...(this.#storing ? ["storing" as const] : [])];
   }
 
-  /** What a start after a power cut would find. */
+  /** The state that a restart after a power failure would find. */
   restored(): { readonly era: string; readonly log: Log } {
     return new Replica(this, this.flushed);
   }
@@ -121,13 +120,13 @@ export class GroupNode implements GroupHost {
     else {
       if (event.kind === "start") this.group = new Group(this, this.flushed);
       assert(this.group !== undefined, `${event.kind} at a node that does not run`);
-      this.#tell(this.group, event);
+      this.#dispatch(this.group, event);
       this.group.settle();
     }
     return this.#effects;
   }
 
-  #tell(group: Group, event: Exclude<GroupEvent, { kind: "time" | "crash" }>): void {
+  #dispatch(group: Group, event: Exclude<GroupEvent, { kind: "time" | "crash" }>): void {
     switch (event.kind) {
       case "start":
         this.#reached = new Set(event.reached);
@@ -174,14 +173,14 @@ export class GroupNode implements GroupHost {
   #crash(remains: Remains): void {
     if (remains === "flushed") this.#unflushed = [];
     if (remains === "storing") this.#unflushed = [...this.#unflushed, ...this.#storing!.writes];
-    // A node flushes its start before its group hears anything.
+    // A real node flushes its start before its group receives any event.
     this.#flush();
     this.group = this.#storing = undefined;
     this.#reached = new Set();
     this.#requests = 0;
   }
 
-  // What the group asks of its host
+  // The GroupHost interface
 
   incarnationOf(): number {
     return this.incarnation;
@@ -223,6 +222,6 @@ export class GroupNode implements GroupHost {
   }
 
   note(): void {
-    // Judges look at the group itself.
+    // Nothing to do: the checkers inspect the group directly.
   }
 }

@@ -1,10 +1,10 @@
-/** What the worlds of tables ask of a node, and what their judge sees of it. They use one item, which counts. */
+/** The requests that the table worlds send, and their checker's view of a node. All use one item, a counter. */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { addressOf } from "../../core/tables/address.ts";
 import { foundIn } from "../../core/tables/entry.ts";
 import type { Log } from "../../core/tables/log.ts";
-import type { Seats } from "../../core/tables/seats.ts";
+import type { Configuration } from "../../core/tables/quorum.ts";
 import type { FoundItem, TableAsk } from "../../core/tables/table-request.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import {
@@ -20,10 +20,10 @@ const TABLE = "tickets";
 const KEY = { show: "hamlet" };
 const ADDRESS = addressOf(TABLE, [KEY.show]);
 
-/** "add" adds 1 to the item. "take" does so only if it is absent: the last ticket. */
+/** "add" increments the item. "take" does so only if the item is absent, like selling the last ticket. */
 export type WriteKind = "define" | "add" | "take";
 
-/** An operation says what it does, so that the judge can repeat it. */
+/** The operation id encodes the kind of write, so that the checker can replay it. */
 export const operationOf = (kind: WriteKind, name: string): string => `${kind} ${name}`.padEnd(32);
 export const kindOf = (operation: string): WriteKind => operation.split(" ")[0] as WriteKind;
 
@@ -51,25 +51,25 @@ export interface LogView {
   /** The index before the first entry. */
   readonly base: number;
   readonly hasRows: boolean;
-  /** Equal entries have equal names. */
+  /** `name` is the entry's fingerprint, so equal entries have equal names. */
   readonly entries: readonly { readonly name: string; readonly operation: string | undefined }[];
 }
 
 export interface GroupView {
   readonly flushed: GroupDisk;
-  /** What a start after a power cut would find. */
+  /** The log that a restart after a power failure would find. */
   readonly durable: () => LogView;
   readonly remains: readonly Remains[];
   readonly isStoring: boolean;
-  /** Until its timer; Infinity if it has none. */
+  /** The time until the node's timer fires; Infinity if none is set. */
   readonly wakesInMs: Millis;
-  /** Undefined unless it runs. */
+  /** Undefined unless the node is running. */
   readonly running:
     | (LogView & {
         readonly term: number;
         readonly leads: boolean;
         readonly committed: number;
-        readonly seats: Seats;
+        readonly seats: Configuration;
         readonly counter: Counter;
       })
     | undefined;
@@ -92,7 +92,10 @@ function logViewOf({ era, log }: { readonly era: string; readonly log: Log }): L
   };
 }
 
-/** Views are kept for all states, and most have the same disk and the same log as others. Limit: one world's worth. */
+/**
+ * Builds views of nodes. It interns disks and logs, because a view is kept for every state and most share them. Its
+ * memory grows with the size of one world.
+ */
 export class Inspector {
   readonly #disks = new Map<string, Pick<GroupView, "flushed" | "durable">>();
   readonly #running = new Map<string, GroupView["running"]>();
@@ -128,7 +131,7 @@ export class Inspector {
     if (group === undefined) return undefined;
     const { term, leads, log } = group.replica;
     const counter = counterOf(foundIn(log.rows.get(ADDRESS)));
-    const view = { ...logViewOf(group.replica), term, leads, committed: log.committed, seats: log.seats, counter };
+    const view = { ...logViewOf(group.replica), term, leads, committed: log.commitIndex, seats: log.config, counter };
     const name = fingerprintOf(view);
     if (!this.#running.has(name)) this.#running.set(name, view);
     return this.#running.get(name);

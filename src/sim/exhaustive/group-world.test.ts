@@ -18,14 +18,14 @@ function worldNamed(name: string, verifies = false): GroupWorld {
 afterEach(() => vi.restoreAllMocks());
 
 // Paper: E2, E13.
-test("a write whose leader ends counts once in every order; groups with equal memory behave alike", () => {
+test("a write whose leader crashes is applied once in every order; groups with equal memory behave alike", () => {
   const outcome = explore(worldNamed("table-write-and-crash", true), STATES_MAX);
   expect(outcome).toMatchObject({ complete: true, violation: undefined });
   expect(outcome.states).toBeGreaterThan(500);
   expect(outcome.finals).toBeGreaterThan(10);
 }, 60_000);
 
-test("a group that forgets its operations is caught, and the path is told", () => {
+test("a group that forgets its operations is caught, and the trace is reported", () => {
   vi.spyOn(Rows.prototype, "outcomeOf").mockReturnValue(undefined);
   const world = worldNamed("table-write-and-crash");
   const { violation } = explore(world, STATES_MAX);

@@ -1,14 +1,16 @@
 /**
- * A small world of real groups (`group-node.ts`) for the explorer. In any state, any of these may happen next:
+ * A small world of real groups (`group-node.ts`) for the model checker. In any state, any of these may happen next:
  *
- *   a link   delivers its oldest message, or the news that it is lost or back. Or that message goes astray, and then
- *            arrives at any later time, or never
- *   a disk   ends its transaction
- *   a timer  fires. Each node has clocks of its own, which jump to the timer, so no order of timers is left out
- *   a script takes its next step, once its last request is answered. A crash may leave any of `Remains`
+ *   a link    delivers its oldest message, or reports that it is down or up again. The message may instead go astray,
+ *             and then arrives at any later time or never
+ *   a disk    completes its transaction
+ *   a timer   fires. Each node has its own clocks, which jump to the timer, so every order of timers is covered
+ *   a script  takes its next step, once its last request is answered. A crash may have any outcome in `Remains`
  *
- * Where nothing of that is left but timers, the world runs on in one calm order, and must fall asleep and serve a read.
- * Limits, for each world: `strays`, `timers` and what is `prompt`; disks other than `slowDisks` store at once.
+ * When only timers are left, the world continues in one fixed, fault-free order. It must then become idle and serve a
+ * read.
+ *
+ * Limits, per world: `strays`, `timers` and `prompt`. Disks that are not in `slowDisks` store immediately.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -34,46 +36,49 @@ import { type LocalState, NodeStates } from "./node-states.ts";
 import type { Place } from "./world-state.ts";
 
 const NODE_STATES_MAX = 2_000_000;
-/** Of a calm run. */
+/** The maximum length of a fault-free run. */
 const STEPS_MAX = 2_000;
-/** Chance always draws its least wait, which is this. Such a timer counts as due. */
+/** The shortest random delay, which the stubbed generator always picks. A timer this close counts as due. */
 const DUE_MS = 1;
-/** After it, links have come up and no lease is left. */
+/** After this long, all links are up and every lease has expired. */
 const WARM_MS = 5_000;
 
-/** How far a node's monotonic clock and its wall clock go. */
+/** How far a node's monotonic clock and wall clock advance. */
 export type Passing = readonly [ms: Millis, wallMs: Millis];
 
 export type ScriptStep =
   | { readonly do: WriteKind | "read" | "plan" | "recover" | "left-behind"; readonly at: Place }
   | { readonly do: "crash" | "close" | "start"; readonly at: Place }
-  /** Cuts these off from the others; none heals. */
+  /** Partitions these nodes from the others. An empty array heals the network. */
   | { readonly do: "cut"; readonly off: readonly Place[] }
-  /** At all nodes, but at `odd` in any of the ways that it lists. */
+  /** Time passes equally on all nodes, except on the node in `odd`, where each listed alternative is explored. */
   | { readonly do: "time"; readonly ms: Millis; readonly odd?: readonly [Place, readonly Passing[]] };
 
 export interface GroupWorldOptions {
   readonly tabs: number;
-  /** The last tab is no member until a script starts it. */
+  /** The last tab is not a member until a script starts it. */
   readonly hasNewcomer?: boolean;
-  /** Unless it is true, the table exists and a leads. */
+  /** Starts without a group. Otherwise the table exists and a is the leader. */
   readonly isUnfounded?: boolean;
-  /** 0 if undefined. A lease needs `time` steps instead of `timers`, which would let clocks run at any speed. */
+  /** Defaults to 0. With a lease, use `time` steps instead of `timers`, which let clocks run at any speed. */
   readonly leaseMs?: Millis;
-  /** Taken in one calm order before the search begins. */
+  /** Steps that run in a fixed order before the search begins. */
   readonly before?: readonly ScriptStep[];
   readonly scripts: readonly (readonly ScriptStep[])[];
   readonly slowDisks?: readonly Place[];
-  /** These overtake nothing, but arrive before anything else happens. That leaves out orders, for a world to fit. */
+  /**
+   * Messages of these types keep their order on the link, but are delivered before anything else happens. This prunes
+   * interleavings, so that the world stays small enough to explore.
+   */
   readonly prompt?: readonly (GroupMessage["type"] | "lost" | "back")[];
-  /** The same for all that comes to these nodes, and for their timers when they are due. */
+  /** Like `prompt`, for everything sent to these nodes and for their timers when due. */
   readonly promptNodes?: readonly Place[];
-  /** How many messages may go astray, and how many timers may fire that are not due. */
+  /** How many messages may go astray, and how many timers may fire early. */
   readonly strays?: number;
   readonly timers?: number;
 }
 
-/** Something on its way over a link. */
+/** A message or a link event in flight. */
 interface Parcel {
   readonly number: number;
   readonly from: Place;
@@ -84,25 +89,25 @@ interface Parcel {
 interface Script {
   readonly steps: readonly ScriptStep[];
   readonly next: number;
-  /** The request of the step before, until it is answered. */
+  /** The previous step's request, until it is answered. */
   readonly asked?: { readonly at: Place; readonly floor: Floor | undefined } | undefined;
   readonly plan?: RecoveryPlan | undefined;
 }
 
-/** Only a copy that is being made is changed. */
+/** A state is mutated only while it is being built from a copy of its predecessor. */
 interface State {
   nodes: LocalState<GroupNodes>[];
-  /** In the order of their links, and on each link the oldest first. */
+  /** Sorted by link, and oldest first within each link. */
   parcels: Parcel[];
   astray: readonly Parcel[];
   scripts: readonly Script[];
   cut: readonly Place[];
-  /** None before the search begins. */
+  /** Undefined until the search begins. */
   readonly slowDisks?: readonly Place[] | undefined;
   strays: number;
   timers: number;
-  judge: ExploredGroupChecker;
-  /** Of the last request that ended. It makes no state different. */
+  checker: ExploredGroupChecker;
+  /** The result of the last finished request. It is not part of the state's fingerprint. */
   result: TableResult | undefined;
 }
 
@@ -124,7 +129,7 @@ export class GroupWorld implements Explorable<State, Action> {
   readonly #numbers = new Numbering();
   readonly #parcels = new Map<string, Parcel>();
   readonly #sent = new WeakMap<object, Parcel>();
-  /** What happens, in words, while a path is told. */
+  /** Collects a readable trace while `tell` replays a path. */
   #lines: string[] | undefined;
 
   /** `verifies`: see `node-states.ts`. */
@@ -143,9 +148,9 @@ export class GroupWorld implements Explorable<State, Action> {
     let state = this.#started(new ExploredGroupChecker(1 + recoveries), []);
     if (isUnfounded !== true) {
       state = this.#calmly(state, [{ do: "define", at: 0 }]);
-      // From their disks, so that a node is made again in few steps.
+      // Restart the nodes from their disks, so that recreating a node takes few steps.
       const disks = this.#places.map((place) => this.#viewOf(state, place).flushed);
-      state = this.#calmly(this.#started(state.judge, disks), []);
+      state = this.#calmly(this.#started(state.checker, disks), []);
       assert(this.#viewOf(state, 0).running?.leads === true, "a does not lead");
     }
     state = this.#calmly(state, [{ do: "time", ms: WARM_MS }, ...before]);
@@ -182,12 +187,12 @@ export class GroupWorld implements Explorable<State, Action> {
         return state;
       case "store":
         this.#lines?.push(`${nameOf(action.at)}: its disk has stored`);
-        this.#tell(state, action.at, { kind: "stored" });
+        this.#dispatch(state, action.at, { kind: "stored" });
         return state;
       case "wake":
         this.#lines?.push(`${nameOf(action.at)}: its timer fires`);
         if (this.#viewOf(state, action.at).wakesInMs > DUE_MS) state.timers--;
-        this.#tell(state, action.at, { kind: "wake" });
+        this.#dispatch(state, action.at, { kind: "wake" });
         return state;
       case "step":
         this.#takeStep(state, action.script, action.way);
@@ -207,7 +212,7 @@ export class GroupWorld implements Explorable<State, Action> {
       for (const data of [asked?.floor, plan]) into.word(data === undefined ? -1 : this.#numbers.of(data));
     }
     const cut = state.cut.reduce((bits, place) => bits + 2 ** place, 0);
-    for (const word of [cut, state.strays, state.timers, ...state.judge.marks]) into.word(word);
+    for (const word of [cut, state.strays, state.timers, ...state.checker.marks]) into.word(word);
   }
 
   atRest(state: State): boolean {
@@ -216,21 +221,21 @@ export class GroupWorld implements Explorable<State, Action> {
 
   judgeRest(rest: State): void {
     const state = this.#calmly(this.#calmly(rest), [{ do: "read", at: this.#running(rest).at(-1)! }]);
-    const { result, judge } = state;
+    const { result, checker } = state;
     if (result?.outcome !== "read") throw new InvariantViolation("served", `a read at rest: ${JSON.stringify(result)}`);
-    const [era] = judge.counters.at(-1)!;
+    const [era] = checker.counters.at(-1)!;
     if (this.#running(state).some((place) => this.#viewOf(state, place).running!.era !== era))
       throw new InvariantViolation("recovery", "a node stays in an earlier era");
-    for (const [old, counter] of judge.counters.slice(0, -1)) {
+    for (const [old, counter] of checker.counters.slice(0, -1)) {
       const left = this.#calmly(state, [{ do: "left-behind", at: this.#running(state)[0]! }]).result;
       const items = left?.outcome === "read" ? left.items.map(({ text }) => JSON.parse(text!) as LeftItem) : [];
       const isKept = items.some((item) => item.era === old && item.version >= counter.version);
-      if (!isKept && counter.version > judge.inheritedBy(era))
+      if (!isKept && counter.version > checker.inheritedBy(era))
         throw new InvariantViolation("recovery", `version ${counter.version} is neither in the table nor left behind`);
     }
   }
 
-  /** A path in words, and the calm run after it if it ends at rest. */
+  /** Describes a path as a readable trace, followed by the fault-free run if the path ends at rest. */
   tell(path: readonly Action[]): string[] {
     const lines: string[] = [];
     try {
@@ -240,13 +245,13 @@ export class GroupWorld implements Explorable<State, Action> {
       lines.push("at rest; from here on in one calm order:");
       this.judgeRest(state);
     } catch {
-      // The path ends with the failure that the caller knows.
+      // The replay ends with the failure that the caller already knows about.
     }
     this.#lines = undefined;
     return lines;
   }
 
-  // What may happen
+  // Enabled actions
 
   #due(state: State): Action[] {
     const actions: Action[] = [];
@@ -286,9 +291,9 @@ export class GroupWorld implements Explorable<State, Action> {
     return step.do === "crash" ? remains.length : 1;
   }
 
-  /** Runs until all is done and asleep, with these steps or with what is left of the scripts. */
+  /** Runs these steps, or the rest of the scripts, in a fixed order until all are done and the group is idle. */
   #calmly(start: State, steps?: readonly ScriptStep[]): State {
-    // Beside the other scripts, so that their operations keep names of their own.
+    // Add a script instead of replacing the others, so that operation ids stay unique.
     let state = steps === undefined ? start : { ...start, scripts: [...start.scripts, { steps, next: 0 }] };
     for (let i = 0; i < STEPS_MAX; i++) {
       const ms = Math.min(...this.#places.map((place) => this.#viewOf(state, place).wakesInMs));
@@ -312,12 +317,12 @@ export class GroupWorld implements Explorable<State, Action> {
     const { at } = step;
     this.#lines?.push(`${nameOf(at)}: ${step.do}`);
     if (step.do === "start") return this.#start(state, at);
-    if (step.do === "close") this.#tell(state, at, { kind: "closing" });
+    if (step.do === "close") this.#dispatch(state, at, { kind: "closing" });
     if (step.do === "close" || step.do === "crash") return this.#crash(state, at, way);
     const ask = this.#askOf(step.do, number, script);
-    const asked = { at, floor: step.do === "read" ? state.judge.floor : undefined };
+    const asked = { at, floor: step.do === "read" ? state.checker.floor : undefined };
     state.scripts = replaced(state.scripts, number, { steps: script.steps, next: script.next + 1, asked });
-    this.#tell(state, at, { kind: "client", request: number, ask });
+    this.#dispatch(state, at, { kind: "client", request: number, ask });
   }
 
   #askOf(what: string, number: number, { next, plan, steps }: Script): TableAsk {
@@ -336,11 +341,11 @@ export class GroupWorld implements Explorable<State, Action> {
   #onAnswer(state: State, number: number, result: TableResult): void {
     const { steps, next, asked } = state.scripts[number]!;
     const what = steps[next - 1]!.do;
-    this.#lines?.push(`  answered: ${this.#worded(result)}`);
+    this.#lines?.push(`  answered: ${this.#describe(result)}`);
     if (asked === undefined) throw new InvariantViolation("served", "a request is answered twice");
-    if (what === "read") state.judge.checkRead(asked.floor!, result);
+    if (what === "read") state.checker.checkRead(asked.floor!, result);
     if (what === "define" || what === "add" || what === "take")
-      state.judge = state.judge.afterWrite(this.#operationOf(number, steps, next - 1), result);
+      state.checker = state.checker.afterWrite(this.#operationOf(number, steps, next - 1), result);
     const plan = result.outcome === "plan" ? result.plan : undefined;
     state.scripts = replaced(state.scripts, number, { steps, next, plan });
     state.result = result;
@@ -351,13 +356,13 @@ export class GroupWorld implements Explorable<State, Action> {
     this.#lines?.push(`${ms} ms pass${odd ? `; by the clocks of ${nameOf(odd[0])}, ${clocks!.join(" and ")}` : ""}`);
     for (const place of this.#places) {
       const [own, wallMs] = place === odd?.[0] ? clocks! : [ms, ms];
-      this.#tell(state, place, { kind: "time", ms: own, wallMs });
+      this.#dispatch(state, place, { kind: "time", ms: own, wallMs });
     }
   }
 
   // Nodes and links
 
-  #started(judge: ExploredGroupChecker, disks: readonly GroupDisk[]): State {
+  #started(checker: ExploredGroupChecker, disks: readonly GroupDisk[]): State {
     const { leaseMs = 0, hasNewcomer = false } = this.#options;
     const founders = hasNewcomer ? this.#members.slice(0, -1) : this.#members;
     const nodes = this.#places.map((place) => {
@@ -372,7 +377,7 @@ export class GroupWorld implements Explorable<State, Action> {
       cut: [],
       strays: 0,
       timers: 0,
-      judge,
+      checker,
       result: undefined,
     };
     for (const place of founders.keys()) this.#start(state, place);
@@ -382,24 +387,24 @@ export class GroupWorld implements Explorable<State, Action> {
   #start(state: State, at: Place): void {
     const peers = this.#peersOf(state, at);
     for (const peer of peers) this.#post(state, this.#parcelOf(at, peer, "back"));
-    this.#tell(state, at, { kind: "start", reached: peers.map(idOf) });
+    this.#dispatch(state, at, { kind: "start", reached: peers.map(idOf) });
     for (const peer of peers) this.#meet(state, at, peer);
   }
 
   #meet(state: State, at: Place, peer: Place): void {
     const isNewcomer = this.#options.hasNewcomer === true && peer === this.#places.length - 1;
-    if (isNewcomer) this.#tell(state, at, { kind: "members", members: this.#members });
+    if (isNewcomer) this.#dispatch(state, at, { kind: "members", members: this.#members });
   }
 
   #crash(state: State, at: Place, way: number): void {
     const remains = this.#viewOf(state, at).remains[way]!;
     this.#lines?.push(`  its disk keeps what was ${remains}`);
     state.parcels = state.parcels.filter(({ to }) => to !== at);
-    // Epochs keep what was meant for an earlier start from the next.
+    // On real links, epochs keep messages for an earlier incarnation from reaching the next one.
     state.astray = state.astray.filter(({ to }) => to !== at);
     state.scripts = state.scripts.map((script) => (script.asked?.at === at ? { ...script, asked: undefined } : script));
     for (const peer of this.#peersOf(state, at)) this.#post(state, this.#parcelOf(at, peer, "lost"));
-    this.#tell(state, at, { kind: "crash", remains });
+    this.#dispatch(state, at, { kind: "crash", remains });
   }
 
   #cut(state: State, off: readonly Place[]): void {
@@ -449,42 +454,43 @@ export class GroupWorld implements Explorable<State, Action> {
 
   #send(state: State, parcel: Parcel): void {
     const { from, to } = parcel;
-    // The sender still uses a link that is gone.
+    // The sender may not have noticed yet that the link is down.
     const isStale = state.parcels.some((other) => other.from === to && other.to === from && other.what === "lost");
     if (!isStale && this.#viewOf(state, to).running !== undefined) this.#post(state, parcel);
   }
 
   #stray(state: State, parcel: Parcel): void {
-    this.#lines?.push(`${nameOf(parcel.from)} to ${nameOf(parcel.to)}, astray: ${this.#worded(parcel.what)}`);
+    this.#lines?.push(`${nameOf(parcel.from)} to ${nameOf(parcel.to)}, astray: ${this.#describe(parcel.what)}`);
     state.strays--;
     state.astray = [...state.astray, parcel].sort((a, b) => a.number - b.number);
   }
 
   #deliver(state: State, { number, from, to, what }: Parcel): void {
-    this.#lines?.push(`${nameOf(from)} to ${nameOf(to)}: ${this.#worded(what)}`);
+    this.#lines?.push(`${nameOf(from)} to ${nameOf(to)}: ${this.#describe(what)}`);
     const peer = idOf(from);
-    if (typeof what !== "string") return this.#tell(state, to, { kind: "message", from: peer, message: what }, number);
+    if (typeof what !== "string")
+      return this.#dispatch(state, to, { kind: "message", from: peer, message: what }, number);
     this.#meet(state, to, from);
-    this.#tell(state, to, { kind: "link", peer, isUp: what === "back" }, number);
+    this.#dispatch(state, to, { kind: "link", peer, isUp: what === "back" }, number);
   }
 
-  /** `name` identifies the event. */
-  #tell(state: State, at: Place, event: GroupEvent, name = this.#numbers.ofText(JSON.stringify(event))): void {
+  /** Delivers an event to a node. `name` identifies the event. */
+  #dispatch(state: State, at: Place, event: GroupEvent, name = this.#numbers.ofText(JSON.stringify(event))): void {
     const before = this.#viewOf(state, at);
     const { after, effects } = this.#locals.step(state.nodes[at]!, name, () => event);
     state.nodes[at] = after;
     const view = this.#locals.viewOf(after);
-    state.judge = state.judge.afterStep(idOf(at), before, view, (node) => this.#viewOf(state, placeOf(node)));
+    state.checker = state.checker.afterStep(idOf(at), before, view, (node) => this.#viewOf(state, placeOf(node)));
     for (const effect of effects)
       if (effect.kind === "answer") this.#onAnswer(state, effect.request, effect.result);
       else if (effect.kind === "send") {
         if (!this.#sent.has(effect)) this.#sent.set(effect, this.#parcelOf(at, placeOf(effect.to), effect.message));
         this.#send(state, this.#sent.get(effect)!);
       }
-    if (view.isStoring && state.slowDisks?.includes(at) !== true) this.#tell(state, at, { kind: "stored" });
+    if (view.isStoring && state.slowDisks?.includes(at) !== true) this.#dispatch(state, at, { kind: "stored" });
   }
 
-  #worded(what: Parcel["what"] | TableResult): string {
+  #describe(what: Parcel["what"] | TableResult): string {
     if (typeof what === "string") return `the link is ${what}`;
     const hidden = new Set(["group", "incarnation", "wall", "clock"]);
     const shown = JSON.stringify(what, (key, value: unknown) => (hidden.has(key) ? undefined : value));
@@ -493,7 +499,7 @@ export class GroupWorld implements Explorable<State, Action> {
   }
 }
 
-/** A copy with these items in place of the one at `at`. */
+/** Returns a copy in which `items` replace the element at index `at`. */
 function replaced<T>(list: readonly T[], at: number, ...items: T[]): T[] {
   return [...list.slice(0, at), ...items, ...list.slice(at + 1)];
 }

@@ -1,10 +1,10 @@
-/** Deliberate bugs in what keeps one history across restored disks, late founders, old retries and stopping servers. */
+/** Deliberate bugs in the handling of restored disks, late bootstraps, old retries and servers that stop. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
-const SOLD_TWICE = "A seat is sold twice, and nobody is told.";
+const SOLD_TWICE = "A seat is sold twice, without any warning.";
 const VANISHES = "An acknowledged write vanishes without being listed as left behind.";
-const STUCK = "The tables stop although a server is up.";
+const STUCK = "The tables are unavailable although a server is up.";
 
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
@@ -31,13 +31,13 @@ export const historyMutants = mutantsIn<Mutant>({
       bug: "A branch consists only of the entries that its node knows to be committed.",
       ...by("restored-before-the-commit-was-told"),
       find: "index <= log.last.index",
-      replace: "index <= log.committed",
+      replace: "index <= log.commitIndex",
     },
   },
   "core/tables/divergence.ts": {
     "restored-leader-always-wins": {
       trap: "A fresh restore replaces the newer copy.",
-      bug: "The leader's branch continues whatever the other one has.",
+      bug: "The leader's branch wins regardless of what the other branch has.",
       ...by("restored-server-sells-again"),
       find: "branch.isDoubtful || items > branch.items",
       replace: "true",
@@ -52,13 +52,13 @@ export const historyMutants = mutantsIn<Mutant>({
   "core/tables/group.ts": {
     "serves-while-disputed": {
       trap: "A restored server sells a seat again although it has just met the first sale.",
-      bug: "The leader serves before the other copy has answered.",
+      bug: "The leader serves before the contradicting replica has replied.",
       ...by("restored-server-meets-a-newer-copy"),
       find: "leader.isDisputed || ",
     },
     "serves-after-going-back": {
       trap: SOLD_TWICE,
-      bug: "The only voter goes on serving although gossip has told it that its disk went back in time.",
+      bug: "The only voter keeps serving although gossip has shown that its disk was rolled back.",
       ...by("restored-server-meets-no-copy"),
       find: " || this.#divergence.isPausing",
     },
@@ -66,19 +66,19 @@ export const historyMutants = mutantsIn<Mutant>({
   "core/tables/replica.ts": {
     "surplus-by-index-alone": {
       trap: VANISHES,
-      bug: "A node takes an era to have all its entries up to the index at which the era began.",
+      bug: "A node assumes that a new era has all of the node's entries up to the index at which the era began.",
       ...by("restored-server-has-gone-on"),
       find: "Math.min(agreed, sharedUpTo(this.era, era))",
       replace: "sharedUpTo(this.era, era)",
     },
     "lost-seat-unnoticed": {
       trap: "The tables stop, and the plan says that no recovery is needed.",
-      bug: "A node that has a seat but no copy trusts its disk.",
+      bug: "A node that is listed as a voter but has no replica still trusts its disk.",
       ...by("restored-from-before-the-tables"),
-      find: "if (this.#hasLostSeat()) this.doubt();",
+      find: "if (this.#hasLostVoterState()) this.distrustDisk();",
     },
   },
-  "core/tables/founding.ts": {
+  "core/tables/bootstrap.ts": {
     "newcomers-elect-a-founder": {
       trap: SOLD_TWICE,
       bug: "Any majority of the members may create tables.",
@@ -88,7 +88,7 @@ export const historyMutants = mutantsIn<Mutant>({
     },
     "founded-against-gossip": {
       trap: SOLD_TWICE,
-      bug: "A member that has missed every greeting founds tables although the view says that some exist.",
+      bug: "A member that has missed every status message bootstraps a group although gossip says that one exists.",
       ...by("greetings-of-a-group-are-lost"),
       find: 'acquaintance === "knows-tables"',
       replace: "false",
@@ -105,15 +105,15 @@ export const historyMutants = mutantsIn<Mutant>({
   },
   "core/tables/serving.ts": {
     "forgotten-retry-applied": {
-      trap: "A write counts twice.",
-      bug: "An operation that is not remembered is taken for a new one.",
+      trap: "A write is applied twice.",
+      bug: "A retry of a forgotten operation is treated as a new write.",
       ...by("retry-after-its-outcome-is-forgotten"),
       find: "this.#mayHaveForgotten(ask))",
       replace: "false)",
     },
     "reused-id-gets-the-first-answer": {
       trap: "A write is acknowledged and stored nowhere.",
-      bug: "The leader does not compare a request with the first one under its id.",
+      bug: "The leader does not compare a request with the first one that used its operation id.",
       ...by("operation-id-used-twice"),
       find: "first !== 0 && first !== digest",
       replace: "false",
@@ -127,7 +127,7 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "digests: run.map(({ digest }) => digest),",
     },
   },
-  "core/tables/seating.ts": {
+  "core/tables/voter-selection.ts": {
     "tabs-vote-beside-servers": {
       trap: STUCK,
       bug: 'The rule "servers" is ignored.',
@@ -137,16 +137,16 @@ export const historyMutants = mutantsIn<Mutant>({
     },
     "one-browser-outvotes-the-server": {
       trap: STUCK,
-      bug: "Three tabs get votes beside a server although they are in one zone.",
+      bug: "Three tabs vote alongside a server although they are in one zone.",
       ...by("one-browser-holds-no-majority"),
       find: "tabs[0]!.zone !== tabs[1]!.zone",
       replace: "true",
     },
   },
-  "core/tables/own-requests.ts": {
+  "core/tables/internal-requests.ts": {
     "rule-not-switched": {
       trap: "The option `tableVotes` has no effect on existing tables.",
-      bug: "A server does not ask for its rule.",
+      bug: "A server never sends its `tableVotes` option to the leader.",
       ...by("operator-switches-the-votes"),
       find: "this.#rule = replica.host.tableVotes;",
     },
@@ -154,7 +154,7 @@ export const historyMutants = mutantsIn<Mutant>({
   "core/tables/resignation.ts": {
     "vote-stops-with-its-server": {
       trap: STUCK,
-      bug: "A server that stops keeps its vote although another server is there.",
+      bug: "A server that stops keeps its vote although another server is available.",
       ...by("first-of-two-servers-stops"),
       find: "spares.add(host.self);",
     },

@@ -10,7 +10,7 @@ export const itemMutants = mutantsIn<Mutant>({
   "core/tables/condition.ts": {
     "path-read-as-name": {
       trap: SOLD_TWICE,
-      bug: "A condition takes a path for the name of a top-level attribute, which is always missing.",
+      bug: "A condition treats a path as the name of a top-level attribute, which is always missing.",
       ...by("hold-means-what-it-says"),
       find: "resolve(test.attribute, item, settings)",
       replace: "[test.attribute]",
@@ -34,8 +34,8 @@ export const itemMutants = mutantsIn<Mutant>({
   },
   "core/tables/expiry.ts": {
     "deadline-in-seconds": {
-      trap: "An acknowledged item is gone at once.",
-      bug: "A deadline in seconds is taken for milliseconds.",
+      trap: "An acknowledged item is deleted immediately.",
+      bug: "A deadline in seconds is read as milliseconds.",
       ...by("hold-means-what-it-says"),
       find: " && at >= Math.min(EARLIEST, wall - YEAR_MS)",
     },

@@ -1,42 +1,42 @@
 /**
- * Deliberate bugs in tables: the known traps of leaders, leases and changes of seats, and those that the simulator has
- * found here. Each names the scenario or the seed that catches it.
+ * Deliberate bugs in tables: the known pitfalls of leaders, leases and configuration changes, and bugs that the
+ * simulator has found in this code. Each names the scenario or seed that catches it.
  */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
-const STALE = "A strong read shows what was replaced before it began.";
-const LOST = "A write that was answered is lost.";
+const STALE = "A strong read returns a value that was overwritten before the read began.";
+const LOST = "An acknowledged write is lost.";
 const SOLD_TWICE = "The last ticket is sold twice.";
-const STUCK = "The tables stand still, although a majority of the votes is there.";
+const STUCK = "The tables are unavailable although a quorum is reachable.";
 
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const tableMutants = mutantsIn<Mutant>({
   "core/tables/election.ts": {
     "vote-not-flushed": {
-      trap: "A seat votes twice in a term, and two leaders are elected.",
-      bug: "A vote leaves before it is on the disk.",
+      trap: "A voter votes twice in a term, and two leaders are elected.",
+      bug: "A vote is sent before it is flushed.",
       ...by("voter-with-an-old-log"),
       find: 'replica.send(from, { type: "vote-reply"',
       replace: 'replica.sendNow(from, { type: "vote-reply"',
     },
     "older-log-elected": {
       trap: LOST,
-      bug: "A seat votes for one whose log is older than its own.",
+      bug: "A voter votes for a candidate whose log is older than its own.",
       ...by("refuser-stands-itself"),
       find: " && !isBehind && ",
       replace: " && ",
     },
     "newer-log-does-not-stand": {
       trap: STUCK,
-      bug: "A seat that refuses its vote because its log is newer does not ask for votes itself.",
+      bug: "A voter that rejects a candidate because its own log is newer does not campaign itself.",
       ...by("refuser-stands-itself"),
-      find: "if (isBehind && !hasLeader) this.want(insists);",
+      find: "if (isBehind && !hasLeader) this.schedule(insists);",
     },
     "old-disk-votes": {
       trap: LOST,
-      bug: "A seat votes although it knows that its disk went back in time.",
+      bug: "A voter votes although it knows that its disk was rolled back.",
       ...by("disk-from-a-backup"),
       find: " && !replica.isDoubtful;",
       replace: ";",
@@ -45,40 +45,40 @@ export const tableMutants = mutantsIn<Mutant>({
   "core/tables/leader.ts": {
     "old-term-counted": {
       trap: LOST,
-      bug: "An entry of an earlier term is committed as soon as most seats have it.",
+      bug: "An entry of an earlier term is committed as soon as a quorum has it.",
       ...by("entry-of-an-earlier-term"),
-      find: "index >= this.#firstIndex && ",
+      find: "index >= this.#noOpIndex && ",
     },
     "serves-before-first-entry": {
       trap: SOLD_TWICE,
       bug: "A new leader serves before it knows what its predecessor has committed.",
       ...by("new-leader-commits-first"),
-      find: " || log.committed < this.#firstIndex",
+      find: " || log.commitIndex < this.#noOpIndex",
     },
     "lease-from-the-answer": {
       trap: STALE,
-      bug: "The lease begins when the answer to a round arrives.",
+      bug: "The lease begins when the reply to a round arrives.",
       ...by("late-answer-renews-no-lease"),
-      find: "answered = flight.round;",
-      replace: "answered = { number: flight.round.number, at: host.now, wall: host.wall };",
+      find: "ackedRound = inFlight.round;",
+      replace: "ackedRound = { number: inFlight.round.number, at: host.now, wall: host.wall };",
     },
     "lease-by-one-clock": {
       trap: STALE,
-      bug: "The lease ends by the monotonic clock alone, which stands still in sleep.",
+      bug: "The lease uses only the monotonic clock, which stands still during sleep.",
       ...by("leader-slept-an-hour"),
       find: ", Math.abs(wall - round.wall)",
     },
     "old-lease-not-awaited": {
       trap: STALE,
-      bug: "A new leader serves at once.",
+      bug: "A new leader serves without waiting for the old lease to expire.",
       ...by("new-leader-waits-for-the-lease"),
-      find: " || host.now < this.#leaseOverAt",
+      find: " || host.now < this.#oldLeaseEndsAt",
     },
     "sleeps-with-one-behind": {
-      trap: "A seat lacks a write until somebody writes again.",
+      trap: "A voter lacks a write until the next write arrives.",
       bug: "The leader sets no timer for an entry that was not acknowledged.",
       ...by("no-sleep-with-one-behind"),
-      find: "...flights, ",
+      find: "...retries, ",
     },
     "expires-by-one-clock": {
       trap: "One wrong clock deletes all items that can expire.",
@@ -91,56 +91,60 @@ export const tableMutants = mutantsIn<Mutant>({
   "core/tables/replica.ts": {
     "quiet-for-ever-after-a-crash": {
       trap: STALE,
-      bug: "A seat that has restarted says that it has never answered a leader.",
+      bug: "After a restart, a voter reports that it has never acknowledged a leader.",
       ...by("new-leader-waits-for-the-lease"),
-      find: "this.answeredAt = host.now;",
-      replace: "this.answeredAt = -Infinity;",
+      find: "this.ackedAt = host.now;",
+      replace: "this.ackedAt = -Infinity;",
     },
     "doubt-ends-with-the-era": {
       trap: LOST,
-      bug: "A node trusts its old disk again when it enters a later era, in which it may have had a seat.",
+      bug: "A node trusts its old disk again when it enters a later era, in which it may have been a voter.",
       ...by("backup-from-an-earlier-era"),
-      find: "this.log.clear(START, NO_SEATS, NO_HISTORY);",
-      replace: "this.log.clear(START, NO_SEATS, NO_HISTORY);\nthis.isDoubtful = false;",
-      // News of its seat would make the node doubt again.
-      also: [{ file: "core/tables/replica.ts", find: "if (this.#hasLostSeat()) this.doubt();" }],
+      find: "this.log.clear(START, NO_CONFIG, NO_HISTORY);",
+      replace: "this.log.clear(START, NO_CONFIG, NO_HISTORY);\nthis.isDoubtful = false;",
+      // Without this patch, a status that lists the node as a voter would make it distrust its disk again.
+      also: [{ file: "core/tables/replica.ts", find: "if (this.#hasLostVoterState()) this.distrustDisk();" }],
     },
     "versions-begin-anew": {
       trap: "A condition on a version of the old era holds for another item of the new one.",
-      bug: "A recovery counts on from the last entry that it has.",
+      bug: "A recovery continues the indexes directly after its last entry.",
       ...by("half-the-class-has-gone"),
       find: " + ERA_GAP",
     },
     "rumour-of-uncommitted-seats": {
-      trap: "All nodes name seats that never came to be, and a node keeps rows that nobody updates.",
-      bug: "A node tells others of the last seats in its log, committed or not.",
+      trap: "All nodes report a configuration that was never committed, and one keeps a stale replica.",
+      bug: "A node reports the last configuration in its log, committed or not.",
       ...by("seats-that-were-never-committed"),
-      find: "const { committedSeats } = this.log;",
-      replace: "const committedSeats = this.log.seats;",
-      // The next leader's news would correct the rumour.
+      find: "const { committedConfig } = this.log;",
+      replace: "const committedConfig = this.log.config;",
+      // Without this patch, the next leader's status would correct the reported configuration.
       also: [
-        { file: "core/tables/replica.ts", find: "!wasTold && this.#rumour.index >= seatsIndex", replace: "false" },
+        {
+          file: "core/tables/replica.ts",
+          find: "!isAnnounced && this.#reportedConfig.index >= seatsIndex",
+          replace: "false",
+        },
       ],
     },
   },
   "core/tables/serving.ts": {
     "refusal-before-commit": {
       trap: "A caller is refused because of a write that never happens.",
-      bug: "A condition that fails is answered at once.",
+      bug: "A failed condition is reported before its entry is committed.",
       ...by("two-at-once"),
-      find: "index <= log.committed && !isRead(ask)",
-      replace: "(index <= log.committed || log.entry(index)?.failed !== undefined) && !isRead(ask)",
+      find: "index <= log.commitIndex && !isRead(ask)",
+      replace: "(index <= log.commitIndex || log.entry(index)?.failed !== undefined) && !isRead(ask)",
     },
     "condition-on-committed-state": {
       trap: SOLD_TWICE,
-      bug: "A condition does not see the writes that are still under way.",
+      bug: "A condition does not see uncommitted writes.",
       ...by("two-at-once"),
       find: "viewOf(log.rows, this.#latest)",
       replace: "viewOf(log.rows)",
     },
     "retry-adds-twice": {
-      trap: "A write counts twice.",
-      bug: "The leader does not look whether it knows the operation.",
+      trap: "A write is applied twice.",
+      bug: "The leader does not check whether it already knows the operation id.",
       ...by("retry-counts-once"),
       find: "if (known !== undefined) return known;",
     },
@@ -152,12 +156,12 @@ export const tableMutants = mutantsIn<Mutant>({
       ...by("two-at-once"),
       find: "(address) => rows.get(address);",
       replace:
-        "(address) => log.entriesFrom(log.committed + 1, Infinity).flatMap((entry) => entry.rows)" +
+        "(address) => log.entriesFrom(log.commitIndex + 1, Infinity).flatMap((entry) => entry.rows)" +
         ".findLast((row) => row[0] === address) ?? rows.get(address);",
     },
     "changes-skip-a-row": {
-      trap: "A stream of changes has a gap, and says nothing.",
-      bug: "A cursor is taken for the last row that was seen, not for the next one.",
+      trap: "A change stream silently skips a change.",
+      bug: "A cursor is read as pointing to the last row seen instead of the next one.",
       caughtBy: ["changes"],
       tableSeed: 5,
       find: "i < Number(skipped)",
@@ -166,31 +170,31 @@ export const tableMutants = mutantsIn<Mutant>({
   },
   "core/tables/requests.ts": {
     "unanswered-try-forgotten": {
-      trap: "A caller is told that nothing was written, and then it is.",
-      bug: "A try that is still under way does not count as one that may take effect.",
+      trap: "A caller is told that nothing was written, but the write is applied later.",
+      bug: "An attempt that is still in flight is assumed to have no effect.",
       caughtBy: ["refused"],
       tableSeed: 6,
       find: "(mayTakeEffect || open.size > 0)",
       replace: "mayTakeEffect",
     },
   },
-  "core/tables/reseating.ts": {
+  "core/tables/reconfiguration.ts": {
     "new-seats-decide-alone": {
       trap: LOST,
-      bug: "New seats replace the old ones by a single entry.",
+      bug: "New voters replace the old ones in a single entry, without joint consensus.",
       ...by("three-seats-become-one"),
-      find: ", old: log.seats.now }",
+      find: ", old: log.config.now }",
       replace: " }",
     },
     "two-changes-at-once": {
       trap: LOST,
-      bug: "The next entry with seats is appended before the last one is committed.",
+      bug: "A configuration entry is appended before the previous one is committed.",
       ...by("three-seats-become-one"),
-      find: " || log.seats.index > log.committed",
+      find: " || log.config.index > log.commitIndex",
     },
     "seat-before-full-copy": {
       trap: STUCK,
-      bug: "Newcomers get their seats before they have the rows.",
+      bug: "Learners are promoted to voters before they have caught up.",
       ...by("newcomers-without-a-copy"),
       find: "seats.every(({ node }) => leader.hasCaughtUp(node))",
       replace: "true",
@@ -198,52 +202,52 @@ export const tableMutants = mutantsIn<Mutant>({
   },
   "core/tables/log.ts": {
     "copies-uncommitted-rows": {
-      trap: "A copy shows a write that never happens.",
-      bug: "A copy has all entries of the leader's log.",
+      trap: "A replica shows a write that never happens.",
+      bug: "A snapshot includes the leader's uncommitted entries.",
       ...by("copy-beside-a-write"),
-      find: ", this.committed - this.base.index);",
+      find: ", this.commitIndex - this.base.index);",
       replace: ");",
     },
     "applied-apart-from-rows": {
       trap: LOST,
-      bug: "A start takes all committed entries for applied, although the rows on the disk are older.",
+      bug: "A restart treats all committed entries as applied, although the stored snapshot is older.",
       ...by("server-stops"),
-      find: "this.committed = this.#snapshot = saved.snapshot;",
-      replace: "[this.committed, this.#snapshot] = [saved.committed, saved.snapshot];",
+      find: "this.commitIndex = this.#snapshot = saved.snapshot;",
+      replace: "[this.commitIndex, this.#snapshot] = [saved.committed, saved.snapshot];",
     },
   },
   "core/tables/group.ts": {
     "trial-keeps-lower-term": {
       trap: STUCK,
-      bug: "Trials and their replies do not pass on a higher term.",
+      bug: "Pre-votes and their replies do not propagate a higher term.",
       ...by("entry-of-an-earlier-term"),
       find: "message.term > replica.term)",
       replace: 'message.term > replica.term && !("isTrial" in message && message.isTrial))',
     },
     "lost-dismissal-unnoticed": {
-      trap: "Eventual reads at one node show the same old items for ever.",
-      bug: "A copy that hears nothing never asks whether it is still kept up to date.",
+      trap: "Eventual reads at one node show the same stale items forever.",
+      bug: "A replica that hears from no leader never checks that it still gets updates.",
       ...by("dismissal-lost"),
-      find: "ask.isEventual) this.#remind();",
+      find: "ask.isEventual) this.#checkStillReplicated();",
       replace: "ask.isEventual) return;",
     },
     "leader-hidden-from-the-removed": {
       trap: "A removed node cannot hand in what a recovery has left behind, and never departs.",
-      bug: "The leader makes itself known to members only.",
+      bug: "The leader sends its status only to members.",
       ...by("removed-node-hands-in"),
       find: "!message.isHolding && this.#host.hasDeparted(from)",
       replace: "false",
     },
     "former-leader-silent": {
       trap: "A node waits for a leader that has lost its state, and refuses a recovery.",
-      bug: "A node that doubts its disk does not greet the others when it learns the era.",
+      bug: "A node with an untrusted disk does not send its status when it learns the era.",
       ...by("leader-forgets-its-term"),
       find: "leads || this.replica.isDoubtful",
       replace: "leads",
     },
     "old-era-answers": {
       trap: SOLD_TWICE,
-      bug: "A leader goes on although it has heard of a recovery.",
+      bug: "A leader keeps serving after it has learned of a recovery.",
       ...by("old-majority-hears-of-a-recovery"),
       find: "if (message.era > replica.era)",
       replace: "if (message.era > replica.era && replica.leads) return;\nif (message.era > replica.era)",
@@ -251,10 +255,10 @@ export const tableMutants = mutantsIn<Mutant>({
   },
   "core/tables/recovery.ts": {
     "plan-names-the-last-entry": {
-      trap: "A recovery loses writes from before the time that its plan has named.",
-      bug: "The plan names the time of the last entry, committed or not.",
+      trap: "A recovery loses writes from before the time that its plan reported.",
+      bug: "The plan reports the time of the last entry, committed or not.",
       ...by("plan-names-an-honest-time"),
-      find: "log.entry(log.committed)?.wall",
+      find: "log.entry(log.commitIndex)?.wall",
       replace: "log.entry(log.last.index)?.wall",
     },
   },

@@ -1,9 +1,9 @@
-/** What each node could contribute to an election, by its memory or by its flushed disk, and who could win. */
+/** Each node's voting state, in memory or on its flushed disk, and which nodes could win an election with it. */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { LogPlace } from "../../core/tables/entry.ts";
+import type { LogPosition } from "../../core/tables/entry.ts";
 import type { SavedState } from "../../core/tables/saved-state.ts";
-import type { Seats } from "../../core/tables/seats.ts";
+import type { Configuration } from "../../core/tables/quorum.ts";
 import { DISK_PREFIX } from "../../core/tables/table-disk.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { LogTree, Logged } from "./log-tree.ts";
@@ -12,17 +12,17 @@ export interface Ballot {
   readonly era: string;
   readonly term: number;
   readonly vote: NodeId | undefined;
-  readonly last: LogPlace;
+  readonly last: LogPosition;
   readonly hasRows: boolean;
-  /** Its disk is lost, damaged or doubted. */
+  /** The node cannot vote, because its disk is lost, corrupt or untrusted. */
   readonly isVoid: boolean;
 }
 
 const BLANK: Ballot = { era: "", term: 0, vote: undefined, last: { index: 0, term: 0 }, hasRows: false, isVoid: false };
 const VOID: Ballot = { ...BLANK, isVoid: true };
 
-/** Counted here once more, so that a mistake in `seats.ts` is not repeated. */
-export function isMajority({ now, old = now }: Seats, agrees: (node: NodeId) => boolean): boolean {
+/** Reimplements the quorum rule, so that a mistake in `quorum.ts` is not repeated here. */
+export function isMajority({ now, old = now }: Configuration, agrees: (node: NodeId) => boolean): boolean {
   return [now, old].every((set) => set.reduce((sum, { node, votes }) => sum + (agrees(node) ? votes : -votes), 0) > 0);
 }
 
@@ -41,7 +41,7 @@ export class Ballots {
     this.#tree = tree;
   }
 
-  /** As it would be after a power failure now. */
+  /** The node's state as it would be after a power failure now. */
   flushed(node: NodeId): Ballot {
     const disk = this.#simulator.diskOf(node);
     const text = disk.flushedTable(`${DISK_PREFIX}state`);
@@ -49,7 +49,7 @@ export class Ballots {
     if (text === null) return BLANK;
     const { era, term, vote, isDoubtful, log } = this.#parsed<SavedState>(`${node} state`, text);
     const entry = log.lastIndex === log.base.index ? null : disk.flushedTable(`${DISK_PREFIX}log/${log.lastIndex}`);
-    const last = { index: log.lastIndex, term: entry ? this.#parsed<LogPlace>(node, entry).term : log.base.term };
+    const last = { index: log.lastIndex, term: entry ? this.#parsed<LogPosition>(node, entry).term : log.base.term };
     return { era, term, vote, last, hasRows: log.hasRows, isVoid: isDoubtful || entry === undefined };
   }
 
@@ -65,17 +65,17 @@ export class Ballots {
     return { era, term, vote, last: log.last, hasRows: log.hasRows, isVoid: isDoubtful };
   }
 
-  /** Whether one of these nodes could be elected by them, by what they have in memory. */
+  /** Whether these nodes could elect one of themselves, given their in-memory state. */
   canElect(era: string, nodes: readonly NodeId[]): boolean {
     const ballots = new Map(nodes.map((node) => [node, this.inMemory(node)]));
     return [...ballots].some(([node, own]) => {
-      const seats = this.#simulator.tablesOf(node)?.group?.replica.log.seats;
+      const seats = this.#simulator.tablesOf(node)?.group?.replica.log.config;
       const isFit = own.era === era && own.hasRows && !own.isVoid;
       return isFit && seats !== undefined && isMajority(seats, (voter) => grants(ballots.get(voter), own));
     });
   }
 
-  /** The nodes that could be elected in this era if only these had a say, each with the end of its log. */
+  /** The nodes that could win in this era if only the nodes in `ballots` voted, each with its last log entry. */
   electable(era: string, ballots: ReadonlyMap<NodeId, Ballot>): (readonly [NodeId, Logged])[] {
     return [...ballots].flatMap(([node, own]) => {
       const last = own.era === era && own.hasRows && !own.isVoid ? this.#tree.at(era, own.last) : undefined;

@@ -1,6 +1,6 @@
 /**
- * Two kinds of room for the classes of `bell.ts`, with the same links and disks: one of whole nodes, and one of bare
- * groups, in which a formula stands for the failure detector. The second is fast enough for thousands of classes.
+ * Two simulated classrooms for `bell.ts`, with the same link and disk timings. One runs full nodes. The other runs bare
+ * groups and approximates the failure detector with a formula, which is fast enough for thousands of classes.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -22,7 +22,7 @@ const LATENCY_MS: Span = { min: 5, max: 40 };
 const FLUSH_MS: Span = { min: 5, max: 30 };
 /** WebRTC reports a crashed tab after this long. */
 const LINK_LOST_MS: Span = { min: 5_400, max: 6_100 };
-/** As in `failure-detector.ts`: with more peers than this, each is pinged after a tick for each of them. */
+/** As in `failure-detector.ts`: with more peers than this, the ping interval grows by one tick per peer. */
 const PINGED_ALL = 8;
 const JOINING_MS = 5_000;
 
@@ -30,9 +30,9 @@ export type Answered = (result: TableResult | undefined) => void;
 
 export interface Room {
   readonly time: EventQueue;
-  /** Starts nodes, and waits until they are members. A server among them chooses `tableVotes`. */
+  /** Starts nodes and waits until they are members. A server among them gets the option `tableVotes`. */
   open(zones: readonly string[], tableVotes?: TableVotes): NodeId[];
-  /** `isSilent`: it crashes; otherwise it closes with a goodbye. */
+  /** With `isSilent` the node crashes. Otherwise it shuts down gracefully. */
   leave(node: NodeId, isSilent: boolean): void;
   ask(node: NodeId, ask: TableAsk, answered: Answered): void;
   groupOf(node: NodeId): Group | undefined;
@@ -86,17 +86,17 @@ export class RoomOfNodes implements Room {
 
 interface Desk {
   readonly node: GroupNode;
-  /** Its distance from the middle of the network. So messages between two nodes stay in order. */
+  /** The node's latency to the middle of the network. It is fixed, so messages between two nodes stay in order. */
   readonly awayMs: Millis;
   wakeAt: Millis;
 }
 
 export class RoomOfGroups implements Room {
   readonly time: EventQueue;
-  /** All that the groups have done so far. `calls` are steps of any kind. */
+  /** The work that the groups have done so far. `calls` counts steps of any kind. */
   readonly cost = { messages: 0, stores: 0, timers: 0, calls: 0 };
   readonly #prng: Prng;
-  /** Of the nodes that run. */
+  /** One for each running node. */
   readonly #desks = new Map<NodeId, Desk>();
   readonly #asked: Answered[] = [];
   #members: readonly GroupMember[] = [];
@@ -118,7 +118,7 @@ export class RoomOfGroups implements Room {
     for (const { node: id, isServer } of added) {
       const options = { id, members, leaseMs: defaultConfig.tableLeaseMs, ...(isServer && { tableVotes }) };
       const node = new GroupNode({ ...options, random: (n) => prng.below(n) });
-      this.#desks.set(id, { node, awayMs: Math.round(this.#draw(LATENCY_MS) / 2), wakeAt: Infinity });
+      this.#desks.set(id, { node, awayMs: Math.round(this.#sample(LATENCY_MS) / 2), wakeAt: Infinity });
       this.#step(id, { kind: "start", reached: [...present, ...nodes] });
     }
     for (const node of present) {
@@ -147,15 +147,15 @@ export class RoomOfGroups implements Room {
     return this.#desks.get(node)?.node.group;
   }
 
-  /** A crash is noticed when WebRTC reports it, or when the next ping has stayed unanswered and a tick sees that. */
+  /** The delay until a crash is detected: WebRTC reports it, or a tick finds that the next ping went unanswered. */
   #noticeMs(): Millis {
     const { pingMs, suspectAfterMs } = defaultConfig;
     const [tickMs, peers] = [pingMs / 2, this.#desks.size];
     const pingedMs = this.#prng.below(peers > PINGED_ALL ? peers * tickMs : pingMs + tickMs);
-    return Math.min(this.#draw(LINK_LOST_MS), pingedMs + suspectAfterMs + this.#prng.below(tickMs));
+    return Math.min(this.#sample(LINK_LOST_MS), pingedMs + suspectAfterMs + this.#prng.below(tickMs));
   }
 
-  #draw({ min, max }: Span): Millis {
+  #sample({ min, max }: Span): Millis {
     return this.#prng.between(min, max);
   }
 
@@ -171,7 +171,7 @@ export class RoomOfGroups implements Room {
       if (effect.kind === "answer") this.#asked[effect.request]!(effect.result);
       else if (effect.kind === "store") {
         cost.stores++;
-        time.after(this.#draw(FLUSH_MS), () => this.#step(id, { kind: "stored" }));
+        time.after(this.#sample(FLUSH_MS), () => this.#step(id, { kind: "stored" }));
       } else {
         const { to, message } = effect;
         cost.messages++;

@@ -14,7 +14,7 @@ function classes(count: number, lesson: Lesson) {
   return tallyOf(Array.from({ length: count }, (_, seed) => runClass(new RoomOfGroups(seed), seed, lesson)));
 }
 
-test("a class that leaves seldom needs a recovery with a server, and often without", () => {
+test("when a class leaves, a recovery is rarely needed with a server and often without one", () => {
   const server = classes(20, { ...POLITE, server: "shared" });
   const alone = classes(20, { ...POLITE, server: undefined });
   expect(server).toMatchObject({ recoveries: 0, lostWithoutRecovery: 0 });
@@ -35,7 +35,7 @@ test.each(rooms)('with "servers", a class that falls silent at once needs no rec
   expect(outcome.answered).toBeGreaterThan(TABS);
 });
 
-test.each(rooms)("a server goes on when its last two tabs crash together: %s", (_, Room) => {
+test.each(rooms)("a server keeps serving when its last two tabs crash together: %s", (_, Room) => {
   const room = new Room(1);
   const [server, ...tabs] = room.open([SERVER_ZONE, "a", "b"]) as [NodeId, NodeId, NodeId];
   const pupils = new Pupils(room);
@@ -45,7 +45,7 @@ test.each(rooms)("a server goes on when its last two tabs crash together: %s", (
   expect(pupils.canWrite(server)).toBe(true);
 });
 
-test("a recovery without any copy is counted as the loss of all answered writes", () => {
+test("a recovery without any replica counts as the loss of all acknowledged writes", () => {
   const room = new RoomOfGroups(1);
   const tabs = room.open(["a", "b", "c", "d", "e"]);
   const pupils = new Pupils(room);
@@ -59,14 +59,14 @@ test("a recovery without any copy is counted as the loss of all answered writes"
   expect(pupils.lost(last)).toBe(5);
 });
 
-test("sleeping groups send, write and compute nothing, and serve again afterwards", () => {
+test("idle groups send, write and compute nothing, and serve again afterwards", () => {
   const { awake, asleep, woke } = sleepingCost(4);
   expect(Math.min(...Object.values(awake))).toBeGreaterThan(0);
   expect(asleep).toEqual({ messages: 0, stores: 0, timers: 0, calls: 0 });
   expect(woke).toBe(4);
 });
 
-test("an idle cluster of whole nodes sends no message about its tables, writes none, and runs no group", () => {
+test("an idle cluster of full nodes sends no message about its tables, writes none, and runs no group", () => {
   const cost = { messages: 0, stores: 0 };
   const room = new RoomOfNodes(1, {
     stepped(_node, _event, effects) {

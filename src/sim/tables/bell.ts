@@ -1,27 +1,27 @@
 /**
- * The bell rings: the tabs of a class, which all write to a table, leave. Some say goodbye; the others just fall
- * silent, as a closed lid or a locked phone does. Do the seats move fast enough, or does somebody have to recover the
- * tables?
+ * Simulates the end of a lesson: the bell rings, and the tabs of a class, which all write to one table, leave. Some
+ * shut down gracefully; the others go silent, like a closed laptop or a locked phone. Do the votes move fast enough, or
+ * does someone have to recover the tables?
  *
- *   with a server  it needs a recovery if, after all have left, a new tab on a new device cannot write
- *   without        it needs one if the tabs that are still open could not write, however long they stayed
+ *   with a server  a recovery is needed if, after all tabs have left, a new tab on a new device cannot write
+ *   without one    a recovery is needed if the tabs that are still open cannot write, however long they wait
  *
- * Such a class is then recovered. In each class, what the table has at the end is compared with what was answered.
+ * The recovery is then carried out. For every class, the final table is compared with the acknowledged writes.
  */
 
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { isNewer } from "../../core/tables/entry.ts";
-import { isQuorum } from "../../core/tables/seats.ts";
+import { isQuorum } from "../../core/tables/quorum.ts";
 import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 import { EventQueue } from "../world/event-queue.ts";
 import { type Room, RoomOfGroups, SERVER_ZONE } from "./bell-rooms.ts";
 
 export const TABS = 30;
-/** Each tab writes this often, on average. */
+/** The mean interval between two writes of a tab. */
 export const WRITE_EVERY_MS = 20_000;
-/** Enough for every crash to be noticed, and for an election. */
+/** Long enough to detect every crash and to elect a leader. */
 const CALMING_MS = 15_000;
 const HOUR_MS = 3_600_000;
 const TABLE = "answers";
@@ -32,25 +32,25 @@ export interface Lesson {
   readonly tabs: number;
   /** All tabs leave within this time. */
   readonly leavingMs: Millis;
-  /** The share of the tabs that leave without a goodbye. */
+  /** The share of the tabs that leave without a graceful shutdown. */
   readonly silent: number;
-  /** The share of the tabs that leave in one instant, after half of the time. */
+  /** The share of the tabs that leave at the same instant, halfway through `leavingMs`. */
   readonly atOnce: number;
 }
 
 export interface ClassOutcome {
   readonly isRecovered: boolean;
-  /** The tabs of the class that were open then. */
+  /** How many tabs of the class were still open at the end. */
   readonly open: number;
-  /** The writes that were answered, and those of them that the table lacks at the end. */
+  /** The number of acknowledged writes, and how many of them are missing from the final table. */
   readonly answered: number;
   readonly lost: number;
 }
 
-/** Asks the nodes of one room, and counts what was written. */
+/** Sends requests to the nodes of one room, and counts the acknowledged writes. */
 export class Pupils {
   readonly #room: Room;
-  /** For each tab, how often it was told that it had added 1 to its item. */
+  /** For each tab, the number of acknowledged increments of its item. */
   readonly #answered = new Map<NodeId, number>();
   #operations = 0;
 
@@ -85,7 +85,7 @@ export class Pupils {
     this.#expect("written", node, { kind: "recover", plan });
   }
 
-  /** The answered writes that a strong read does not show. */
+  /** The number of acknowledged writes that a strong read does not show. */
   lost(node: NodeId): number {
     const all = { partition: "bell", isReverse: false, limit: 1_000, isEventual: false };
     const result = this.#resultOf(node, { kind: "query", table: TABLE, ...all });
@@ -125,18 +125,18 @@ export class Pupils {
   }
 }
 
-interface Happening {
+interface TabEvent {
   readonly at: Millis;
   readonly tab: number;
   readonly what: "writes" | "closes" | "crashes";
 }
 
-/** It depends on the seed alone, so both kinds of room see the same class. */
-function happeningsOf(seed: number, { tabs, leavingMs, silent, atOnce }: Lesson): Happening[] {
+/** The schedule of a class. It depends only on the seed, so both kinds of room see the same class. */
+function scheduleOf(seed: number, { tabs, leavingMs, silent, atOnce }: Lesson): TabEvent[] {
   const prng = Prng.fromNumber(seed).fork();
-  const all = prng.shuffled([...Array(tabs).keys()]).flatMap((tab, i): Happening[] => {
+  const all = prng.shuffled([...Array(tabs).keys()]).flatMap((tab, i): TabEvent[] => {
     const leavesAt = i < atOnce * tabs ? leavingMs / 2 : prng.below(leavingMs);
-    const writes: Happening[] = [];
+    const writes: TabEvent[] = [];
     for (let at = prng.below(WRITE_EVERY_MS); at < leavesAt; at += 1 + prng.below(2 * WRITE_EVERY_MS))
       writes.push({ at, tab, what: "writes" });
     return [...writes, { at: leavesAt, tab, what: prng.chance(silent) ? "crashes" : "closes" }];
@@ -144,11 +144,11 @@ function happeningsOf(seed: number, { tabs, leavingMs, silent, atOnce }: Lesson)
   return all.sort((a, b) => a.at - b.at);
 }
 
-/** By the newest log among them. It only says when to try: a write decides. */
+/** Whether the open tabs lack a quorum according to their newest log. This only says when to test with a write. */
 function seemStuck(room: Room, open: ReadonlySet<NodeId>): boolean {
   const logs = [...open].flatMap((node) => room.groupOf(node)?.replica.log ?? []).filter(({ hasRows }) => hasRows);
   const newest = logs.find((log) => !logs.some((other) => isNewer(other.last, log.last)));
-  return newest === undefined || !isQuorum(newest.seats, (node) => open.has(node));
+  return newest === undefined || !isQuorum(newest.config, (node) => open.has(node));
 }
 
 export function runClass(room: Room, seed: number, lesson: Lesson): ClassOutcome {
@@ -163,7 +163,7 @@ export function runClass(room: Room, seed: number, lesson: Lesson): ClassOutcome
   };
   pupils.define(tabs[0]!);
   let last = 0;
-  for (const { at, tab, what } of happeningsOf(seed, lesson)) {
+  for (const { at, tab, what } of scheduleOf(seed, lesson)) {
     const node = tabs[tab]!;
     const isSameInstant = at === last;
     if (!isSameInstant) room.time.runUntil(room.time.now + at - last);
@@ -188,13 +188,13 @@ export function runClass(room: Room, seed: number, lesson: Lesson): ClassOutcome
 export interface Tally {
   readonly classes: number;
   readonly recoveries: number;
-  /** Those of them that were needed while three tabs or more were still open. */
+  /** The recoveries that were needed while at least three tabs were still open. */
   readonly early: number;
   readonly answered: number;
-  /** Answered writes that recoveries lost, and the classes in which one did. */
+  /** The acknowledged writes that recoveries lost, and the number of classes in which that happened. */
   readonly lost: number;
   readonly losingClasses: number;
-  /** It must be 0. */
+  /** Acknowledged writes lost in classes without a recovery. Must be 0. */
   readonly lostWithoutRecovery: number;
 }
 
@@ -215,7 +215,7 @@ export function tallyOf(outcomes: readonly ClassOutcome[]): Tally {
 
 export type Cost = RoomOfGroups["cost"];
 
-/** What separate groups of four tabs cost while each is founded and written to, and in the hour after that. */
+/** Measures the work of independent four-tab groups during bootstrap and one write, and in the idle hour afterwards. */
 export function sleepingCost(groups: number): { readonly awake: Cost; readonly asleep: Cost; readonly woke: number } {
   const time = new EventQueue();
   const all = Array.from({ length: groups }, (_, seed) => {
@@ -234,7 +234,7 @@ export function sleepingCost(groups: number): { readonly awake: Cost; readonly a
       }
     return total;
   };
-  // The last commit is told to the followers, which store it a moment later.
+  // Wait until the followers have learned and stored the last commit index.
   time.runUntil(time.now + 1_000);
   const awake = takeCost();
   time.runUntil(time.now + HOUR_MS);

@@ -1,14 +1,14 @@
 /**
- * Judges what still holds when a voter's disk is restored, so that an era can have several histories (branches). It
- * identifies entries by the leader's wall clock too, and checks `nothing-overwritten`:
- * - a log never continues with an entry of another branch
- * - when a node drops or replaces its copy, each write that it had committed is part of the history that it now
- *   follows, or is among the items that it will hand in
+ * Checks what must still hold when a voter's disk is restored, so that an era can have several histories (branches). It
+ * identifies entries by index, term and the leader's wall clock, and checks `nothing-overwritten`:
+ * - a log never continues with an entry from another branch
+ * - when a node drops or replaces its replica, every write that it had committed is either in the history that it now
+ *   follows or among the items that it will hand in
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { parseAddress } from "../../core/tables/address.ts";
-import type { Entry, LogPlace } from "../../core/tables/entry.ts";
+import type { Entry, LogPosition } from "../../core/tables/entry.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
@@ -21,7 +21,7 @@ interface Link {
   readonly entry: Entry | undefined;
 }
 
-/** A running replica after its last step. */
+/** The state of a running replica after its last step. */
 interface Seen {
   readonly replica: Replica;
   readonly era: string;
@@ -31,25 +31,25 @@ interface Seen {
 }
 
 export class BranchChecker {
-  /** By era, term and index. Each branch may have an entry of its own there. */
+  /** Keyed by era, term and index. Each branch may have its own entry at that position. */
   readonly #links = new Map<string, Link[]>();
   readonly #ofEntry = new WeakMap<Entry, Link>();
   readonly #seen = new Map<NodeId, Seen>();
 
-  /** `hasBegunEra`: the replica has founded or recovered its era in this step. */
+  /** `hasBegunEra` means that the replica bootstrapped or recovered its era in this step. */
   onStep(node: NodeId, name: string, replica: Replica, hasBegunEra: boolean): void {
     const { era, log } = replica;
     const seen = this.#seen.get(node)?.replica === replica ? this.#seen.get(node) : undefined;
     if (hasBegunEra) this.#at(era, log.base).push({ index: log.base.index, before: seen?.last, entry: undefined });
-    // Damaged rows are no evidence of anything.
-    const isJudged = log.hasRows && (!replica.isDoubtful || seen !== undefined);
-    const last = isJudged ? this.#read(name, replica) : undefined;
-    if (seen !== undefined && seen.rows !== log.rows) this.#judgeDrop(name, seen, last);
+    // Skip a replica that started from corrupt rows, which prove nothing.
+    const isChecked = log.hasRows && (!replica.isDoubtful || seen !== undefined);
+    const last = isChecked ? this.#read(name, replica) : undefined;
+    if (seen !== undefined && seen.rows !== log.rows) this.#checkDrop(name, seen, last);
     if (last === undefined) this.#seen.delete(node);
-    else this.#seen.set(node, { replica, era, rows: log.rows, last, committed: log.committed });
+    else this.#seen.set(node, { replica, era, rows: log.rows, last, committed: log.commitIndex });
   }
 
-  /** Returns the end of the log; undefined if it has no entries and several branches have its base. */
+  /** Returns the log's last entry; undefined if the log is empty and several branches share its base position. */
   #read(name: string, { era, log }: Replica): Link | undefined {
     let index = log.last.index;
     while (index > log.base.index && !this.#ofEntry.has(log.entry(index)!)) index--;
@@ -67,7 +67,7 @@ export class BranchChecker {
     return before;
   }
 
-  #judgeDrop(name: string, { replica, era, last, committed }: Seen, now: Link | undefined): void {
+  #checkDrop(name: string, { replica, era, last, committed }: Seen, now: Link | undefined): void {
     const { log, left } = replica;
     const followed = now ? [now] : era === replica.era ? this.#at(era, log.base) : this.#beginningsOf(replica.era);
     const isLeft = (address: string): boolean => {
@@ -75,11 +75,11 @@ export class BranchChecker {
       return left.some((items) => items.some((item) => item.table === table && item.key.join() === key.join()));
     };
     const isKept = (link: Link): boolean => followed.some((each) => momentAt(each, link.index) === link);
-    const judged = new Set<string>();
+    const checked = new Set<string>();
     for (let link = momentAt(last, committed); link?.entry !== undefined && !isKept(link); link = link.before)
       for (const [address, text, version] of link.entry.operation === undefined ? [] : link.entry.rows) {
-        if (version !== link.index || judged.has(address)) continue;
-        judged.add(address);
+        if (version !== link.index || checked.has(address)) continue;
+        checked.add(address);
         // A delete is remembered only while its entry is in the log.
         if (text !== null && !isLeft(address))
           throw new InvariantViolation("nothing-overwritten", `${name} has dropped the write of entry ${link.index}`);
@@ -90,7 +90,7 @@ export class BranchChecker {
     return [...this.#links].flatMap(([key, links]) => (key.startsWith(`${era} 0 `) ? links : []));
   }
 
-  #at(era: string, { index, term }: LogPlace): Link[] {
+  #at(era: string, { index, term }: LogPosition): Link[] {
     const key = `${era} ${term} ${index}`;
     if (!this.#links.has(key)) this.#links.set(key, []);
     return this.#links.get(key)!;

@@ -1,14 +1,14 @@
 /**
- * Watches every step of the tables' group, and passes questions and answers to the judge of the history. It checks:
- * - `one-leader`: one for each term and era; a member that knows the founder of a group founds no other
- * - `committed-stays`: a new leader has all that earlier ones have committed
- * - `durable-before-ack`: a vote is flushed before it is sent, and an entry on most seats before it is committed
- * - `seats-meet`: no node that lacks a committed entry could be elected, even after a power failure
- * - `expiry`: one clock that is ahead deletes nothing, and no strong read shows what has expired by all clocks
- * - `recovery`: a new era lacks no more than its plan has named
+ * Observes every step of the tables' group, and passes requests and results to the history checker. It checks:
+ * - `one-leader`: each term of an era has one leader; a member that knows a group's founder bootstraps no other group
+ * - `committed-stays`: a new leader has every entry that earlier leaders committed
+ * - `durable-before-ack`: a vote is flushed before it is sent, and an entry is flushed by a quorum before it commits
+ * - `seats-meet`: quorums intersect, so no node that lacks a committed entry could win, even after a power failure
+ * - `expiry`: a single clock that is ahead deletes nothing, and no strong read shows an item expired by all clocks
+ * - `recovery`: a new era loses no more than its plan announced
  *
  * Once a disk has been restored with older rows of an era, that era may branch, which no consensus protocol can
- * prevent. It is then judged by `branch-checker.ts` alone. Eras that begin later are judged in full again.
+ * prevent. Only `branch-checker.ts` checks it from then on. Eras that begin later are checked in full again.
  */
 
 import type { Effect, Note } from "../../core/protocol/effect.ts";
@@ -29,12 +29,12 @@ import { LogTree, type Logged, contains, differenceOf, placeText } from "./log-t
 import { type ModelItem, type ModelState, find, nameOfItem } from "./table-model.ts";
 import { formatAsk } from "./table-transcript.ts";
 
-/** A leader knows the clocks of its seats only from their last replies. */
+/** A tolerance, because a leader knows its voters' clocks only from their last replies. */
 const CLOCK_SLACK_MS: Millis = 10_000;
 
 const BEGINNINGS = ["founded", "recovered"];
 
-/** A replica after its last step. */
+/** The state of a replica after its last step. */
 interface Seen {
   readonly era: string;
   readonly rows: Rows;
@@ -43,29 +43,29 @@ interface Seen {
 }
 
 export class GroupChecker {
-  readonly #evaluate = new HistoryChecker();
-  readonly tree = new LogTree(this.#evaluate);
+  readonly #history = new HistoryChecker();
+  readonly tree = new LogTree(this.#history);
   readonly ballots: Ballots;
-  /** Table messages and transactions so far. */
+  /** The number of table messages and transactions so far. */
   activity = 0;
   readonly #simulator: Simulator;
   readonly #count: (what: string) => void;
   readonly #calls = new Map<string, Call & { readonly at: Millis }>();
   readonly #seen = new Map<NodeId, Seen>();
   readonly #leaders = new Map<string, NodeId>();
-  /** The era that was founded last, by the members that its founder knew. */
+  /** The era that was bootstrapped last, keyed by the members that its founder knew. */
   readonly #founded = new Map<string, string>();
   readonly #branches = new BranchChecker();
-  /** The eras of which a disk has lost rows by going back in time. */
+  /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
-  /** A node has run a build of protocol 3, which neither compares histories nor knows who is acquainted. */
+  /** Whether any node has run protocol 3, which neither compares histories nor tracks acquaintance. */
   #hasOlderBuild = false;
-  /** Those that operators have accepted. */
+  /** The recovery plans that operators have committed. */
   readonly #plans: RecoveryPlan[] = [];
   readonly #committedAt = new Map<Logged, Millis>();
-  /** How far each wall clock has ever been from virtual time. */
+  /** The range of each wall clock's offset from virtual time so far. */
   readonly #skews = new Map<NodeId, { readonly least: Millis; readonly most: Millis }>();
-  /** The events of the present batch that are still to come, and the effects of the others. */
+  /** The number of events left in the current batch, and the effects of those already seen. */
   #batched = 0;
   #effects: Effect[] = [];
 
@@ -75,16 +75,16 @@ export class GroupChecker {
     this.ballots = new Ballots(simulator, this.tree);
   }
 
-  /** Whether the era may have several histories; without one, whether any era may. */
+  /** Whether the era may have several histories. Without an argument, whether any era may. */
   mayBranch(era?: string): boolean {
     return era === undefined ? this.#restored.size > 0 : this.#restored.has(era);
   }
 
-  /** Call it when this node's disk has been replaced by an older one, with its rows of tables. */
+  /** Call this when the node's disk, including its table rows, has been replaced by an older one. */
   onRestored(node: NodeId): void {
     const { era: since } = this.ballots.flushed(node);
     for (const era of this.tree.committed.keys()) if (era >= since) this.#restored.add(era);
-    // It may also have forgotten whom it has promised the founding.
+    // The node may also have forgotten the promise that it gave for the bootstrap.
     if (since === "") this.#restored.add("");
   }
 
@@ -97,11 +97,11 @@ export class GroupChecker {
     this.#hasOlderBuild ||= simulator.configOf(node).protocolMax < 4;
     if (event.kind === "client-table") {
       const { ask, request } = event;
-      const call = this.#evaluate.begin(ask, `#${request} (${formatAsk(ask)}) at ${simulator.nameOf(node)}`);
+      const call = this.#history.begin(ask, `#${request} (${formatAsk(ask)}) at ${simulator.nameOf(node)}`);
       this.#calls.set(`${node} ${request}`, { ...call, at: simulator.now });
       if (ask.kind === "recover") this.#plans.push(ask.plan);
     }
-    // The node's memory is that after the whole batch.
+    // The node's memory already reflects the whole batch, so check only after the batch's last event.
     if (this.#batched-- > 0) return void this.#effects.push(...own);
     const effects = this.#effects.length === 0 ? own : [...this.#effects.splice(0), ...own];
     const replica = simulator.tablesOf(node)?.group?.replica;
@@ -128,27 +128,27 @@ export class GroupChecker {
 
   /** Compares all rows of this replica with the model. */
   checkRows(node: NodeId, { era, log }: Replica): void {
-    const { state } = momentAt(this.tree.committed.get(era), log.committed)!;
+    const { state } = momentAt(this.tree.committed.get(era), log.commitIndex)!;
     const difference = differenceOf(log.rows.all(), state);
     if (difference !== undefined)
-      throw new InvariantViolation("same-log", `after entry ${log.committed}, ${this.#name(node)} has ${difference}`);
+      throw new InvariantViolation("same-log", `after entry ${log.commitIndex}, ${this.#name(node)} has ${difference}`);
   }
 
   #readLog(node: NodeId, replica: Replica): void {
     const { era, log } = replica;
     if (!log.hasRows || replica.isDoubtful || this.mayBranch(era)) return void this.#seen.delete(node);
     const seen = this.#seen.get(node);
-    const { rows, committed, last: place } = log;
+    const { rows, commitIndex: committed, last: place } = log;
     const isSame = seen?.rows === rows && seen.last.index === place.index && seen.last.term === place.term;
     if (isSame && seen.committed === committed) return;
     const { now } = this.#simulator;
     for (const made of this.tree.read(replica, this.#name(node), now))
-      if (made.operation === undefined) for (const change of made.changes) this.#judgeExpiry(node, made, change);
+      if (made.operation === undefined) for (const change of made.changes) this.#checkExpiry(node, made, change);
     const last = this.tree.at(era, place)!;
     this.#seen.set(node, { era, rows, last, committed });
     const fresh = this.tree.commit(era, momentAt(last, committed)!, this.#name(node));
     for (const entry of fresh) this.#committedAt.set(entry, now);
-    if (fresh.length > 0) this.#judgeCommit(node, era, fresh, last);
+    if (fresh.length > 0) this.#checkCommit(node, era, fresh, last);
     if (seen?.rows === rows) {
       if (!contains(last, seen.last)) this.#count("table entries replaced");
       return;
@@ -157,15 +157,15 @@ export class GroupChecker {
     if (log.base.term > 0) this.#count("table began from a snapshot");
   }
 
-  #judgeCommit(node: NodeId, era: string, fresh: readonly Logged[], last: Logged): void {
+  #checkCommit(node: NodeId, era: string, fresh: readonly Logged[], last: Logged): void {
     const entry = fresh.at(-1)!;
     const ballots = new Map(this.#simulator.nodes.map((each) => [each, this.ballots.flushed(each)]));
-    // A disk that is lost or has entered a later era may have acknowledged it before.
+    // A disk that is lost or has entered a later era may have acknowledged the entry earlier.
     const holds = (seat: NodeId): boolean => {
       const { isVoid, era: its, last: end } = ballots.get(seat)!;
       return isVoid || its > era || (its === era && contains(this.tree.at(era, end), entry));
     };
-    // Later seats count as soon as they are appended, but those of an entry itself always have to agree to it.
+    // A later configuration applies as soon as it is appended, but a configuration entry always needs its own quorum.
     if (!isMajority(entry.seats, holds) && !(entry.seats.index < fresh[0]!.index && isMajority(last.seats, holds)))
       throw new InvariantViolation(
         "durable-before-ack",
@@ -214,7 +214,7 @@ export class GroupChecker {
     if (call === undefined) throw new InvariantViolation("answered", `${this.#name(node)} answered #${request} twice`);
     this.#calls.delete(`${node} ${request}`);
     if (this.#mayBeOfBranch(result)) return;
-    this.#evaluate.end(call, result);
+    this.#history.end(call, result);
     if (result.outcome !== "read" || call.ask.kind !== "get" || result.report.proof === "copy") return;
     const { state } = momentAt(this.tree.committed.get(result.report.era), result.report.index)!;
     const slowest = call.at + Math.min(...[...this.#skews.values()].map(({ least }) => least));
@@ -226,7 +226,7 @@ export class GroupChecker {
   #mayBeOfBranch(result: TableResult): boolean {
     if (result.outcome === "changes") return this.mayBranch(placeOf(result.cursor).era);
     if (!("report" in result)) return this.mayBranch();
-    // A later era remembers operations of the one that it continues.
+    // A later era remembers the operations of the era that it continues.
     const { era, index } = result.report;
     return this.mayBranch(era) || (this.mayBranch() && momentAt(this.tree.committed.get(era), index)?.index !== index);
   }
@@ -240,14 +240,14 @@ export class GroupChecker {
       this.#skews.set(node, { least: Math.min(least, skew), most: Math.max(most, skew) });
   }
 
-  #judgeExpiry(leader: NodeId, made: Logged, { table, key }: ModelItem): void {
+  #checkExpiry(leader: NodeId, made: Logged, { table, key }: ModelItem): void {
     const { state } = made.before!;
-    // A recovery from damaged rows may have lost the table's settings.
+    // A recovery from corrupt rows may have lost the table's settings.
     if (!state.tables.has(table)) return;
     const expiry = expiryOf(state, state.items.get(nameOfItem(table, key)));
     for (const node of this.#skews.keys()) this.#noteClock(node);
     const clocks = [...this.#skews.values()].filter(({ most }) => made.madeAt + most + CLOCK_SLACK_MS >= expiry);
-    // The request may have read the clock before the seats changed.
+    // The request may have read the clock before the configuration changed.
     let isAlone = false;
     for (let at: Logged | undefined = made; at?.term === made.term; at = at.before)
       isAlone ||= isMajority(at.seats, (seat) => seat === leader);
@@ -267,29 +267,32 @@ export class GroupChecker {
     if (note.change === "founded") {
       const members = replica.host.members().map((member) => this.#name(member.node));
       const isPlanned = this.mayBranch("") || this.#plans.some(({ era, source }) => era === "" && source === node);
-      if (!isPlanned) this.#judgeFounding(node);
-      // A founding that a crash has kept from the disk elects no leader, and any node may then found again.
+      if (!isPlanned) this.#checkBootstrap(node);
+      // If a crash kept a bootstrap from reaching the disk, it elects no leader, and any node may bootstrap again.
       if (this.#leaders.has(`${this.#founded.get(members.join())} 1`) && !isPlanned)
         throw new InvariantViolation("one-leader", `${members.join(" ")} have founded two groups`);
       if (!isPlanned) this.#founded.set(members.join(), note.era);
       this.tree.beginEra(replica, undefined, now);
     } else if (note.change === "recovered") {
-      // The winner of two branches begins an era without a plan, and a plan can say nothing about a branch.
+      // The winner of two branches begins an era without a plan, and a plan promises nothing about a branch.
       const seen = this.#seen.get(node);
       if (seen === undefined ? this.mayBranch() : this.mayBranch(seen.era))
         return this.tree.beginEra(replica, undefined, now);
       const plans = this.#plans.filter(({ source, era }) => source === node && era === (seen?.era ?? era));
-      const faults = plans.map((plan) => this.#faultOf(plan, replica, seen));
+      const faults = plans.map((plan) => this.#violationOf(plan, replica, seen));
       if (!faults.includes(undefined))
         throw new InvariantViolation("recovery", `${this.#name(node)} has recovered ${faults[0] ?? "without a plan"}`);
       this.tree.beginEra(replica, seen?.last, now);
     }
   }
 
-  /** To remove members, or to found one cluster twice, gives up the tables that the other side may have. */
-  #judgeFounding(node: NodeId): void {
+  /**
+   * Checks that no second group is bootstrapped. Exempt are clusters that removed members or were created twice,
+   * because either gives up the tables that the other side may have.
+   */
+  #checkBootstrap(node: NodeId): void {
     const { members, buckets } = this.#simulator.viewOf(node)!;
-    // An operator who recovers before any tables are known accepts that others may be founding some.
+    // An operator who recovers before any tables are known accepts that other nodes may be creating some.
     if (this.#plans.some(({ era }) => era === "")) return;
     if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
     for (const [era, { index }] of this.tree.committed)
@@ -297,8 +300,11 @@ export class GroupChecker {
         throw new InvariantViolation("one-leader", `${this.#name(node)} founds a second group`);
   }
 
-  /** In what the new era falls short of this plan. `seen`: the source before, unless it had no sound rows. */
-  #faultOf(plan: RecoveryPlan, { log }: Replica, seen: Seen | undefined): string | undefined {
+  /**
+   * Describes how the new era violates this plan, if it does. `seen` is the source's state before the recovery, or
+   * undefined if it had no trusted rows.
+   */
+  #violationOf(plan: RecoveryPlan, { log }: Replica, seen: Seen | undefined): string | undefined {
     if (plan.lastIndex === 0 || plan.isDoubtful) return undefined;
     if (seen === undefined) return "from rows that it doubts, and the plan did not say so";
     const difference = differenceOf(log.rows.all(), seen.last.state);
@@ -320,7 +326,7 @@ export class GroupChecker {
   }
 }
 
-/** Infinity if it does not expire. */
+/** The item's expiry time; Infinity if it does not expire. */
 function expiryOf(state: ModelState, found: ModelItem | undefined): Millis {
   const at = found?.item?.[state.tables.get(found.table)?.expires ?? ""];
   return typeof at === "number" ? at : Infinity;

@@ -23,7 +23,7 @@ const report = (index: number): TableReport => ({
   votes: [],
 });
 
-// The search has a model of its own: a counter and its version for each key.
+// The brute-force search has its own model: a counter and a version for each key.
 
 type Counters = readonly { readonly n: number; readonly version: number }[];
 const EMPTY: Counters = KEYS.map(() => ({ n: 0, version: 0 }));
@@ -32,15 +32,15 @@ interface Request {
   readonly kind: "get" | "add" | "claim" | "delete";
   readonly keys: readonly number[];
   readonly from: number;
-  /** Infinity if it got no answer. */
+  /** When the reply arrived; Infinity if there was none. */
   readonly until: number;
-  /** For a write its place in the log, if it has one; for a read the place that its answer names. */
+  /** For a write, its log index if it has one. For a read, the index that its reply reports. */
   readonly index: number | undefined;
   readonly seen: Counters;
   readonly isRefused: boolean;
 }
 
-/** "claim" adds only if all its items are absent. */
+/** "claim" increments only if all its items are absent. */
 function perform(counters: Counters, { kind, keys }: Pick<Request, "kind" | "keys">, version: number) {
   const isRefused = kind === "claim" && keys.some((key) => counters[key]!.n > 0);
   const after = counters.map((counter, key) => {
@@ -50,7 +50,7 @@ function perform(counters: Counters, { kind, keys }: Pick<Request, "kind" | "key
   return { after, isRefused, seen: keys.map((key) => after[key]!) };
 }
 
-/** Tries every order that time allows. A write without an answer may take effect at any later time, or never. */
+/** Tries every order consistent with real time. An unanswered write may take effect at any later time, or never. */
 function search(open: readonly Request[], counters: Counters): boolean {
   if (open.every(({ until }) => until === Infinity)) return true;
   return open.some((request) => {
@@ -62,7 +62,7 @@ function search(open: readonly Request[], counters: Counters): boolean {
   });
 }
 
-/** Eight requests that take effect one after another, each at some time between its question and its answer. */
+/** Generates eight requests that take effect in sequence, each between its invocation and its reply. */
 function sampleHistory(prng: Prng): { readonly requests: Request[]; readonly states: readonly Counters[] } {
   const states = [EMPTY];
   const requests = Array.from({ length: 8 }, (_, i): Request => {
@@ -88,7 +88,7 @@ function sampleHistory(prng: Prng): { readonly requests: Request[]; readonly sta
   return { requests, states };
 }
 
-/** One lie that a faulty group might tell. */
+/** Falsifies one result, as a faulty group might. */
 function falsify(prng: Prng, request: Request, states: readonly Counters[]): Request {
   const index = prng.below(states.length);
   const seen = request.keys.map((key) => states[index]![key]!);
@@ -121,24 +121,24 @@ function resultOf({ kind, keys, seen, index = 0, isRefused }: Request): TableRes
   return { outcome: "written", failed: isRefused ? Math.max(0, present) : undefined, items, report: report(index) };
 }
 
-/** The log commits as late as it can: when an answer needs it. */
+/** Runs the checker on a history. Each entry commits as late as possible, when a reply needs it. */
 function passes(requests: readonly Request[]): boolean {
-  const judge = new HistoryChecker();
+  const checker = new HistoryChecker();
   const calls = new Map<Request, Call>();
   const events = requests.flatMap((request) => [request.from, request.until].map((at) => ({ at, request })));
   let last = START;
-  judge.commit(ERA, last);
+  checker.commit(ERA, last);
   try {
     for (const { at, request } of events.filter((event) => event.at < Infinity).sort((a, b) => a.at - b.at)) {
       if (at === request.from) {
-        calls.set(request, judge.begin(askOf(request, String(requests.indexOf(request))), "it"));
+        calls.set(request, checker.begin(askOf(request, String(requests.indexOf(request))), "it"));
         continue;
       }
       for (let index = last.index + 1; index <= request.index!; index++) {
         const writer = requests.findIndex((each) => each.kind !== "get" && each.index === index);
-        judge.commit(ERA, (last = judge.apply(last, index, String(writer))));
+        checker.commit(ERA, (last = checker.apply(last, index, String(writer))));
       }
-      judge.end(calls.get(request)!, resultOf(request));
+      checker.end(calls.get(request)!, resultOf(request));
     }
     return true;
   } catch (error) {
@@ -151,12 +151,12 @@ describe("compared with a search of all orders, in 10,000 histories of 8 request
   const prng = Prng.fromNumber(1);
   const histories = Array.from({ length: 10_000 }, () => sampleHistory(prng));
 
-  test("the judge accepts every true history", () => {
+  test("the checker accepts every valid history", () => {
     expect(histories.filter(({ requests }) => !passes(requests) || !search(requests, EMPTY))).toEqual([]);
   });
 
-  // It is stricter: another order than that of the log may happen to explain a lie.
-  test("the judge accepts no history with a lie that no order explains", () => {
+  // The checker is stricter than the search, which may explain a false result by an order other than the log's.
+  test("the checker rejects every falsified history that no order explains", () => {
     const verdicts = { explained: 0, unexplained: 0, missed: 0, onlyByAnotherOrder: 0 };
     for (const { requests, states } of histories) {
       const victim = prng.pick(requests);
@@ -171,7 +171,7 @@ describe("compared with a search of all orders, in 10,000 histories of 8 request
   });
 });
 
-describe("the judge finds", () => {
+describe("the checker finds", () => {
   const put: TableAsk = { kind: "write", writes: [{ table: "t", kind: "put", item: { id: 0 } }], operation: "x" };
   const noMajority = (mayTakeEffect: boolean): TableResult => ({
     outcome: "failed",
@@ -179,29 +179,29 @@ describe("the judge finds", () => {
   });
 
   test("an operation that is applied twice in one log, but not one that is in two rival logs", () => {
-    const judge = new HistoryChecker();
-    judge.begin(put, "it");
-    judge.apply(START, 1, "x");
-    const rival = judge.apply(START, 1, "x");
-    expect(() => judge.apply(rival, 2, "x")).toThrow(/^once: it is entry 1 and 2/);
+    const checker = new HistoryChecker();
+    checker.begin(put, "it");
+    checker.apply(START, 1, "x");
+    const rival = checker.apply(START, 1, "x");
+    expect(() => checker.apply(rival, 2, "x")).toThrow(/^once: it is entry 1 and 2/);
   });
 
   test("a write that takes effect after all its calls were told that it would not", () => {
-    const judge = new HistoryChecker();
-    judge.end(judge.begin(put, "it"), noMajority(false));
-    expect(() => judge.apply(START, 1, "x")).toThrow(/^refused: /);
+    const checker = new HistoryChecker();
+    checker.end(checker.begin(put, "it"), noMajority(false));
+    expect(() => checker.apply(START, 1, "x")).toThrow(/^refused: /);
     const lenient = new HistoryChecker();
     lenient.end(lenient.begin(put, "it"), noMajority(true));
     lenient.end(lenient.begin(put, "it"), noMajority(false));
     expect(lenient.apply(START, 1, "x").changes).toHaveLength(1);
   });
 
-  test("a cursor that has passed a change in silence", () => {
-    const judge = new HistoryChecker();
-    judge.begin(put, "put");
-    judge.commit(ERA, judge.apply(START, 1, "x"));
-    const call = judge.begin({ kind: "changes", table: "t", since: `${ERA}:1:0` }, "it");
-    judge.end(call, { outcome: "changes", changes: [], cursor: `${ERA}:1:0` });
-    expect(() => judge.end(call, { outcome: "changes", changes: [], cursor: `${ERA}:2:0` })).toThrow(/^changes: /);
+  test("a cursor that silently skips a change", () => {
+    const checker = new HistoryChecker();
+    checker.begin(put, "put");
+    checker.commit(ERA, checker.apply(START, 1, "x"));
+    const call = checker.begin({ kind: "changes", table: "t", since: `${ERA}:1:0` }, "it");
+    checker.end(call, { outcome: "changes", changes: [], cursor: `${ERA}:1:0` });
+    expect(() => checker.end(call, { outcome: "changes", changes: [], cursor: `${ERA}:2:0` })).toThrow(/^changes: /);
   });
 });

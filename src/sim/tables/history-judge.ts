@@ -1,10 +1,12 @@
 /**
- * Judges what callers of tables were told: as if one request had followed another, each at some time between its
- * question and its answer. That is linearizability for one item, and strict serializability for several.
+ * Checks the results that callers of tables received. They must look as if the requests ran one at a time, each at some
+ * point between its invocation and its reply. That is linearizability for one item, and strict serializability for
+ * several.
  *
- * Nothing is searched. The log proposes an order of the writes, and each answer names its place in it. The judge
- * applies the requests in that order to a model of its own, and compares. A wrong log cannot make it accept a wrong
- * history. Each era is judged by itself: after a recovery, the old majority may go on until it hears of it.
+ * No search is needed. The log proposes an order of the writes, and each reply reports its position in that order. The
+ * checker applies the requests in that order to its own model and compares the results, so a wrong log cannot make it
+ * accept a wrong history. Each era is checked separately, because the old majority may continue after a recovery until
+ * it learns of it.
  */
 
 import type { KeyPart, TableAsk, TableFailure, TableResult } from "../../core/tables/table-request.ts";
@@ -23,38 +25,38 @@ import {
   readIn,
 } from "./table-model.ts";
 
-/** The tables after one entry. Moments form a tree, because entries that were never committed branch off. */
+/** The tables after one entry. Moments form a tree, because entries that were never committed form side branches. */
 export interface Moment extends ModelStep {
   readonly index: number;
   readonly before: Moment | undefined;
   readonly operation?: string | undefined;
 }
 
-/** By era. */
+/** Keyed by era. */
 type Moments = ReadonlyMap<string, Moment>;
 
 export interface Call {
   readonly ask: TableAsk;
-  /** Names the call in a verdict. */
+  /** Identifies the call in a failure message. */
   readonly name: string;
-  /** The latest that any caller had been shown when this one began. */
+  /** The latest state that any caller had observed when this call began. */
   readonly shown: Moments;
 }
 
-/** All calls under one operation id. */
+/** All calls that share one operation id. */
 interface Operation {
   readonly first: Call & { readonly ask: WriteAsk };
-  /** Those that were not told that nothing was written. */
+  /** The number of calls that were not told that nothing was written. */
   open: number;
-  /** Where it has been applied, in any log. */
+  /** The indexes at which the operation was applied, in any log. */
   readonly indexes: number[];
-  /** Some log has it as one that cannot be carried out. Undefined until it is in one. */
+  /** Whether some log has recorded the operation as invalid. Undefined until it appears in a log. */
   wasRefused?: boolean;
 }
 
 type Answer<Outcome> = Extract<TableResult, { outcome: Outcome }>;
 
-/** The last moment up to this index, on the way to `moment`. */
+/** The last ancestor of `moment`, or `moment` itself, whose index is at most `index`. */
 export function momentAt<M extends { readonly index: number; readonly before: M | undefined }>(
   moment: M | undefined,
   index: number,
@@ -65,12 +67,12 @@ export function momentAt<M extends { readonly index: number; readonly before: M 
 
 export class HistoryChecker {
   readonly #committed = new Map<string, Moment>();
-  /** Replaced, not changed in place: calls keep it. */
+  /** Replaced instead of mutated, because calls keep a reference to it. */
   #shown: Moments = new Map();
   readonly #operations = new Map<string, Operation>();
-  /** The sort key with which a page ended, by its `next`. */
+  /** The last sort key of each page, keyed by the page's `next`. */
   readonly #pageEnds = new Map<string, KeyPart>();
-  /** How many changes of its entry lie before a cursor. */
+  /** For each cursor, how many changes of its entry precede it. */
   readonly #passed = new Map<string, number>();
 
   begin(ask: TableAsk, name: string): Call {
@@ -82,7 +84,10 @@ export class HistoryChecker {
     return call;
   }
 
-  /** Some log has this operation at this index. `isRefused`: it cannot be carried out, as without its table. */
+  /**
+   * Records that some log has this operation at this index. `isRefused` means that it was invalid, for example because
+   * its table did not exist.
+   */
   apply(before: Moment, index: number, id: string, isRefused = false): Moment {
     const operation = this.#operations.get(id);
     if (operation === undefined) throw new InvariantViolation("linearizable", `nobody has asked for entry ${index}`);
@@ -91,12 +96,12 @@ export class HistoryChecker {
     if (earlier !== undefined) throw new InvariantViolation("once", `${first.name} is entry ${earlier} and ${index}`);
     indexes.push(index);
     operation.wasRefused = operation.wasRefused === true || isRefused;
-    this.#judgeRefusal(operation);
+    this.#checkRefusal(operation);
     const step = isRefused ? afterChanges(before.state, []) : afterWrite(before.state, first.ask, index);
     return { ...step, index, before, operation: id };
   }
 
-  /** Call it for each moment that is committed, in their order. */
+  /** Call this for each committed moment, in log order. */
   commit(era: string, moment: Moment): void {
     this.#committed.set(era, moment);
     const first = this.#operations.get(moment.operation ?? "")?.first;
@@ -108,11 +113,11 @@ export class HistoryChecker {
   end(call: Call, result: TableResult): void {
     const { ask } = call;
     if (result.outcome === "failed") this.#onFailure(call, result.failure);
-    else if (result.outcome === "changes" && ask.kind === "changes") this.#judgeChanges(call, ask, result);
+    else if (result.outcome === "changes" && ask.kind === "changes") this.#checkChanges(call, ask, result);
     else if (result.outcome === "read" && (ask.kind === "get" || ask.kind === "query"))
-      this.#judgeRead(call, ask, result);
+      this.#checkRead(call, ask, result);
     else if (result.outcome === "written" && (ask.kind === "write" || ask.kind === "define"))
-      this.#judgeWrite(call, ask, result);
+      this.#checkWrite(call, ask, result);
   }
 
   #onFailure(call: Call, failure: TableFailure): void {
@@ -123,30 +128,30 @@ export class HistoryChecker {
       if (isReuse) return;
       throw new InvariantViolation("once", `${call.name} was told that its operation id belongs to another write`);
     }
-    // Other failures are entries of the log, so that the operation cannot be committed again.
+    // All other failures are log entries, which keep the operation from being committed again.
     const isUnlogged = ["no-majority", "overloaded", "not-ready", "forgotten", "older-node"].includes(failure.code);
     if (operation !== undefined && isUnlogged && !("mayTakeEffect" in failure && failure.mayTakeEffect)) {
       operation.open--;
-      this.#judgeRefusal(operation);
+      this.#checkRefusal(operation);
     }
     if (failure.code === "invalid" && operation?.wasRefused === false)
       throw new InvariantViolation("refused", `${call.name} was told that it is invalid, but is in a log`);
-    // The failure does not name its era, and a repeated operation gets its first answer.
+    // The failure does not report its era, and a retried operation gets its first result.
     if (failure.code !== "no-table" || this.#committed.size > 1) return;
     for (const { state } of (operation?.first.shown ?? shown).values())
       if (state.tables.has(failure.table)) fail(call, `was told that there is no table ${failure.table}`);
   }
 
-  #judgeRefusal({ first, open, indexes }: Operation): void {
+  #checkRefusal({ first, open, indexes }: Operation): void {
     if (open === 0 && indexes.length > 0)
       throw new InvariantViolation("refused", `${first.name} was told that nothing was written, but is in a log`);
   }
 
-  #judgeWrite(call: Call, ask: WriteAsk, { report, failed, items }: Answer<"written">): void {
+  #checkWrite(call: Call, ask: WriteAsk, { report, failed, items }: Answer<"written">): void {
     const first = this.#operations.get(ask.operation)!.first.ask;
     if (ask.kind === "write" && first.kind === "write" && differ(ask, first))
       throw new InvariantViolation("once", `${call.name} was given the answer of another write with its operation id`);
-    // An era that began from doubtful rows has no known past here, but may remember operations of it.
+    // An era that began from untrusted rows has no known past here, but may remember operations from that past.
     const isBeforeAll = momentAt(this.#committed.get(report.era), report.index) === undefined;
     if (isBeforeAll && this.#operations.get(ask.operation)?.indexes.includes(report.index) === true) return;
     const moment = this.#committedAt(call, report.era, report.index);
@@ -160,20 +165,20 @@ export class HistoryChecker {
     this.#show(report.era, moment);
   }
 
-  #judgeRead(call: Call, ask: ReadAsk, result: Answer<"read">): void {
+  #checkRead(call: Call, ask: ReadAsk, result: Answer<"read">): void {
     const { era, index, proof } = result.report;
     const moment = this.#committedAt(call, era, index);
-    this.#judgeItems(call, ask, result, moment, `after entry ${index}`);
+    this.#checkItems(call, ask, result, moment, `after entry ${index}`);
     if (ask.isEventual) return;
     const shown = call.shown.get(era);
     if (shown !== undefined && shown.index > index)
-      this.#judgeItems(call, ask, result, shown, `before it began (a stale read, by ${proof})`);
+      this.#checkItems(call, ask, result, shown, `before it began (a stale read, by ${proof})`);
     this.#show(era, moment);
   }
 
-  #judgeItems(call: Call, ask: ReadAsk, { items, next }: Answer<"read">, { state }: Moment, when: string): void {
+  #checkItems(call: Call, ask: ReadAsk, { items, next }: Answer<"read">, { state }: Moment, when: string): void {
     const all = readIn(state, ask, ask.kind === "query" ? this.#pageEnds.get(ask.after ?? "") : undefined);
-    // A page may end early, if it says where to go on. A copy hides items that have expired by its own clock.
+    // A page may end early if it has a `next`. An eventual read hides items that have expired by the replica's clock.
     const page = next === undefined ? all : all.slice(0, Math.max(1, items.length));
     const isHidden = (found: ModelItem | undefined, i: number): boolean =>
       ask.isEventual && items[i]?.version === 0 && state.tables.get(found?.table ?? "")?.expires !== undefined;
@@ -183,8 +188,8 @@ export class HistoryChecker {
     if (next !== undefined) this.#pageEnds.set(next, page.at(-1)?.key[1] ?? 0);
   }
 
-  /** Between two cursors lie exactly the changes that were reported. */
-  #judgeChanges(call: Call, { table, since }: TableAsk & { kind: "changes" }, answer: Answer<"changes">): void {
+  /** The reported changes must be exactly those between the two cursors. */
+  #checkChanges(call: Call, { table, since }: TableAsk & { kind: "changes" }, answer: Answer<"changes">): void {
     const [from, to] = [placeOf(since ?? answer.cursor), placeOf(answer.cursor)];
     if (from.era !== to.era || to.index < from.index)
       throw new InvariantViolation("changes", `${call.name} led from ${since} to ${answer.cursor}`);
@@ -221,7 +226,7 @@ export class HistoryChecker {
 const differ = (a: { writes: unknown }, b: { writes: unknown }): boolean =>
   JSON.stringify(a.writes) !== JSON.stringify(b.writes);
 
-/** A cursor names the next entry to look at. */
+/** Parses a cursor, which points to the next entry to read. */
 export function placeOf(cursor: string): { readonly era: string; readonly index: number } {
   const [era = "", index] = cursor.split(":");
   return { era, index: Number(index) };

@@ -1,26 +1,27 @@
 /**
- * All entries that any node has ever had in its log, as a tree, and how far each era has committed. It checks:
- * - `same-log`: equal index and term mean equal entries, after equal entries; rows are what their entries have made
- * - `committed-stays`: no two nodes commit different entries
+ * A tree of all entries that any node has ever had in its log, with each era's last committed entry. It checks:
+ * - `same-log`: entries with the same index and term are equal and have equal predecessors (Raft's Log Matching
+ *   property), and the rows are the result of applying the entries
+ * - `committed-stays`: no two nodes commit different entries at one index (State Machine Safety)
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { SETTINGS, parseAddress, tablePrefix } from "../../core/tables/address.ts";
-import type { Entry, LogPlace, Row } from "../../core/tables/entry.ts";
-import type { KnownSeats } from "../../core/tables/group-message.ts";
+import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
+import type { IndexedConfiguration } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import { type Item, TABLE_NAME, type TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type HistoryChecker, type Moment, momentAt } from "./history-judge.ts";
 import { type ModelItem, type ModelState, afterChanges, describeItem, nameOfItem } from "./table-model.ts";
 
-export interface Logged extends Moment, LogPlace {
+export interface Logged extends Moment, LogPosition {
   readonly before: Logged | undefined;
-  /** The latest up to here. */
-  readonly seats: KnownSeats;
+  /** The latest configuration up to this entry. */
+  readonly seats: IndexedConfiguration;
   /** Undefined at the beginning of an era. */
   readonly entry: Entry | undefined;
-  /** In virtual time. */
+  /** When the entry was appended, in virtual time. */
   readonly madeAt: Millis;
 }
 
@@ -30,30 +31,30 @@ export const contains = (last: Logged | undefined, entry: Logged): boolean => mo
 export class LogTree {
   /** The last committed entry of each era. */
   readonly committed = new Map<string, Logged>();
-  readonly #evaluate: HistoryChecker;
+  readonly #history: HistoryChecker;
   readonly #logged = new Map<string, Logged>();
-  /** Entries in the memory of nodes that have been compared already. */
+  /** The entry objects in the nodes' memory that have already been compared. */
   readonly #compared = new WeakSet<Entry>();
 
-  constructor(judge: HistoryChecker) {
-    this.#evaluate = judge;
+  constructor(checker: HistoryChecker) {
+    this.#history = checker;
   }
 
-  at(era: string, { index, term }: LogPlace): Logged | undefined {
+  at(era: string, { index, term }: LogPosition): Logged | undefined {
     return this.#logged.get(`${era} ${term} ${index}`);
   }
 
-  /** `before`: the last entry that the era has taken over, if it has all up to there. */
+  /** `before` is the last entry that the era inherited, if it has every entry up to that one. */
   beginEra({ era, log }: Replica, before: Logged | undefined, now: Millis): void {
-    const { base, seats } = log;
+    const { base, config: seats } = log;
     const step = afterChanges(stateOf(log.rows.all()), []);
     const first: Logged = { ...step, ...base, before, seats, entry: undefined, madeAt: now };
     this.#logged.set(`${era} ${base.term} ${base.index}`, first);
     this.committed.set(era, first);
-    this.#evaluate.commit(era, first);
+    this.#history.commit(era, first);
   }
 
-  /** Takes in the entries of this log that are new to its node. Returns those that are new to all. */
+  /** Compares the entries that the node has gained since the last call. Returns those that no node had before. */
   read({ era, log }: Replica, name: string, now: Millis): Logged[] {
     let index = log.last.index;
     while (index > log.base.index && !this.#compared.has(log.entry(index)!)) index--;
@@ -71,7 +72,7 @@ export class LogTree {
     return made;
   }
 
-  /** A node takes this entry for committed. Returns those that no node has taken for committed before. */
+  /** Records that a node considers this entry committed. Returns the entries that no node had committed before. */
   commit(era: string, entry: Logged, name: string): Logged[] {
     const last = this.committed.get(era)!;
     if (contains(last, entry)) return [];
@@ -82,7 +83,7 @@ export class LogTree {
       );
     const fresh: Logged[] = [];
     for (let at = entry; at !== last; at = at.before!) fresh.unshift(at);
-    for (const each of fresh) this.#evaluate.commit(era, each);
+    for (const each of fresh) this.#history.commit(era, each);
     this.committed.set(era, entry);
     return fresh;
   }
@@ -95,7 +96,7 @@ export class LogTree {
     const moment =
       operation === undefined
         ? afterChanges(before.state, expired)
-        : this.#evaluate.apply(before, index, operation, failure !== undefined);
+        : this.#history.apply(before, index, operation, failure !== undefined);
     const seats = entry.seats === undefined ? before.seats : { ...entry.seats, index };
     const logged = { ...moment, index, term, before, seats, entry, madeAt };
     this.#logged.set(`${era} ${term} ${index}`, logged);
@@ -103,9 +104,9 @@ export class LogTree {
   }
 }
 
-export const placeText = ({ index, term }: LogPlace): string => `entry ${index} of term ${term}`;
+export const placeText = ({ index, term }: LogPosition): string => `entry ${index} of term ${term}`;
 
-/** The first difference between a replica's rows and the model, in words. */
+/** Describes the first difference between a replica's rows and the model. */
 export function differenceOf(rows: readonly Row[], model: ModelState): string | undefined {
   const { tables, items } = stateOf(rows);
   if (tables.size !== model.tables.size) return `${tables.size} tables, not ${model.tables.size}`;

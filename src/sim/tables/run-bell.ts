@@ -1,9 +1,10 @@
 /**
  * `npm run tables:bell -- [--classes N] [--whole N] [--json]`
  *
- * Counts how many classes that leave need a recovery (`bell.ts`), and what sleeping groups cost. The classes run on
- * bare groups; the first `--whole` of one kind run on whole nodes too, to compare. The exit code is 1 if a class needs
- * a recovery although only servers vote, if a write is lost without a recovery, or if a sleeping group does anything.
+ * Counts how many classes need a recovery after their tabs leave (`bell.ts`), and measures the cost of idle groups. The
+ * classes run on bare groups. For comparison, the first `--whole` classes of one kind also run on full nodes. The exit
+ * code is 1 if a class needs a recovery although only servers vote, if a write is lost without a recovery, or if an
+ * idle group does any work.
  */
 
 import { CommandLine } from "../run-arguments.ts";
@@ -54,7 +55,7 @@ let recoveriesWithServers = 0;
 say(line("", columns));
 for (const server of ["servers", "shared", undefined] as const) {
   const rule = server ?? "no server";
-  // Without a server, nobody is left to notice that all have gone.
+  // Without a server, no node would be left to observe the case in which all tabs leave at once.
   const leavings = LEAVINGS.filter(([, { atOnce }]) => server !== undefined || atOnce < 1);
   const tallies = leavings.map(([name, lesson]) =>
     run(`${rule}: ${name}`, classes, { ...lesson, server }, RoomOfGroups),

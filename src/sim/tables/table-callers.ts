@@ -1,7 +1,8 @@
 /**
- * The callers of tables in a seed, at members and at light clients. Each asks, waits for the answer, thinks and asks
- * again; a write without a clear answer is often repeated elsewhere under the same operation id. Two more follow the
- * changes of a table. They judge nothing but the kind of a failure: `group-checker.ts` sees all that they are told.
+ * The simulated callers of tables, on members and on light clients. Each sends a request, waits for the result, pauses
+ * and sends the next. A write with an unknown outcome is often retried on another node with the same operation id. Two
+ * more callers follow the changes of a table. The callers check only the kind of each failure; `group-checker.ts`
+ * checks all results.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -21,26 +22,26 @@ export const SETTINGS: Readonly<Record<string, TableSettings>> = {
 };
 const SORT_KEYS = [-10, -2.5, 0, 0.5, 1, 2, 10];
 const LARGE = "x".repeat(100_000);
-/** Enough to cut the log twice. */
+/** Enough to compact the log twice. */
 const LARGE_ITEMS_MAX = 120;
-/** A node may answer this much after the end of the request's time, by a slow clock and late timers. */
+/** A slow clock and late timers may delay a reply by this much beyond the request's timeout. */
 const LATE_MS: Millis = 1_500;
 const PAUSE_MS: Millis = 250;
 
 type Then = (result: TableResult | undefined) => void;
 
 export class TableCallers {
-  /** Where each stream of changes goes on, by table. */
+  /** The position of each change stream, by table. */
   readonly cursors = new Map<string, string | undefined>();
-  /** Requests under way. */
+  /** The number of requests in flight. */
   unfinished = 0;
   readonly #simulator: Simulator;
   readonly #plan: TablePlan;
   readonly #prng: Prng;
   readonly #count: (what: string) => void;
-  /** The last version that any caller has seen of each item of the stock, by its text. */
+  /** The last version that any caller has seen of each item in the table "stock", by id. */
   readonly #versions = new Map<number, number>();
-  /** The index of the last answer that any caller has got. */
+  /** The log index of the last result that any caller received. */
   #committed = 0;
   #values = 0;
   #largeItems = 0;
@@ -62,7 +63,7 @@ export class TableCallers {
     this.#isStopped = true;
   }
 
-  /** Running nodes whose build knows tables. */
+  /** The running nodes whose build supports tables. */
   get members(): NodeId[] {
     return this.#simulator.running.filter((node) => !isOlder(this.#simulator.configOf(node)));
   }
@@ -71,7 +72,7 @@ export class TableCallers {
     return this.#prng.hex(16);
   }
 
-  /** Answers once: with undefined if the node ends first, or if there is none. */
+  /** Calls `then` exactly once, with undefined if the node stops first or if `node` is undefined. */
   ask(node: NodeId | undefined, ask: TableAsk, timeoutMs: Millis, then: Then): void {
     const simulator = this.#simulator;
     if (node === undefined) return simulator.after(PAUSE_MS, () => then(undefined));
@@ -87,8 +88,8 @@ export class TableCallers {
       this.#onResult(node, ask, result);
       end(result);
     });
-    // A frozen node must not hold up its caller for long, or a seed would have few requests.
-    const patienceMs = !this.#isStopped && this.#prng.chance(0.02) ? this.#prng.below(100) : 2 * timeoutMs + LATE_MS;
+    // A frozen node must not block its caller for long, or the seed would make few requests.
+    const giveUpMs = !this.#isStopped && this.#prng.chance(0.02) ? this.#prng.below(100) : 2 * timeoutMs + LATE_MS;
     const giveUp = (): void => {
       if (isOver) return;
       if (simulator.running.every((each) => simulator.stateOf(each) === "frozen") && simulator.running.length > 0)
@@ -97,10 +98,10 @@ export class TableCallers {
       this.#count("table call abandoned");
       end(undefined);
     };
-    simulator.after(patienceMs, giveUp);
+    simulator.after(giveUpMs, giveUp);
   }
 
-  /** A read of one item of the stock. */
+  /** A read of one item in the table "stock". */
   get(isEventual = false): TableAsk {
     return { kind: "get", keys: [{ table: "stock", key: this.#key() }], isEventual };
   }
@@ -121,7 +122,7 @@ export class TableCallers {
       if (result.changes.length > 0) this.#count("table changes followed");
     } else if (result.outcome === "failed") {
       const { failure } = result;
-      // Of an operation that found no table, only the refusal is known once its entry has left the log.
+      // If an operation found no table and its entry has been compacted, a retry learns only that it was refused.
       const isRepeated = failure.code === "invalid" && (failure.fault.includes("refused before") || failure.isReused);
       if (failure.code === "invalid" && failure.isReused === true) this.#count("table operation reused");
       if (failure.code === "forgotten") this.#committed = failure.index;
@@ -139,7 +140,7 @@ export class TableCallers {
     }
   }
 
-  /** `node`: where this caller asked last. */
+  /** Pauses, then sends the next request. `node` is where this caller sent its last one. */
   #think(node: NodeId | undefined, afterMs = 0): void {
     const prng = this.#prng;
     this.#simulator.after(afterMs + 1 + prng.below(this.#plan.thinkMsMax), () => {
@@ -155,7 +156,7 @@ export class TableCallers {
     this.ask(node, ask, prng.pick([300, 2_000, 5_000, 5_000])!, (result) => {
       const failure = result?.outcome === "failed" ? result.failure : undefined;
       const isInDoubt = result === undefined || (failure?.code === "no-majority" && failure.mayTakeEffect);
-      // An answer may also get lost on its last step, from the node to the caller.
+      // Sometimes retry a successful write too, because a reply can get lost between the node and the caller.
       if (ask.kind === "write" && prng.chance(isInDoubt ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
         this.#count("table write repeated");
         this.#simulator.after(prng.below(PAUSE_MS), () => this.#call(prng.pick(this.#nodes()), ask));
@@ -169,12 +170,12 @@ export class TableCallers {
     });
   }
 
-  /** After a recovery the first write under an id may be gone, and the second is then rightly applied. */
+  /** A recovery may lose the first write with an id, and the second write is then correctly applied. */
   #mayReuse(): boolean {
     return !this.#plan.hasRashOperator && !this.#plan.classes.has("restored-table-disks");
   }
 
-  /** Sends another write under the id of one that was answered. */
+  /** Sends a different write with the operation id of an acknowledged one. */
   #reuse(node: NodeId | undefined, { operation, since }: TableAsk & { kind: "write" }): void {
     const writes = [{ table: "stock", kind: "put", item: { ...this.#key(), value: ++this.#values } }] as const;
     this.ask(node, { kind: "write", writes, operation, since }, 300, () => this.#think(node));
@@ -188,7 +189,7 @@ export class TableCallers {
     );
   }
 
-  /** Moves the stream's cursor: now and then only to one of the changes, as a caller does that has stopped there. */
+  /** Advances the stream's cursor, sometimes only to one of the changes, like a caller that stopped partway. */
   askForChanges(node: NodeId | undefined, table: string, then: Then): void {
     this.ask(node, { kind: "changes", table, since: this.cursors.get(table) }, 2_000, (result) => {
       if (result?.outcome === "changes") {
@@ -250,7 +251,7 @@ export class TableCallers {
         const until = WALL_START + Math.floor(this.#simulator.now) + prng.pick([500, 5_000, 1_800_000])!;
         return this.#write({ table: "vouchers", kind: "put", item: { id, value, until } });
       },
-      // An order and its stock.
+      // A transaction: an order together with its stock update.
       () =>
         this.#write(
           { table, kind: "update", item, change: { add: { n: -1 } }, condition: [{ attribute: "n", atLeast: 1 }] },

@@ -1,13 +1,13 @@
 /**
- * Faults that aim at the tables' leader and seats; `table-plan.ts` draws their classes.
+ * Faults aimed at the tables' leader and voters. `table-plan.ts` samples which classes a seed uses.
  *
- * The budget of disks: any may be lost or damaged, because its node is then gone or knows it. With the class
- * "restored-table-disks", disks also go back in time with their rows of tables.
+ * Any number of disks may be lost or corrupted, because the node is then either gone or aware of it. The class
+ * "restored-table-disks" also rolls disks back, including their table rows.
  */
 
 import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { votersOf } from "../../core/tables/seats.ts";
+import { votersOf } from "../../core/tables/quorum.ts";
 import type { GroupChange } from "../../core/tables/table-request.ts";
 import type { FaultInjector } from "../faults/fault-injector.ts";
 import type { Simulator } from "../world/simulator.ts";
@@ -15,7 +15,7 @@ import type { TableCallers } from "./table-callers.ts";
 import type { TableFaultClass, TablePlan } from "./table-plan.ts";
 
 const AMBUSHED: readonly GroupChange[] = ["founded", "elected", "leading", "seats", "recovered"];
-/** A leader that is cut off is read this often while others write, because that is where stale reads come from. */
+/** A partitioned leader is read at this interval while other nodes write, because that provokes stale reads. */
 const PRODDING_MS: Millis = 200;
 const PRODS = 20;
 const CRAWLING_MS: Millis = 6_000;
@@ -29,7 +29,7 @@ export interface TableFaultWorld {
   count(what: string): void;
 }
 
-/** The running node that leads the latest era and term. */
+/** The running leader with the latest era and term. */
 export function leaderIn(simulator: Simulator): NodeId | undefined {
   const leaders = simulator.running.flatMap((node) => {
     const replica = simulator.tablesOf(node)?.group?.replica;
@@ -55,18 +55,18 @@ export class TableFaults {
       "sleeping-leaders": ofLeader((node) => this.#sleep(node)),
       "cut-off-leaders": ofLeader((node) => this.#cutOff(node)),
       "ended-leaders": ofLeader((node) => this.#end(node)),
-      "ended-seats": () => this.#hit(this.#someSeat(), (node) => this.#end(node)),
-      "damaged-table-rows": () => prng.chance(0.5) && this.#hit(this.#someSeat(), (node) => this.#damage(node)),
+      "ended-seats": () => this.#hit(this.#someVoter(), (node) => this.#end(node)),
+      "damaged-table-rows": () => prng.chance(0.5) && this.#hit(this.#someVoter(), (node) => this.#corrupt(node)),
       "restored-table-disks": () =>
-        this.#hit(prng.chance(0.7) ? leaderIn(simulator) : this.#someSeat(), (node) => this.#backUp(node)),
+        this.#hit(prng.chance(0.7) ? leaderIn(simulator) : this.#someVoter(), (node) => this.#backUp(node)),
     };
-    if (plan.classes.has("late-founders")) this.#hit(prng.pick(simulator.running), (node) => this.#missFounding(node));
+    if (plan.classes.has("late-founders")) this.#hit(prng.pick(simulator.running), (node) => this.#missBootstrap(node));
     const repeat = (name: string, fault: () => boolean): void =>
       this.#later(prng.below(2 * plan.faultMs), () => {
         if (fault()) this.#world.count(`fault ${name}`);
         repeat(name, fault);
       });
-    // A backup has to be taken early to be restored before the faults end.
+    // Take a backup early, so that there is time to restore it before the faults end.
     if (plan.classes.has("restored-table-disks")) this.#later(2_000, faults["restored-table-disks"]!);
     for (const name of plan.classes) if (faults[name] !== undefined) repeat(name, faults[name]);
   }
@@ -76,7 +76,7 @@ export class TableFaults {
     this.#release();
   }
 
-  /** Hits a node in the middle of an election or of a change of seats. */
+  /** Sometimes injects a fault into a node in the middle of an election or a configuration change. */
   onChange(node: NodeId, change: GroupChange): void {
     const { plan, prng } = this.#world;
     if (!plan.classes.has("table-ambushes") || !AMBUSHED.includes(change) || !prng.chance(0.2)) return;
@@ -93,10 +93,10 @@ export class TableFaults {
     return true;
   }
 
-  #someSeat(): NodeId | undefined {
+  #someVoter(): NodeId | undefined {
     const { simulator, prng } = this.#world;
     const leader = leaderIn(simulator);
-    return leader && prng.pick(votersOf(simulator.tablesOf(leader)!.group!.replica.log.seats));
+    return leader && prng.pick(votersOf(simulator.tablesOf(leader)!.group!.replica.log.config));
   }
 
   #durationMs(): Millis {
@@ -107,11 +107,14 @@ export class TableFaults {
     const { simulator, callers } = this.#world;
     const durationMs = this.#durationMs();
     simulator.sleep(node, durationMs);
-    // It is the first that the node sees when it wakes.
+    // This read is the first event that the node sees when it wakes up.
     callers.ask(node, callers.get(), durationMs, () => undefined);
   }
 
-  /** By a partition, alone or with one other node; or by silence, in which no link reports its end. */
+  /**
+   * Isolates the node: by a network partition, alone or with one other node, or by holding back its messages so that no
+   * link reports a failure.
+   */
   #cutOff(node: NodeId): void {
     const { simulator, plan, prng, callers } = this.#world;
     const rate = simulator.clockRateOf(node);
@@ -146,19 +149,19 @@ export class TableFaults {
     this.#restartLater(node);
   }
 
-  #damage(node: NodeId): void {
+  #corrupt(node: NodeId): void {
     const { simulator, prng } = this.#world;
     simulator.crash(node);
     const disk = simulator.diskOf(node);
     const keys = [...disk.tables.keys()];
-    // By chance alone, nearly all damage would be to the log.
+    // Pick the kind of key first. A uniform choice would nearly always corrupt a log entry.
     const kind = prng.pick(["/state", "/page/", "/log/"])!;
     const key = prng.pick(keys.filter((each) => each.includes(kind))) ?? prng.pick(keys);
     if (key !== undefined) disk.damageTable(key);
     this.#restartLater(node);
   }
 
-  /** Copies the disk of a stopped or a running node, lets the node go on, and restores the copy later. */
+  /** Backs up the disk of a stopped or running node, lets the node continue, and restores the backup later. */
   #backUp(node: NodeId): void {
     const { simulator, injector, prng } = this.#world;
     const isCold = prng.chance(0.6);
@@ -167,13 +170,13 @@ export class TableFaults {
     if (isCold) simulator.restart(node);
     this.#later(prng.between(2_000, 8_000), () => {
       injector.restore(node, picture, prng.pick([50, 1_000])!);
-      // Alone, the restored node takes writes before it meets a newer copy.
+      // While isolated, the restored node accepts writes before it meets a newer replica.
       if (prng.chance(0.5)) this.#isolate([node], this.#durationMs());
     });
   }
 
-  /** The node is cut off while the others create the tables. Newcomers then join it, and all of them use tables. */
-  #missFounding(node: NodeId): void {
+  /** Isolates the node while the others create the tables. New nodes then join it, and that side uses tables too. */
+  #missBootstrap(node: NodeId): void {
     const { injector, prng, callers } = this.#world;
     this.#isolate([node], 12_000);
     this.#later(4_000, () => {

@@ -1,6 +1,6 @@
 /**
- * What tables do when one request follows another, with no network and no disk: the measure for the judge. It shares
- * no code with `core/tables`, so that a mistake there is not repeated here. States are never changed in place.
+ * The sequential specification of tables, without network or disk, against which the checker compares results. It
+ * shares no code with `core/tables`, so that a mistake there is not repeated here. States are immutable.
  */
 
 import type {
@@ -17,7 +17,7 @@ import type {
 export type WriteAsk = TableAsk & { readonly kind: "define" | "write" };
 export type ReadAsk = TableAsk & { readonly kind: "get" | "query" };
 
-/** An item, or its deletion, as the entry `version` left it. */
+/** An item, or its deletion, as written by the log entry at index `version`. */
 export interface ModelItem {
   readonly table: string;
   readonly key: readonly KeyPart[];
@@ -27,14 +27,14 @@ export interface ModelItem {
 
 export interface ModelState {
   readonly tables: ReadonlyMap<string, TableSettings>;
-  /** By `nameOfItem`. */
+  /** Keyed by `nameOfItem`. */
   readonly items: ReadonlyMap<string, ModelItem>;
 }
 
 export interface ModelStep {
   readonly state: ModelState;
   readonly changes: readonly ModelItem[];
-  /** The first write whose condition did not hold. */
+  /** The position of the first write whose condition failed. */
   readonly failed: number | undefined;
 }
 
@@ -44,7 +44,7 @@ export function nameOfItem(table: string, key: readonly KeyPart[]): string {
   return `${table}/${key.map((part) => JSON.stringify(part)).join("/")}`;
 }
 
-/** Empty if there is no such table. */
+/** The item's key; empty if the table does not exist. */
 export function keyIn({ tables }: ModelState, table: string, item: Item): KeyPart[] {
   const settings = tables.get(table);
   return [settings?.partition, settings?.sort].flatMap((name) => (name === undefined ? [] : [item[name] as KeyPart]));
@@ -82,7 +82,7 @@ export function find(state: ModelState, table: string, key: Item): ModelItem | u
   return state.items.get(nameOfItem(table, keyIn(state, table, key)));
 }
 
-/** What a read finds, in its order. `afterSort` is the sort key with which the page before ended. */
+/** The items that a read returns, in order. `afterSort` is the last sort key of the previous page. */
 export function readIn(state: ModelState, ask: ReadAsk, afterSort?: KeyPart): (ModelItem | undefined)[] {
   if (ask.kind === "get") return ask.keys.map(({ table, key }) => find(state, table, key));
   const sign = ask.isReverse ? -1 : 1;
@@ -98,7 +98,7 @@ export function readIn(state: ModelState, ask: ReadAsk, afterSort?: KeyPart): (M
     .sort((a, b) => sign * compare(a.key[1] ?? 0, b.key[1] ?? 0));
 }
 
-/** `{"id":1,"n":2}@7`, or `absent`. Equal items give equal texts, whatever the order of their attributes. */
+/** `{"id":1,"n":2}@7`, or `absent`. Equal items give equal strings, whatever the order of their attributes. */
 export function describeItem(found: ModelItem | FoundItem | undefined): string {
   if (found === undefined) return "absent";
   const item = "item" in found ? found.item : found.text === undefined ? undefined : (JSON.parse(found.text) as Item);
@@ -111,7 +111,7 @@ function canonical(value: Json | undefined): string {
   return `{${entries.map(([name, each]) => `"${name}":${canonical(each)}`).join(",")}}`;
 }
 
-/** Numbers sort before texts. */
+/** Numbers sort before strings. */
 function compare(a: KeyPart, b: KeyPart): number {
   if (typeof a !== typeof b) return typeof a === "number" ? -1 : 1;
   return a < b ? -1 : a > b ? 1 : 0;
@@ -134,7 +134,7 @@ function passes({ is, not, atLeast, atMost, exists }: AttributeTest, value: Json
   );
 }
 
-/** The model knows paths with dots only, and no attribute that has a dot in its name. */
+/** The model supports only dotted paths, and no attribute names that contain a dot. */
 function valueAt(item: Item | undefined, path: string): Json | undefined {
   return path.split(".").reduce<Json | undefined>((value, name) => (value as Item | null | undefined)?.[name], item);
 }

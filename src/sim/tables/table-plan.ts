@@ -1,6 +1,6 @@
 /**
- * Draws what `--tables` adds to a seed, from random numbers of its own. Such seeds have small clusters and at most
- * BUCKET_CALLERS_MAX callers of buckets, so that their time goes into tables.
+ * Samples what `--tables` adds to a seed, from a separate random stream. Such seeds have small clusters and at most
+ * BUCKET_CALLERS_MAX bucket callers, so that most of their run time goes into tables.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -13,15 +13,15 @@ export const BUCKET_CALLERS_MAX = 2;
 const TABLES = 0x7a_b1e5;
 const MORE_TABLES = 0x4e_5704;
 const SMALL_CLUSTERS = 0x5a_a115;
-/** A fifth faster or slower, in steps that are exact in binary. Their ratio is just within the lease's 1.5. */
+/** 20% slower and 20% faster, as exact binary fractions. Their ratio is just below the 1.5 that the lease tolerates. */
 const TOLERATED_RATES = [103 / 128, 153 / 128];
-/** The others then run three times as fast, twice the ratio that the lease tolerates. */
+/** The other clocks then run three times as fast, which is twice the ratio that the lease tolerates. */
 const CRAWLING_RATE = 42 / 128;
 
-/** "fast-clocks" breaks the one assumption of leases, so that the judge has stale reads to find. */
+/** "fast-clocks" violates the lease's only assumption, so that the checker has stale reads to find. */
 export type TableMode = "sound-clocks" | "fast-clocks";
 
-/** Besides those of `fault-plan.ts`. Most aim at the leader, which faults by chance hit too seldom. */
+/** In addition to those of `fault-plan.ts`. Most target the leader, which random faults hit too rarely. */
 const tableFaultClasses = [
   "sleeping-leaders",
   "cut-off-leaders",
@@ -31,36 +31,36 @@ const tableFaultClasses = [
   "table-ambushes",
   "wrong-clock-rates",
 ] as const;
-/** Drawn less often, because an era with a restored disk is judged by weaker rules, and newcomers cost time. */
+/** Sampled less often, because an era with a restored disk gets weaker checks, and new nodes cost run time. */
 const rareFaultClasses = ["restored-table-disks", "late-founders"] as const;
 export type TableFaultClass = (typeof tableFaultClasses | typeof rareFaultClasses)[number];
 
 export interface TablePlan {
   readonly classes: ReadonlySet<TableFaultClass>;
-  /** Classes of `fault-plan.ts` that this seed leaves out. With half of them at once, few requests find a majority. */
+  /** The classes of `fault-plan.ts` that this seed omits. With half of them active, few requests reach a quorum. */
   readonly spared: readonly string[];
   /** The mean time between two faults of a class. */
   readonly faultMs: Millis;
   /** Each computer has one of these rates, for both of its clocks. */
   readonly clockRates: readonly number[] | undefined;
-  /** The clocks of a leader have this rate while it is cut off. */
+  /** The rate of a leader's clocks while it is partitioned. */
   readonly cutOffRate: number | undefined;
   readonly callers: number;
   readonly thinkMsMax: Millis;
-  /** The items of each table. */
+  /** The number of items per table. */
   readonly keys: number;
   readonly readProbability: number;
   readonly retryProbability: number;
-  /** Items are so large that logs are cut, and copies have several pages. */
+  /** Items are so large that logs get compacted and snapshots have several pages. */
   readonly hasLargeItems: boolean;
   readonly hasLease: boolean;
-  /** Undefined leaves the rule to the kind of server. */
+  /** If undefined, the default for the kind of server applies. */
   readonly tableVotes: TableVotes | undefined;
-  /** With few remembered operations, late retries find theirs forgotten. */
+  /** How many operations are remembered. With a small number, late retries find theirs forgotten. */
   readonly operationsMax: number | undefined;
-  /** An operator recovers whenever a plan says so, also in the middle of a partition. */
+  /** An operator recovers whenever a plan recommends it, even during a network partition. */
   readonly hasRashOperator: boolean;
-  /** For the callers and the faults. */
+  /** The random seed for the callers and the faults. */
   readonly seed: number;
 }
 

@@ -18,9 +18,9 @@ test("a seed without tables never touches them", () => {
   expect(lines.filter((line) => /\btable\b/.test(line))).toEqual([]);
 }, 60_000);
 
-test("with clocks at twice the speed that the lease tolerates, the judge finds a stale read", () => {
+test("with clocks at twice the speed that the lease tolerates, the checker finds a stale read", () => {
   const options: SeedOptions = { tables: "fast-clocks", without: ["core", "followers", "exports", "dormancy"] };
-  // The first one has it; the others are for the day on which a change gives that seed another course.
+  // The first seed finds one. The others are a reserve in case a code change alters that seed's run.
   const seeds = Array.from({ length: 100 }, (_, i) => 87 + i);
   const found = seeds.some((seed) => /a stale read, by lease/.test(runSeed(seed, options).failure?.message ?? ""));
   expect(found).toBe(true);

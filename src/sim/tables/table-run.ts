@@ -1,17 +1,17 @@
 /**
- * The tables' part in a seed, beside that of the buckets (`swarm.ts`). Phases in order:
- * - faults: callers ask, leaders are hit, and in some seeds an operator recovers too rashly
- * - core: if the healthy core has a majority of the votes, it must serve alone
- * - settling: an operator recovers if the majority is lost for good
- * - rest: all are in one era, all seats have all items, streams have all changes, and the group costs nothing
- * - blows: the leader is hit once more, and those who still have a majority must serve within SERVED_MS
+ * Runs the tables' part of a seed, alongside the buckets' part (`swarm.ts`). The phases are:
+ * - faults: callers send requests, leaders fail, and in some seeds an operator recovers prematurely
+ * - core: if the healthy core has a quorum, it must serve requests by itself
+ * - settling: an operator recovers if the quorum is permanently lost
+ * - rest: all nodes are in one era, all voters have all items, streams have all changes, and the group is idle
+ * - failover: the leader fails once more, and if the others have a quorum they must serve within SERVED_MS
  */
 
 import { Prng } from "../../base/prng.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { votersOf } from "../../core/tables/seats.ts";
+import { votersOf } from "../../core/tables/quorum.ts";
 import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Sometimes } from "../checkers/sometimes.ts";
@@ -25,16 +25,16 @@ import { TableFaults, leaderIn } from "./table-faults.ts";
 import type { TablePlan } from "./table-plan.ts";
 import { formatAsk, formatTableResult, outcomeOf } from "./table-transcript.ts";
 
-/** From the first question to the answer, however often the caller has to repeat it. */
+/** The time allowed from the first attempt to a successful reply, including all retries. */
 const SERVED_MS: Millis = 10_000;
-const AGAIN_MS: Millis = 100;
+const RETRY_MS: Millis = 100;
 const REST_MS_MAX: Millis = 60_000;
 const QUIET_MS: Millis = 5_000;
 /** After this long without a fault, an operator's plan must be right about whether a recovery is needed. */
 const CALM_MS: Millis = 20_000;
 
 export class TableRun {
-  /** The longest that a request took which had to be served. */
+  /** The highest latency among the requests that had to be served. */
   servedMsMax: Millis = 0;
   readonly #simulator: Simulator;
   readonly #plan: TablePlan;
@@ -44,10 +44,10 @@ export class TableRun {
   readonly #callers: TableCallers;
   readonly #faults: TableFaults;
   readonly #started = new Set<NodeId>();
-  /** Infinity while there are faults. */
+  /** When the faults ended; Infinity until then. */
   #healedAt: Millis = Infinity;
   #isOperating = false;
-  /** Requests that must be served and are not yet. */
+  /** The number of requests that must be served and are still waiting. */
   #owed = 0;
 
   constructor(simulator: Simulator, plan: TablePlan, injector: FaultInjector, sometimes: Sometimes) {
@@ -93,14 +93,17 @@ export class TableRun {
     this.#callers.stop();
   }
 
-  /** These nodes are healthy and reach each other, and no others. */
+  /** Called when these nodes are healthy and reach each other, but no other nodes. */
   onCore(core: readonly NodeId[]): void {
     const nodes = this.#callers.members.filter((node) => core.includes(node));
-    // Copies of two branches may turn out to have no majority when they compare their histories.
+    // Replicas of two branches may turn out to have no quorum once they compare their histories.
     if (!this.#checker.mayBranch() && this.#hasMajority(nodes)) this.#assertService(nodes, "in the healthy core");
   }
 
-  /** Call it about once a second after all has healed: a member with a seat cannot leave until there is a leader. */
+  /**
+   * Call this about once a second after the faults have healed. It recovers the tables if necessary, because a voter
+   * cannot leave the cluster until there is a leader.
+   */
   mend(): void {
     const { now } = this.#simulator;
     this.#healedAt = Math.min(this.#healedAt, now);
@@ -108,7 +111,7 @@ export class TableRun {
     if (this.#checker.tree.committed.size > 0) this.#operate();
   }
 
-  /** The buckets have settled and were judged. */
+  /** Runs the final phases, after the buckets have settled and been checked. */
   *check(): Phase {
     const simulator = this.#simulator;
     if (this.#callers.members.length === 0) return;
@@ -122,7 +125,7 @@ export class TableRun {
     yield simulator.now + QUIET_MS;
     if (this.#checker.activity > activity)
       throw new InvariantViolation("quiet", "the tables' group sends or writes, although nobody has asked it anything");
-    yield* this.#checkBlow();
+    yield* this.#checkFailover();
   }
 
   // The operator
@@ -138,7 +141,7 @@ export class TableRun {
     });
   }
 
-  /** Whether one of these nodes could be elected by them, in the latest era that any of them knows. */
+  /** Whether these nodes could elect one of themselves, in the latest era that any of them knows. */
   #hasMajority(nodes: readonly NodeId[]): boolean {
     const { ballots } = this.#checker;
     const all = new Map(nodes.map((node) => [node, ballots.inMemory(node)]));
@@ -146,11 +149,14 @@ export class TableRun {
     return this.#checker.mayBranch(era) ? ballots.canElect(era, nodes) : ballots.electable(era, all).length > 0;
   }
 
-  /** Before the first era, the first request founds one, unless that needs a member that is lost. */
+  /**
+   * Waits for a quorum, recovering if necessary. If there is no era yet, the first request bootstraps one, unless that
+   * needs a lost member.
+   */
   *#awaitMajority(): Phase {
     const simulator = this.#simulator;
     const until = simulator.now + REST_MS_MAX;
-    // Branches are compared only under a leader, and only a request has one elected.
+    // Only a leader compares branches, and only a request triggers an election.
     for (let rounds = this.#checker.mayBranch() ? 2 : 0; rounds-- > 0 || !this.#hasMajority(this.#callers.members);) {
       if (simulator.now > until) throw new InvariantViolation("recovery", "no recovery brings back a majority");
       this.#callers.ask(this.#prng.pick(this.#callers.members), this.#callers.get(), 2_000, () => this.#operate());
@@ -171,13 +177,13 @@ export class TableRun {
     let isServed = false;
     const attempt = (): void =>
       this.#callers.ask(node, ask, SERVED_MS, (result) => {
-        // A member that was leaving may have departed.
+        // A member that was leaving may have departed by now.
         isServed = ["written", "read", "no-table"].includes(outcomeOf(result)) || simulator.stateOf(node) === "wiped";
         last = result;
-        // The write names an index that is too old. A new one gets the index of this answer.
+        // The write's `since` is too old. A new write uses the index from this reply.
         if (result?.outcome === "failed" && result.failure.code === "forgotten" && ask.kind === "write")
           ask = this.#callers.add();
-        if (!isServed) return simulator.after(AGAIN_MS, attempt);
+        if (!isServed) return simulator.after(RETRY_MS, attempt);
         this.#owed--;
         this.servedMsMax = Math.max(this.servedMsMax, simulator.now - from);
         this.#count(`table served ${where}`);
@@ -193,15 +199,15 @@ export class TableRun {
   }
 
   *#awaitService(): Phase {
-    while (this.#owed > 0) yield this.#simulator.now + AGAIN_MS;
+    while (this.#owed > 0) yield this.#simulator.now + RETRY_MS;
   }
 
-  *#checkBlow(): Phase {
+  *#checkFailover(): Phase {
     const simulator = this.#simulator;
     const leader = leaderIn(simulator)!;
     const others = this.#callers.members.filter((node) => node !== leader);
     if (!this.#hasMajority(others)) return;
-    // A lease that has just begun makes the next leader wait longest.
+    // Renew the lease first, so that the next leader has to wait as long as possible.
     this.#demand(leader, this.#callers.get(), "at rest");
     yield* this.#awaitService();
     this.#prng.pick([
@@ -222,13 +228,13 @@ export class TableRun {
     const until = simulator.now + REST_MS_MAX;
     for (const table of [...callers.cursors.keys()]) {
       const { era, log } = simulator.tablesOf(this.#prng.pick(callers.members)!)!.group!.replica;
-      const { committed } = log;
+      const committed = log.commitIndex;
       const isAtEnd = (cursor = ""): boolean => placeOf(cursor).era === era && placeOf(cursor).index > committed;
       while (!isAtEnd(callers.cursors.get(table))) {
         if (simulator.now > until) throw new InvariantViolation("changes", `the changes of ${table} do not arrive`);
         let isAnswered = false;
         callers.askForChanges(this.#prng.pick(callers.members), table, () => (isAnswered = true));
-        while (!isAnswered) yield simulator.now + AGAIN_MS;
+        while (!isAnswered) yield simulator.now + RETRY_MS;
       }
     }
   }
@@ -236,9 +242,9 @@ export class TableRun {
   *#checkRest(): Phase {
     const simulator = this.#simulator;
     const until = simulator.now + REST_MS_MAX;
-    // A copy whose dismissal was lost finds out when it is read.
+    // A replica whose `dismiss` was lost notices that when it serves a read.
     for (const node of this.#callers.members) this.#callers.ask(node, this.#callers.get(true), SERVED_MS, () => {});
-    // Twice in a row, because a message may be on its way to a group that sleeps.
+    // Require two quiet checks in a row, because a message may be in flight to an idle group.
     for (let activity = -1; ; yield simulator.now + 1_000) {
       const missing = this.#unrest() ?? (activity === this.#checker.activity ? undefined : "the group is busy");
       if (missing === undefined) break;
@@ -255,14 +261,14 @@ export class TableRun {
     }
   }
 
-  /** What keeps the group from rest, in words. */
+  /** Describes why the group has not converged yet; undefined if it has. */
   #unrest(): string | undefined {
     const simulator = this.#simulator;
     const leader = leaderIn(simulator);
     if (leader === undefined) return "the tables have no leader";
     const { era, log } = simulator.tablesOf(leader)!.group!.replica;
     const { members } = this.#callers;
-    const gone = votersOf(log.seats).find((seat) => !members.includes(seat));
+    const gone = votersOf(log.config).find((seat) => !members.includes(seat));
     if (gone !== undefined) return `${simulator.nameOf(gone)} is gone and still has a seat`;
     for (const node of members) {
       const name = simulator.nameOf(node);
@@ -272,8 +278,8 @@ export class TableRun {
       if (replica.isDoubtful) return `${name} still doubts its disk`;
       if (replica.left.length > 0) return `${name} has not handed in what was left behind`;
       if (view?.isAsleep !== true) return `the group does not sleep at ${name}`;
-      if ((replica.log.hasRows || votersOf(log.seats).includes(node)) && replica.log.committed !== log.last.index)
-        return `${name} has committed ${replica.log.committed} of ${log.last.index} entries`;
+      if ((replica.log.hasRows || votersOf(log.config).includes(node)) && replica.log.commitIndex !== log.last.index)
+        return `${name} has committed ${replica.log.commitIndex} of ${log.last.index} entries`;
     }
     return undefined;
   }

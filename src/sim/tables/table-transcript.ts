@@ -1,4 +1,4 @@
-/** Requests to tables and their answers in a few words, for scenarios and for the verdicts of the judge. */
+/** Formats table requests and results concisely, for scenarios and for the checker's failure messages. */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { FoundItem, Item, Seat, TableAsk, TableResult } from "../../core/tables/table-request.ts";

@@ -1,6 +1,8 @@
 /**
- * The requests that a node sends to the leader without a caller: it hands in the items that it has left behind, and
- * sets the `tableVotes` that its operator has chosen. Limits: one request at a time.
+ * The requests that a node sends to the leader on its own behalf: it hands in its left-behind items, and applies the
+ * `tableVotes` option that its operator has set.
+ *
+ * Limits: one request at a time.
  */
 
 import type { Replica } from "./replica.ts";
@@ -10,11 +12,11 @@ import { ruleIn } from "./vote-rule.ts";
 
 const TIMEOUT_MS = 5_000;
 
-export class OwnRequests {
+export class InternalRequests {
   readonly #replica: Replica;
   readonly #requests: Requests;
   #state: "due" | "in flight" | "failed" = "due";
-  /** Set once after each start. If it were set again, two servers with different options would undo each other. */
+  /** Applied once per start. Otherwise two servers with different options would keep overriding each other. */
   #rule: TableVotes | undefined;
 
   constructor(replica: Replica, requests: Requests) {
@@ -27,7 +29,7 @@ export class OwnRequests {
     return [this.#state, this.#rule];
   }
 
-  /** The leader or the members have changed, so a request that has failed may succeed now. */
+  /** The leader or the members have changed, so a failed request may succeed now. */
   retry(): void {
     if (this.#state === "failed") this.#state = "due";
   }

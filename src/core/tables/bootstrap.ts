@@ -1,25 +1,27 @@
 /**
- * The first request to a table founds the group. Two groups would each sell the last ticket, so the founder needs the
- * promises of more than half of the servers or, without a server, of the members. It needs the same majority among
- * the acquainted members alone (`membership/acquaintance.ts`). A node promises once, on its disk.
+ * Bootstraps the group on the first table request. Two groups could each sell the last ticket, so the founder needs
+ * promises from a majority of the servers or, if there is no server, of the members. It also needs such a majority
+ * among the acquainted members alone (`membership/acquaintance.ts`). A node promises only once, and flushes that.
  *
- * Of two that try at once, the one with the higher id gives up and promises the other; the promises that it has then
- * count for that one. Limits: one attempt at a time, and one reply for each member.
+ * If two nodes try at the same time, the one with the higher id gives up and promises the other. The promises that it
+ * has collected then count for the other node.
+ *
+ * Limits: one attempt at a time, and one reply per member.
  */
 
 import { electorsAmong } from "../membership/acquaintance.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { GroupMember } from "./group-host.ts";
+import { type Configuration, countOf, isEnough, isQuorum, weakestCount } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import { type Seats, countOf, isEnough, isQuorum, weakestCount } from "./seats.ts";
 import type { Seat, VoteCount } from "./table-request.ts";
 
-/** How long the founder also waits for members that need not agree: one of them may know of a group. */
-const PATIENCE_MS = 1_000;
+/** How long the founder also waits for members whose promise it does not need, in case one knows of a group. */
+const REPLY_WAIT_MS = 1_000;
 
-export class Founding {
+export class Bootstrap {
   readonly #replica: Replica;
-  /** The members that were asked, and whom each has promised. */
+  /** The members that were asked, and the node that each has promised. */
   readonly #replies = new Map<NodeId, NodeId | undefined>();
   wakeAt: Millis = Infinity;
 
@@ -34,74 +36,76 @@ export class Founding {
   get count(): VoteCount {
     const reachable = (node: NodeId): boolean => this.#replica.host.reachable(node);
     const witnesses = this.#witnesses().map(({ node }) => ({ node, votes: 1 }));
-    // Any one of them can tell this node of the group.
+    // A single witness is enough to tell this node about the existing group.
     return witnesses.length > 0
       ? { ...countOf(witnesses, reachable), needed: 1 }
       : weakestCount(this.#electors(), reachable);
   }
 
-  /** The node that should found the group, as far as this one knows. A server does, because it can decide alone. */
+  /**
+   * The node that should bootstrap the group, as far as this node knows. A server is preferred: it can decide alone.
+   */
   get founder(): NodeId {
     const { host } = this.#replica;
     const servers = host.members().filter(({ node, isServer }) => isServer && host.reachable(node));
     return this.#promised() ?? servers[0]?.node ?? host.self;
   }
 
-  /** A request waits for the group. */
-  want(): void {
+  /** Starts an attempt if this node is the founder. Called when a request is waiting for the group. */
+  begin(): void {
     const replica = this.#replica;
     const { host } = replica;
-    // A disk whose state is damaged may have had tables.
+    // A node whose stored state is corrupt must not bootstrap, because it may have had tables.
     if (replica.isDoubtful || this.wakeAt < Infinity || this.founder !== host.self || !isEnough(this.count)) return;
     if (this.#witnesses().length > 0) return;
     this.#promise(host.self);
-    this.wakeAt = host.now + PATIENCE_MS;
+    this.wakeAt = host.now + REPLY_WAIT_MS;
     for (const { node } of host.members().filter((member) => host.reachable(member.node))) {
       this.#replies.set(node, this.#replies.get(node));
       replica.send(node, { type: "found" });
     }
   }
 
-  onAsked(from: NodeId): void {
+  onRequest(from: NodeId): void {
     if (this.#replica.isDoubtful) return;
     const promised = this.#promised();
     if (promised === undefined) this.#promise(from);
-    else this.#giveWay(from);
+    else this.#yieldTo(from);
     this.#replica.send(from, { type: "found-reply", promised: this.#replica.promised! });
   }
 
   onReply(from: NodeId, promised: NodeId): void {
     if (this.#replies.has(from)) this.#replies.set(from, promised);
-    if (promised === from) this.#giveWay(from);
+    if (promised === from) this.#yieldTo(from);
   }
 
-  /** True if this node is to found the group now. */
+  /** Returns true if this node should bootstrap the group now. */
   advance(): boolean {
     const { host, era, promised } = this.#replica;
     if (this.wakeAt === Infinity) return false;
     const isOpen = era === "" && promised === host.self && this.#witnesses().length === 0;
     const isOver = host.now >= this.wakeAt;
     const hasAll = [...this.#replies].every(([node, reply]) => reply !== undefined || !host.reachable(node));
-    const founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#backs(node));
+    const founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#supports(node));
     if (founds || isOver || !isOpen) this.wakeAt = Infinity;
     if (founds || !isOpen) this.#replies.clear();
     return founds;
   }
 
-  /** Whether its promise leads to this node, also by way of those that have given up. */
-  #backs(node: NodeId): boolean {
+  /** Whether the node has promised this node, directly or through founders that have given up. */
+  #supports(node: NodeId): boolean {
     let promised = this.#replies.get(node);
     for (let i = 0; i < this.#replies.size && promised !== undefined; i++, promised = this.#replies.get(promised))
       if (promised === this.#replica.host.self) return true;
     return false;
   }
 
-  #giveWay(rival: NodeId): void {
+  #yieldTo(rival: NodeId): void {
     const { host, promised } = this.#replica;
     if (promised === host.self && rival < host.self) this.#promise(rival);
   }
 
-  /** A promise ends when its receiver has left the cluster or was removed. */
+  /** The node that this node has promised. The promise lapses when that node leaves the cluster or is removed. */
   #promised(): NodeId | undefined {
     const { host, promised } = this.#replica;
     return promised === undefined || host.hasDeparted(promised) ? undefined : promised;
@@ -113,19 +117,19 @@ export class Founding {
     this.#replica.disk.changed("strict");
   }
 
-  /** The other members that have published that a group exists. */
+  /** The other members that have announced through gossip that a group exists. */
   #witnesses(): GroupMember[] {
     const { host } = this.#replica;
     return host.members().filter(({ node, acquaintance }) => acquaintance === "knows-tables" && node !== host.self);
   }
 
-  #electors(): Seats {
+  #electors(): Configuration {
     const members = this.#replica.host.members();
     const acquainted = members.filter(({ acquaintance }) => acquaintance !== "newcomer");
-    return { now: seatsOf(members), old: acquainted.length > 0 ? seatsOf(acquainted) : undefined };
+    return { now: electorsOf(members), old: acquainted.length > 0 ? electorsOf(acquainted) : undefined };
   }
 }
 
-function seatsOf(members: readonly GroupMember[]): Seat[] {
+function electorsOf(members: readonly GroupMember[]): Seat[] {
   return electorsAmong(members, ({ isServer }) => isServer).map(({ node }) => ({ node, votes: 1 }));
 }
