@@ -1,4 +1,4 @@
-/** Archives: what was written is read again, and every change of the bytes is noticed. */
+/** Archives read back as they were written, and every modification of their bytes is detected. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -93,7 +93,7 @@ test("an archive is read as it was written, in pieces of any size, and its manif
 });
 
 // Paper: E11.
-test("a flipped bit anywhere is noticed", () => {
+test("a flipped bit anywhere is detected", () => {
   fc.assert(
     fc.property(parts, fc.nat(), fc.nat(7), (content, place, bit) => {
       const bytes = joined(written(content));
@@ -104,7 +104,7 @@ test("a flipped bit anywhere is noticed", () => {
   );
 });
 
-test("an archive that is cut short or followed by other bytes is refused", () => {
+test("an archive that is truncated or followed by other bytes is refused", () => {
   fc.assert(
     fc.property(parts, fc.nat(), (content, place) => {
       const bytes = joined(written(content));
@@ -117,7 +117,7 @@ test("an archive that is cut short or followed by other bytes is refused", () =>
 });
 
 // Paper: E11.
-test("chunks that are missing, repeated, moved or from another archive are noticed", () => {
+test("chunks that are missing, repeated, moved or from another archive are detected", () => {
   const content = [0, 1, 2].map((partition) => ({
     partition,
     records: [{ key: `carts/${partition}` as ArchiveRecord["key"], set: { clock: [], siblings: [] } }],
@@ -147,7 +147,7 @@ test("nothing of a chunk is returned before it is verified", () => {
   expect(() => reader.push(chunks[1]!)).toThrow(DamagedArchiveError);
 });
 
-test("a newer format is refused with both numbers, and other bytes because they are no archive", () => {
+test("a newer format is refused with both format numbers, and other bytes as not being an archive", () => {
   const writer = new ArchiveWriter(ID);
   // What a future build might write: the chunks are the same, but the head begins with another number.
   const newer = writer.head({ ...HEAD });
@@ -159,7 +159,7 @@ test("a newer format is refused with both numbers, and other bytes because they 
   expect(() => read(new Uint8Array(0))).toThrow(NotAnArchiveError);
 });
 
-/** The first chunk with another body and a matching check. */
+/** Replaces the body of the first chunk, and gives it a matching check. */
 function rechecked(first: Uint8Array, body: Uint8Array): Uint8Array {
   const magic = first.subarray(0, 16);
   const check = md5Of(joined([md5Of(magic), body]));
@@ -177,6 +177,6 @@ test("a manifest that does not match the records is refused, even if all checks 
   ];
   // `part` was never called.
   expect(() => read(joined([...bytes, writer.manifest(1).bytes]))).toThrow(
-    /partitions that its manifest does not name/,
+    /partitions that its manifest does not list/,
   );
 });

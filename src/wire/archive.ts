@@ -1,15 +1,15 @@
 /**
- * An archive of a cluster's data as bytes: `magic chunk*`, a stream written and read with one chunk in memory. Each
- * chunk is `length (4 bytes, lowest first) check (16 bytes) kind number content`, and the numbers ascend from 0
- * without a gap:
+ * The binary format of a cluster's archive: `magic chunk*`. It is written and read as a stream, with one chunk in
+ * memory. Each chunk is `length (4 bytes, little-endian) check (16 bytes) kind number content`, and the chunks are
+ * numbered consecutively from 0:
  *
  *     head       first chunk: format protocol archive-id cluster parameters exporter began-at prefix
  *     records    partition (key set)*; entries with the same key merge
  *     manifest   last chunk: archive-id ended-at chunks bytes (all before it) part*
  *
- * The check is the MD5 of the previous chunk's check (at first: of the magic) and the body. So a chunk that is
- * damaged, missing, repeated, moved or from another archive is noticed; a deliberate forgery is not. A reader
- * refuses an archive that does not end with a matching manifest.
+ * The check is the MD5 of the previous chunk's check and this chunk's body; the chain starts with the MD5 of the magic.
+ * This detects a chunk that is corrupt, missing, repeated, moved or from another archive, but not a deliberate forgery.
+ * A reader rejects an archive that does not end with a matching manifest.
  */
 
 import { assert } from "../base/assert.ts";
@@ -55,7 +55,7 @@ export const ARCHIVE_FORMAT = 1;
 const MAGIC = utf8Encode("TABRING ARCHIVE\n");
 const CHECK_BYTES = 16;
 const HEADER_BYTES = 4 + CHECK_BYTES;
-/** A chunk is closed at about this size. One larger record gets a chunk of its own. */
+/** The target size of a chunk. A single record may make a chunk larger. */
 const CHUNK_BYTES = 65_536;
 export const CHUNK_BYTES_MAX = 4 * MESSAGE_BYTES_MAX;
 
@@ -72,7 +72,7 @@ export interface ArchiveHead {
   readonly exporter: NodeId;
   /** Wall-clock time of the exporter. */
   readonly beganAt: Millis;
-  /** The archive contains only keys that begin with this. */
+  /** The archive contains only keys with this prefix. */
   readonly prefix: string;
 }
 
@@ -85,8 +85,8 @@ export interface ArchiveRecord {
 export interface ArchivePartFacts {
   readonly partition: Partition;
   /**
-   * Wall-clock time of the exporter. The part contains every write that `coversW` nodes acknowledged before it, or
-   * the write that replaced it.
+   * Wall-clock time of the exporter. The part contains every write that `coversW` nodes had acknowledged by then, or a
+   * later write that replaced it.
    */
   readonly beganAt: Millis;
   readonly endedAt: Millis;
@@ -98,10 +98,10 @@ export interface ArchivePartFacts {
 }
 
 export interface ArchivePart extends ArchivePartFacts {
-  /** The number of entries: the number of keys, unless a key is in two entries. */
+  /** The number of entries. It equals the number of keys, unless a key appears in two entries. */
   readonly records: number;
   readonly bytes: number;
-  /** The sum of the digests of all entries: the root of the partition's Merkle tree, unless a key is in two entries. */
+  /** The sum of the entries' digests. It equals the root of the partition's Merkle tree, unless a key appears twice. */
   readonly digest: Digest;
 }
 
@@ -134,8 +134,8 @@ class PartCount {
 }
 
 /**
- * Writes one archive: `head`, then `recordsOf` and `part` in any order, then `manifest`. Each returns the next
- * bytes, except `part`.
+ * Writes one archive. Call `head` first, then `recordsOf` and `part` in any order, then `manifest`. Every method except
+ * `part` returns the next bytes of the archive.
  */
 export class ArchiveWriter {
   readonly #id: string;
@@ -186,7 +186,7 @@ export class ArchiveWriter {
     }
   }
 
-  /** Call it when all records of a partition have been written. */
+  /** Finishes a partition. Call this after all of its records have been written. */
   part(facts: ArchivePartFacts): ArchivePart {
     const { records, bytes, digest } = this.#countOf(facts.partition);
     const part = { ...facts, records, bytes, digest };
@@ -225,8 +225,8 @@ export class ArchiveWriter {
 }
 
 /**
- * Reads one archive from pieces of any size. It verifies each chunk before it returns anything from it. `end` tells
- * whether the archive is complete.
+ * Reads one archive from pieces of any size. Each chunk is verified before anything from it is returned. Call `end` to
+ * check that the archive is complete.
  * @throws NotAnArchiveError, NewerArchiveError, DamagedArchiveError, TruncatedArchiveError, and nothing else.
  */
 export class ArchiveReader {
@@ -253,7 +253,7 @@ export class ArchiveReader {
       } else if (this.#state === "length") {
         const header = this.#peek(HEADER_BYTES);
         const length = new DataView(header.buffer, header.byteOffset).getUint32(0, true);
-        if (length > CHUNK_BYTES_MAX) throw this.#damaged(`says that it has ${length} bytes`);
+        if (length > CHUNK_BYTES_MAX) throw this.#corrupt(`claims a length of ${length} bytes`);
         this.#expect("chunk", HEADER_BYTES + length);
       } else pieces.push(this.#chunk(this.#take(this.#wanted)));
     }
@@ -262,7 +262,7 @@ export class ArchiveReader {
     return pieces;
   }
 
-  /** Call it when there are no more bytes. Throws if the archive is not complete. */
+  /** Call this at the end of the input. Throws if the archive is incomplete. */
   end(): { readonly head: ArchiveHead; readonly manifest: ArchiveManifest } {
     if (this.#state === "magic") throw new NotAnArchiveError();
     if (this.#head === undefined || this.#manifest === undefined) throw new TruncatedArchiveError(this.#chunks);
@@ -306,7 +306,7 @@ export class ArchiveReader {
   #chunk(chunk: Uint8Array): ArchivePiece {
     const body = chunk.subarray(HEADER_BYTES);
     const check = checkOf(this.#check, body);
-    if (!bytesEqual(check, chunk.subarray(4, HEADER_BYTES))) throw this.#damaged("does not match its check");
+    if (!bytesEqual(check, chunk.subarray(4, HEADER_BYTES))) throw this.#corrupt("does not match its checksum");
     this.#check = check;
     try {
       const decoder = startDecoding(body);
@@ -320,7 +320,7 @@ export class ArchiveReader {
       return piece;
     } catch (error) {
       if (!(error instanceof MalformedMessageError)) throw error;
-      throw this.#damaged(error.message);
+      throw this.#corrupt(error.message);
     }
   }
 
@@ -343,7 +343,7 @@ export class ArchiveReader {
       }
       case KIND.manifest: {
         const manifest = archiveManifest.read(decoder, ARCHIVE_FORMAT, undefined);
-        this.#evaluate(manifest);
+        this.#verifyManifest(manifest);
         this.#manifest = manifest;
         this.#expect("over", 0);
         return { kind: "manifest", manifest };
@@ -354,11 +354,11 @@ export class ArchiveReader {
   }
 
   /** Compares the manifest with what was read. */
-  #evaluate(manifest: ArchiveManifest): void {
-    if (manifest.id !== this.#head?.id) throw malformed("its manifest is another archive's");
+  #verifyManifest(manifest: ArchiveManifest): void {
+    if (manifest.id !== this.#head?.id) throw malformed("its manifest belongs to another archive");
     if (manifest.chunks !== this.#chunks || manifest.bytes !== this.#bytes)
       throw malformed(
-        `its manifest speaks of ${manifest.chunks} chunks with ${manifest.bytes} bytes, but it has ` +
+        `its manifest lists ${manifest.chunks} chunks with ${manifest.bytes} bytes, but it has ` +
           `${this.#chunks} with ${this.#bytes}`,
       );
     const left = new Map(this.#counts);
@@ -366,12 +366,12 @@ export class ArchiveReader {
       const count = left.get(partition) ?? new PartCount();
       left.delete(partition);
       if (count.records !== records || count.bytes !== bytes || count.digest !== digest)
-        throw malformed(`what it has of partition ${partition} is not what its manifest says`);
+        throw malformed(`its data for partition ${partition} does not match its manifest`);
     }
-    if (left.size > 0) throw malformed(`it has partitions that its manifest does not name`);
+    if (left.size > 0) throw malformed(`it has partitions that its manifest does not list`);
   }
 
-  #damaged(what: string): DamagedArchiveError {
+  #corrupt(what: string): DamagedArchiveError {
     return new DamagedArchiveError(`chunk ${this.#chunks} ${what}`);
   }
 }
@@ -391,7 +391,7 @@ function roughBytes({ key, set }: ArchiveRecord): number {
 
 const archiveId = hex("the archive's id", 16);
 
-/** It comes first and is checked first: the rest may be different in a newer format. */
+/** The format comes first and is checked first, because everything after it may differ in a newer format. */
 const archiveFormat: PlainField<number> = {
   write: writeUint,
   read(decoder) {

@@ -1,4 +1,4 @@
-/** The message of channels, as bytes. */
+/** The binary encoding of channel messages. */
 
 import { CHANNEL_BYTES_MAX } from "../base/limits.ts";
 import { KEY_BYTES_MAX } from "../core/protocol/identifiers.ts";

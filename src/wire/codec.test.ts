@@ -96,7 +96,7 @@ function refusal(bytes: Uint8Array): TabringError {
   throw new Error("it was taken");
 }
 
-/** Checks that the bytes decode to a message that encodes to them again, or that they are refused by a named error. */
+/** Checks that the bytes either decode canonically or are refused with a typed error. */
 function expectTotal(bytes: Uint8Array): void {
   let decoded;
   try {
@@ -154,7 +154,7 @@ describe("round trip", () => {
     );
   });
 
-  test("fractions of a millisecond are cut off, and negative times become 0", () => {
+  test("fractions of a millisecond are truncated, and negative times become 0", () => {
     const ttlOf = (ttlMs: number) => (decodeMessage(encodeMessage(put({ ttlMs }), 1)).message as ReplicaPut).ttlMs;
     expect([ttlOf(12.9), ttlOf(0.5), ttlOf(-3)]).toEqual([12, 0, 0]);
   });
@@ -197,7 +197,7 @@ describe("round trip", () => {
     expect(equalBytes(decoded.set.siblings[0]!.value!, value)).toBe(true);
   });
 
-  test("a message over the limit is refused by name when it is encoded", () => {
+  test("a message over the limit is refused with a typed error when it is encoded", () => {
     const value = new Uint8Array(1_048_576);
     const siblings = Array.from("0123456789abcdef", (digit) => sibling({ operation: operation(digit), value }));
     expect(() => encodeMessage(putOf([dot("1", 2)], ...siblings), 1)).toThrow(OversizedError);
@@ -205,12 +205,12 @@ describe("round trip", () => {
 });
 
 describe("fuzz", () => {
-  test("a changed message is refused by name, or is exactly the bytes of another message", () => {
+  test("a changed message is refused with a typed error, or is exactly the bytes of another message", () => {
     const changed = message.chain((original) => mutated(encodeMessage(original, 3)));
     fc.assert(fc.property(changed, expectTotal), { numRuns: 3_000 });
   });
 
-  test("random bytes after a known kind", () => {
+  test("random bytes after a known kind decode canonically or are refused", () => {
     const random = fc.tuple(fc.integer({ min: 0, max: 18 }), fc.uint8Array({ maxLength: 80 }));
     fc.assert(
       fc.property(random, ([kind, rest]) =>
@@ -220,7 +220,7 @@ describe("fuzz", () => {
     );
   });
 
-  test("random small numbers, of which the decoder reads more", () => {
+  test("random small numbers, which get further into the decoder, decode canonically or are refused", () => {
     const random = fc.tuple(fc.integer({ min: 1, max: 16 }), fc.array(fc.nat(4), { maxLength: 120 }));
     fc.assert(
       fc.property(random, ([kind, rest]) =>
@@ -230,7 +230,7 @@ describe("fuzz", () => {
     );
   });
 
-  test("a message that is cut short or extended is malformed", () => {
+  test("a message that is truncated or extended is malformed", () => {
     fc.assert(
       fc.property(message, (original) => {
         const bytes = encodeMessage(original, 300);
@@ -244,7 +244,7 @@ describe("fuzz", () => {
   });
 
   // Paper: E11.
-  test("every flipped bit of a put", () => {
+  test("a put with any one bit flipped decodes canonically or is refused", () => {
     const bytes = encodeMessage(put(), 3);
     for (let bit = 0; bit < 8 * bytes.length; bit++) {
       const flipped = bytes.slice();
@@ -285,8 +285,8 @@ describe("refused", () => {
       news({ members: [member({ holders: Uint8Array.of(16) })] }),
       /no partition/,
     ],
-    "protocol versions that are no range": [news({ members: [member({ protocolMin: 2 })] }), /no range/],
-    "protocol version 0": [news({ members: [member({ protocolMin: 0 })] }), /no range/],
+    "protocol versions that are not a range": [news({ members: [member({ protocolMin: 2 })] }), /not a valid range/],
+    "protocol version 0": [news({ members: [member({ protocolMin: 0 })] }), /not a valid range/],
     "a repeated member": [news({ members: [member(), member()] }), /repeats one/],
     "a repeated wanted node": [news({ wanted: [alice, alice] }), /repeats one/],
     "more tokens of a node than slots": [
@@ -327,7 +327,7 @@ describe("refused", () => {
   });
 
   // Paper: E11.
-  test("a value that does not match its checksum is damaged", () => {
+  test("a value that does not match its checksum is reported as corrupt", () => {
     const error = refusal(encodeMessage(putOf([dot("1", 2)], sibling({ checksum: 5 })), 1));
     expect(error.code).toBe("damaged");
   });
@@ -342,11 +342,11 @@ describe("refused", () => {
     "an unknown choice": [[2, 8, 0, 7, 1, 2, 3, 4, 1, 6], /must be below 6/],
     "an unknown durability": [[2, 9, 0, 7, 1, 2, 3, 4, 12], /must be from 0 to 11/],
     "a key that is not valid UTF-8": [[1, 10, 0, 7, 1, 2, 3, 4, 9, 2, 0xc3, 0x28], /UTF-8/],
-    "a list longer than the bytes": [[1, 6, 0, 0xff, 7, 1, 2, 3], /end within the list of members/],
+    "a list longer than the bytes": [[1, 6, 0, 0xff, 7, 1, 2, 3], /ends in the middle of the list of members/],
     "a list over its limit": [[1, 6, 0, 0x81, 8, 1, 2, 3], /1025, over/],
     "a value longer than the bytes": [
       [2, 13, 0, 7, 1, 2, 3, 4, 9, 1, 1, 65, 1, 0xff, 0xff, 3, 1],
-      /end within a value/,
+      /ends in the middle of a value/,
     ],
   };
   for (const [name, [bytes, words]] of Object.entries(raw)) {
@@ -369,7 +369,7 @@ describe("refused", () => {
 describe("forms", () => {
   const kinds = Object.entries<fc.Arbitrary<Message>>(messageOfKind);
 
-  /** "same" answers a digest, which no older peer sends. */
+  /** "same" is the reply to a digest, and older peers never send one. */
   const isSent = (sent: Message, version: number) => version >= 3 || !("outcome" in sent && sent.outcome === "same");
 
   test('an older peer is asked for "strict" instead of "soon", gets no digest, and cannot say "same"', () => {
@@ -521,7 +521,7 @@ describe("claims", () => {
     expect((decodeMessage(bytes).message as GossipNews).claims).toStrictEqual(claims);
   });
 
-  test("are refused in any other spelling", () => {
+  test("are refused in any other encoding", () => {
     expect(refusal(claimsOf([alice, bob], one(1, 0, 1, 0))).message).toContain("out of order");
     expect(refusal(claimsOf([alice], one(0, 1, 0, 0))).message).toContain("out of order");
     expect(refusal(claimsOf([alice, bob], one(0, 0, 0, 0))).message).toContain("no claim");
@@ -540,7 +540,7 @@ describe("buckets", () => {
   });
   const sent = (...buckets: BucketEntry[]) => encodeMessage(news({ members: [], buckets }), 0);
 
-  test("have exactly one spelling", () => {
+  test("have exactly one encoding", () => {
     const bytes = sent(entry("carts", { policy: "merge:union" }));
     const spelled =
       "0563617274730" + "1" + "a".repeat(32) + "0101" + "0103" + "00" + "0100" + "00" + "00" + "0205756e696f6e";

@@ -1,13 +1,13 @@
 /**
- * Messages between nodes as bytes: `version kind epoch body`.
+ * The binary encoding of messages between nodes: `version kind epoch body`.
  *
- * - version, one byte: the protocol version in which the body of this kind last changed, its form
+ * - version, one byte: the protocol version in which the body of this kind last changed, called its form
  * - kind, one byte: see MESSAGES below
- * - epoch: the receiver's, as far as the sender knows it, else 0; a receiver drops what was sent to an earlier one
- * - body: its fields in the order in which the `*-messages.ts` files declare them
+ * - epoch: the receiver's epoch if the sender knows it, otherwise 0. A receiver drops messages for an earlier epoch
+ * - body: the fields, in the order in which the `*-messages.ts` files declare them
  *
- * Bytes that decode encode to the same bytes again. The decoder refuses all others with MalformedMessageError,
- * UnknownMessageError, ProtocolVersionError or OversizedError, in time about proportional to their length.
+ * The encoding is canonical: any input that decodes re-encodes to the same bytes. The decoder rejects all other input
+ * with MalformedMessageError, UnknownMessageError, ProtocolVersionError or OversizedError, in roughly linear time.
  */
 
 import { assert, fail } from "../base/assert.ts";
@@ -42,14 +42,14 @@ import * as transfer from "./transfer-messages.ts";
 
 type Kind = Message["kind"];
 interface Entry<M extends Message> {
-  /** The kind's byte. A byte never gets a second meaning, even if its kind is given up. */
+  /** The byte that identifies the kind. It is never reused, even if the kind is retired. */
   readonly id: number;
   readonly body: Field<M>;
 }
 
 /**
- * All kinds of messages. Their forms are in FORMS of core/protocol/protocol-versions.ts, because the core decides
- * by them which messages it may send to which node. To change a body, add a form there, or add a kind.
+ * All kinds of messages. Their forms are listed in FORMS in core/protocol/protocol-versions.ts, because the core uses
+ * them to decide which messages it may send to which node. To change a body, add a form there or add a new kind.
  */
 const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } = {
   ping: { id: 1, body: membership.ping },
@@ -116,7 +116,7 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "statistics-reply": { id: 49, body: statistics.statisticsReply },
 };
 
-/** What the decoder needs of each kind, by the kind's byte. */
+/** The decoder's lookup table, indexed by the kind's byte. */
 const DECODED: (Decoded | undefined)[] = new Array<undefined>(256).fill(undefined);
 interface Decoded {
   readonly kind: Kind;
@@ -138,7 +138,7 @@ export function encodeMessage(message: Message, epoch: Epoch, version: number = 
   return lendMessage(message, epoch, version).slice();
 }
 
-/** Like {@link encodeMessage}, for a caller that copies the bytes at once: the next encoding overwrites them. */
+/** Like {@link encodeMessage}, but the next encoding overwrites the bytes, so the caller must copy them immediately. */
 export function lendMessage(message: Message, epoch: Epoch, version: number = PROTOCOL_VERSION): Uint8Array {
   const form = formOf(message.kind, version);
   if (form === undefined) fail(`a ${message.kind} for a node that reads up to version ${version}`);
@@ -152,7 +152,7 @@ export function lendMessage(message: Message, epoch: Epoch, version: number = PR
   if (length > MESSAGE_BYTES_MAX) {
     throw new OversizedError(
       `A ${message.kind} would have ${length} bytes, over the protocol's limit of ${MESSAGE_BYTES_MAX}. It was ` +
-        "not sent; what is stored is safe. Reconcile the siblings of its key, or store smaller values.",
+        "not sent; stored data is unaffected. Reconcile the siblings of its key, or store smaller values.",
     );
   }
   return lendEncoding(encoder);
@@ -178,7 +178,7 @@ export function decodeMessage(bytes: Uint8Array): { epoch: Epoch; message: Messa
   return { epoch, message };
 }
 
-/** The message inside a routed one: `kind body`. It has the form of the routed message's version. */
+/** The message inside a routed message: `kind body`. Its form follows from the routed message's version. */
 function innerMessage(): Field<RoutableMessage> {
   return {
     write(encoder, message, version) {

@@ -62,7 +62,7 @@ describe("refused", () => {
     expect(() => decodeContext(ada, other)).toThrow(/format is 2/);
   });
 
-  test("a value that is no Uint8Array, or too long", () => {
+  test("a value that is not a Uint8Array, or too long", () => {
     expect(() => decodeContext(ada, "context" as unknown as Uint8Array)).toThrow(/not a Uint8Array/);
     expect(() => decodeContext(ada, new Uint8Array(CONTEXT_BYTES_MAX + 1))).toThrow(/over/);
   });

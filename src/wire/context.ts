@@ -1,11 +1,11 @@
 /**
- * A context as its caller sees it: opaque bytes that say what a read has seen. The caller passes them to the write
- * that follows (paper, section 4.4). `version keyDigest first clock checksum`:
+ * The encoding of a causal context: opaque bytes that record which versions a read has seen. The caller passes them to
+ * the next write (paper, section 4.4). The layout is `version keyDigest first clock checksum`:
  *
- * - keyDigest: the first 8 bytes of the key's MD5. With the context of another key, a write would overwrite versions
- *   that nobody has read.
- * - first: the node that answered the read first; it coordinates the write (paper, section 5).
- * - checksum: CRC-32 of everything before it. It detects accidents, not a caller who forges contexts.
+ * - keyDigest: the first 8 bytes of the key's MD5. It guards against using another key's context, which would overwrite
+ *   versions that nobody has read.
+ * - first: the node that answered the read first. It coordinates the write (paper, section 5).
+ * - checksum: CRC-32 of everything before it. It detects accidents, not forgery.
  */
 
 import { crc32 } from "../base/crc32.ts";
@@ -29,7 +29,7 @@ import {
 } from "./primitives.ts";
 import { clock, nodeId } from "./values.ts";
 
-/** Room for over 41,000 actors of one key. The warning comes much earlier, at CLOCK_ENTRIES_WARN. */
+/** Enough for over 41,000 actors of one key. A warning is issued much earlier, at CLOCK_ENTRIES_WARN. */
 export const CONTEXT_BYTES_MAX = 1_048_576;
 const FORMAT = 1;
 const KEY_DIGEST_BYTES = 8;
@@ -53,13 +53,13 @@ export function encodeContext(context: ReadContext & { readonly key: Key }): Uin
     throw new OversizedError(
       `The context of this key would have ${length} bytes, over the limit of ${CONTEXT_BYTES_MAX}: too many nodes ` +
         "have written the key. " +
-        "What is stored is safe. Copy the value to a new key and go on there.",
+        "Stored data is unaffected. Copy the value to a new key and use that instead.",
     );
   }
   return finishEncoding(encoder);
 }
 
-/** @throws InvalidContextError when `bytes` are no context, or one of another key. */
+/** @throws InvalidContextError if `bytes` are not a context, or belong to another key. */
 export function decodeContext(key: Key, bytes: Uint8Array): ReadContext {
   if (!(bytes instanceof Uint8Array)) throw invalid("it is not a Uint8Array");
   if (bytes.length > CONTEXT_BYTES_MAX) throw invalid(`it has ${bytes.length} bytes, over ${CONTEXT_BYTES_MAX}`);
@@ -83,8 +83,8 @@ function readContext(key: Key, decoder: Decoder): ReadContext {
   finishDecoding(decoder);
   if (digest !== keyDigest(key)) {
     throw new InvalidContextError(
-      "The context belongs to another key. Nothing was sent. Pass the context that came with the read of this " +
-        "very key, or none for a blind write.",
+      "The context belongs to another key. Nothing was sent. Pass the context from a read of this " +
+        "key, or omit it for a blind write.",
     );
   }
   return { clock: seen, first };
@@ -96,7 +96,7 @@ function keyDigest(key: Key): string {
 
 function invalid(fault: string): InvalidContextError {
   return new InvalidContextError(
-    `The context is none that a read returned: ${fault}. Nothing was sent. Read the key again and pass the ` +
-      "context as it came, or none for a blind write.",
+    `The context was not returned by a read: ${fault}. Nothing was sent. Read the key again and pass the ` +
+      "context unchanged, or omit it for a blind write.",
   );
 }

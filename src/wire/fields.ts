@@ -1,9 +1,10 @@
 /**
- * Formats as declarations. A field is the writer and the reader of one kind of value, and large fields are composed
- * of small ones. So the declaration of a message is its grammar, and writer and reader cannot disagree.
+ * Combinators for declaring binary formats. A field is a writer and a reader for one type of value, and larger fields
+ * are composed of smaller ones. The declaration of a message is thus its grammar, and writer and reader cannot
+ * disagree.
  *
- * `form` is the version of the format, for a message the protocol version in which its body last changed. What `read`
- * takes, `write` turns into the same bytes again.
+ * `form` is the version of the format. For a message, it is the protocol version in which the body last changed. Any
+ * bytes that `read` accepts, `write` reproduces exactly.
  */
 
 import { assert } from "../base/assert.ts";
@@ -31,7 +32,7 @@ import {
   writeUint32,
 } from "./primitives.ts";
 
-/** `whole` is the struct that the field is part of. While it is read, it has only the fields before this one. */
+/** `whole` is the enclosing struct. During reading it contains only the fields that precede this one. */
 export interface Field<T, Whole = unknown> {
   write(encoder: Encoder, value: T, form: number, whole: Whole): void;
   read(decoder: Decoder, form: number, whole: Whole): T;
@@ -43,7 +44,7 @@ export interface PlainField<T> extends Field<T> {
   read(decoder: Decoder): T;
 }
 
-/** A field for each property of `T`, in the order of the bytes. */
+/** A field for each property of `T`, in wire order. */
 export type Fields<T> = { readonly [Name in keyof T]-?: Field<T[Name], T> };
 
 export function byte(what: string): PlainField<number> {
@@ -88,7 +89,7 @@ export function optional<T, Whole>(what: string, field: Field<T, Whole>): Field<
   };
 }
 
-/** A field that was added with the form `first`. From older bytes, `before` is read. */
+/** A field that was added in form `first`. Reading an older form yields `before`. */
 export function fromForm<T, Whole>(first: number, field: Field<T, Whole>, before: T): Field<T, Whole> {
   return {
     write(encoder, value, form, whole) {
@@ -98,7 +99,7 @@ export function fromForm<T, Whole>(first: number, field: Field<T, Whole>, before
   };
 }
 
-/** A field that has bytes only if the fields before it say so. Otherwise its value is `empty`. */
+/** A field that is present only if the preceding fields satisfy `hasBytes`. Otherwise its value is `empty`. */
 export function when<T, Whole, Empty extends undefined | readonly never[]>(
   hasBytes: (whole: Whole) => boolean,
   field: Field<T>,
@@ -113,16 +114,16 @@ export function when<T, Whole, Empty extends undefined | readonly never[]>(
   };
 }
 
-/** The reader refuses the value if `faultOf` finds something wrong with it. */
+/** Adds validation: the reader rejects the value if `validate` returns a description of a problem. */
 export function checked<T, Whole>(
   field: Field<T, Whole>,
-  faultOf: (value: T, whole: Whole) => string | undefined,
+  validate: (value: T, whole: Whole) => string | undefined,
 ): Field<T, Whole> {
   return {
     write: (encoder, value, form, whole) => field.write(encoder, value, form, whole),
     read(decoder, form, whole) {
       const value = field.read(decoder, form, whole);
-      const fault = faultOf(value, whole);
+      const fault = validate(value, whole);
       if (fault !== undefined) throw malformed(fault);
       return value;
     },
@@ -130,8 +131,8 @@ export function checked<T, Whole>(
 }
 
 /**
- * A count, then the items. The reader refuses more than `countMax`, and more than fit into the bytes left if each
- * takes at least `bytesEach`.
+ * A count, then the items. The reader rejects a count above `countMax`, or one that cannot fit into the remaining bytes
+ * given that each item takes at least `bytesEach`.
  */
 export function list<T>(what: string, countMax: number, bytesEach: number, item: Field<T>): Field<readonly T[]> {
   return {
@@ -148,7 +149,7 @@ export function list<T>(what: string, countMax: number, bytesEach: number, item:
   };
 }
 
-/** The writer demands at most `countMax` items: a longer list is sent in several messages. */
+/** The writer asserts that there are at most `countMax` items. Callers must split a longer list into pages. */
 export function paged<T>(countMax: number, items: Field<readonly T[]>): Field<readonly T[]> {
   return {
     write(encoder, page, form, whole) {
@@ -159,7 +160,7 @@ export function paged<T>(countMax: number, items: Field<readonly T[]>): Field<re
   };
 }
 
-/** Always `count` items, so that their number is not written. */
+/** Exactly `count` items, so the count is not written. */
 export function exactly<T>(count: number, item: PlainField<T>): PlainField<readonly T[]> {
   return {
     write(encoder, items) {
@@ -170,12 +171,12 @@ export function exactly<T>(count: number, item: PlainField<T>): PlainField<reado
   };
 }
 
-/** Whether each item ranks higher than the one before it. */
+/** Whether the items are in strictly ascending order of `rankOf`. */
 export function ascends<T>(items: readonly T[], rankOf: (item: T) => string | number): boolean {
   return items.every((item, i) => i === 0 || rankOf(items[i - 1]!) < rankOf(item));
 }
 
-/** The fields one after the other. */
+/** The fields in sequence. */
 export function struct<T extends object>(fields: Fields<T>): Field<T> {
   const names = Object.keys(fields) as (keyof T)[];
   const parts: readonly Field<T[keyof T], T>[] = names.map((name) => fields[name]);
@@ -200,7 +201,7 @@ export function message<M extends { readonly kind: string }>(
   return struct({ kind: constant, ...fields } as unknown as Fields<M>);
 }
 
-/** One of several structs: the place of its name among `variants`, then its fields. `T[Tag]` is the name. */
+/** A tagged union: the index of the variant's name in `variants`, then its fields. `T[Tag]` is the name. */
 export function variant<T extends object, Tag extends keyof T>(
   tag: Tag,
   what: string,

@@ -1,4 +1,4 @@
-/** The messages by which a node follows keys, as bytes. */
+/** The binary encoding of the messages with which a node follows keys. */
 
 import { RENEWED_MAX } from "../core/follow/followed.ts";
 import { KEY_BYTES_MAX } from "../core/protocol/identifiers.ts";
@@ -18,7 +18,7 @@ import { clock, digest, dvvSet, key, nodeIds, partitions, records, request } fro
 
 const prefix = text("the start of keys", 0, KEY_BYTES_MAX);
 const isOneKey = boolean("whether one key is wanted");
-/** A key. In protocol 3 it is a storage address, with a mark if it is one of a hint. */
+/** The key at which a page ends. In protocol 3 it is a storage address, with a marker if it belongs to a hint. */
 const followedTo = text("the place where a page ends", 0, 8 + KEY_BYTES_MAX + 32 + 8);
 const windowId = uint("the id of a window");
 const until = optional("whether a window has an end", key);

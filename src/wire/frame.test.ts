@@ -83,7 +83,7 @@ test("notes are read as they were written", () => {
   );
 });
 
-test("a goodbye contains only a short printable text", () => {
+test("a goodbye contains only a short printable string", () => {
   const told = (frame: Uint8Array) => readGoodbye(new FrameReader(frame.subarray(1)));
   expect(told(goodbyeFrame("tab closed"))).toBe("tab closed");
   expect(told(goodbyeFrame("tab\nclosed \ud800"))).toBe("tab?closed ?");
@@ -103,7 +103,7 @@ describe("a lane", () => {
     );
   });
 
-  test("a message that fits into a frame is not cut", () => {
+  test("a message that fits into a frame is not fragmented", () => {
     const sender = new LaneSender("foreground");
     const receiver = new LaneReceiver("foreground");
     sender.enqueue(pattern(40_000));
@@ -181,7 +181,7 @@ describe("a lane", () => {
     expect(() => sender.grant(WINDOW_BYTES.background + 1)).toThrow(MalformedMessageError);
   });
 
-  test("a sender that exceeds its credit is refused by name", () => {
+  test("a sender that exceeds its credit is refused with a typed error", () => {
     const sender = new LaneSender("background");
     const receiver = new LaneReceiver("background");
     sender.enqueue(new Uint8Array(2 * WINDOW_BYTES.background));
@@ -209,7 +209,7 @@ describe("a lane", () => {
     ["no records", []],
     ["a record of unknown kind", [4 + 3, 9]],
     ["a record longer than the frame", [5 * 4, 1, 2]],
-    ["a part of nothing", [4 + 2, 1]],
+    ["a continuation without a first part", [4 + 2, 1]],
     ["an empty first part", [1, 10]],
     ["a first part that is all", [4 + 1, 1, 9]],
     ["a message inside another", [4 + 1, 10, 9, 4, 9]],

@@ -1,6 +1,6 @@
 /**
- * Frames: how messages share one ordered channel, in two lanes. Small messages of one turn are packed into one
- * frame; a message larger than a frame is cut and reassembled on the other side. All numbers are canonical
+ * Frames multiplex messages over one ordered channel, in two lanes. Small messages from one turn are packed into one
+ * frame, and a message larger than a frame is fragmented and reassembled by the receiver. All numbers are canonical
  * variable-length integers.
  *
  *     data frame     kind (foreground, background) | notes | sequence number in its lane | at least one record
@@ -8,9 +8,9 @@
  *     control frame  kind | notes
  *     notes          one byte of flags (ping, pong, two grants), then the granted totals
  *
- * Flow control: the receiver grants each lane a total number of bytes, and the sender starts a frame only if its
- * credit covers the largest one. So at most one window of data waits for a tab that does not read. The limits are
- * the constants below.
+ * Flow control is credit-based: the receiver grants each lane a total number of bytes, and the sender starts a frame
+ * only if its credit covers a frame of maximum size. So at most one window of data waits for a tab that is not reading.
+ * The constants below are the limits.
  */
 
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
@@ -22,21 +22,19 @@ import type { Millis } from "../core/protocol/identifiers.ts";
 
 export { MESSAGE_BYTES_MAX };
 
-/** Every node accepts frames of this size. No background frame is larger, so that a request never waits behind more. */
+/** Every node accepts frames of this size. Background frames are no larger, so they never delay a request long. */
 export const FRAME_BYTES_MIN = 16_384;
 export const FRAME_BYTES_MAX = 65_536;
-/**
- * How many bytes may be sent and not yet received. The receiver grants more when a quarter of the window is used up.
- */
+/** How many bytes may be in flight. The receiver grants more once a quarter of the window is used. */
 export const WINDOW_BYTES: Readonly<Record<Lane, number>> = { foreground: 1_048_576, background: 262_144 };
-/** How many bytes may wait to be sent. A single message may always wait. */
+/** How many bytes may be queued for sending. An empty queue accepts any single message. */
 export const QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
   foreground: 32 * 1_048_576,
   background: 8 * 1_048_576,
 };
-/** What each queued message counts in addition to its bytes, so that the number of empty messages is limited too. */
+/** The overhead charged for each queued message, so that the number of empty messages is bounded too. */
 export const QUEUE_ENTRY_BYTES = 64;
-/** A message is not cut for the sake of a part shorter than this. */
+/** No fragment is started unless the frame has at least this much room left. */
 const PART_BYTES_MIN = 256;
 const GOODBYE_BYTES_MAX = 100;
 
@@ -59,10 +57,10 @@ const NOTE_PONG = 2;
 const NOTE_FOREGROUND = 4;
 const NOTE_BACKGROUND = 8;
 
-/** The error for bytes that are no frame of this protocol. */
+/** The error for bytes that are not a valid frame. */
 export function malformedFrame(what: string): MalformedMessageError {
   return new MalformedMessageError(
-    `The other side sent a malformed frame: ${what}. The link was closed and nothing of the frame was taken. If ` +
+    `The peer sent a malformed frame: ${what}. The frame was discarded and the link was closed. If ` +
       "it happens again, reload both tabs to get the same build.",
   );
 }
@@ -70,7 +68,7 @@ export function malformedFrame(what: string): MalformedMessageError {
 /** The error for a frame or message that exceeds a limit of this protocol. */
 export function oversized(what: string): OversizedError {
   return new OversizedError(
-    `The other side went beyond a limit: ${what}. The link was closed and nothing of the frame was taken. If it ` +
+    `The peer exceeded a limit: ${what}. The frame was discarded and the link was closed. If it ` +
       "happens again, reload both tabs to get the same build.",
   );
 }
@@ -137,8 +135,8 @@ export function writeUint(bytes: Uint8Array, at: number, value: number): number 
 }
 
 /**
- * Notes that any frame can carry. A grant is the total number of data-frame bytes that the other side may send in
- * that lane over the life of the link.
+ * Control information that any frame can carry. A grant is the total number of data-frame bytes that the peer may send
+ * in that lane over the lifetime of the link.
  */
 export interface Notes {
   readonly ping: boolean;
@@ -187,7 +185,7 @@ export function controlFrame(notes: Notes): Uint8Array {
   return frame;
 }
 
-/** The last frame of a link that was up. Of `reason` it contains at most 100 characters, all printable ASCII. */
+/** The last frame of an established link. It carries at most 100 characters of `reason`, as printable ASCII. */
 export function goodbyeFrame(reason: string): Uint8Array {
   const text = utf8Encode(reason.slice(0, GOODBYE_BYTES_MAX).replace(/[^\x20-\x7e]/g, "?"));
   const frame = new Uint8Array(1 + text.length);
@@ -198,7 +196,8 @@ export function goodbyeFrame(reason: string): Uint8Array {
 
 export function readGoodbye(reader: FrameReader): string {
   const reason = reader.left <= GOODBYE_BYTES_MAX ? utf8Decode(reader.view(reader.left)) : undefined;
-  if (reason === undefined || /[^\x20-\x7e]/.test(reason)) throw malformedFrame("a goodbye is not a short text");
+  if (reason === undefined || /[^\x20-\x7e]/.test(reason))
+    throw malformedFrame("a goodbye is not a short ASCII string");
   return reason;
 }
 
@@ -210,7 +209,7 @@ export class LaneSender {
   /** Index of the first message in the queue. Those before it were sent. */
   #first = 0;
   /** How many bytes of the first message were sent. */
-  #cut = 0;
+  #sentOfFirst = 0;
   #queuedBytes = 0;
   #sequence = 0;
   #sentBytes = 0;
@@ -235,18 +234,18 @@ export class LaneSender {
   clear(): void {
     this.#queue = [];
     this.#first = 0;
-    this.#cut = 0;
+    this.#sentOfFirst = 0;
     this.#queuedBytes = 0;
   }
 
-  /** A grant from the other side. It never shrinks, and never exceeds what was sent by more than one window. */
+  /** Applies the peer's grant, which must never shrink or exceed the bytes sent by more than one window. */
   grant(totalBytes: number): void {
     if (totalBytes < this.#grantedBytes || totalBytes > this.#sentBytes + WINDOW_BYTES[this.#lane])
-      throw malformedFrame(`a grant of ${totalBytes} bytes in the ${this.#lane} lane makes no sense`);
+      throw malformedFrame(`a grant of ${totalBytes} bytes in the ${this.#lane} lane is out of range`);
     this.#grantedBytes = totalBytes;
   }
 
-  /** True if a message waits and the credit covers a largest frame. */
+  /** Whether a message is queued and the credit covers a frame of maximum size. */
   get ready(): boolean {
     return this.#first < this.#queue.length && this.#grantedBytes - this.#sentBytes >= FRAME_BYTES_MAX;
   }
@@ -258,7 +257,7 @@ export class LaneSender {
     let size = headerBytes;
     while (this.#first < this.#queue.length) {
       const message = this.#queue[this.#first]!;
-      if (this.#cut === 0) {
+      if (this.#sentOfFirst === 0) {
         const wholeBytes = uintBytes(message.length * 4) + message.length;
         if (size + wholeBytes <= frameBytesMax) {
           records.push({ tag: RECORD_WHOLE, total: 0, bytes: message });
@@ -266,17 +265,17 @@ export class LaneSender {
           this.#shift();
           continue;
         }
-        // Do not cut a message that fits into a frame of its own.
+        // Do not fragment a message that fits into a frame of its own.
         if (records.length > 0 && headerBytes + wholeBytes <= frameBytesMax) break;
       }
-      const totalBytes = this.#cut === 0 ? uintBytes(message.length) : 0;
+      const totalBytes = this.#sentOfFirst === 0 ? uintBytes(message.length) : 0;
       const room = frameBytesMax - size - uintBytes(frameBytesMax * 4) - totalBytes;
       if (room < PART_BYTES_MIN) break;
-      const part = message.subarray(this.#cut, this.#cut + room);
-      records.push({ tag: this.#cut === 0 ? RECORD_FIRST : RECORD_NEXT, total: message.length, bytes: part });
+      const part = message.subarray(this.#sentOfFirst, this.#sentOfFirst + room);
+      records.push({ tag: this.#sentOfFirst === 0 ? RECORD_FIRST : RECORD_NEXT, total: message.length, bytes: part });
       size += uintBytes(part.length * 4) + totalBytes + part.length;
-      this.#cut += part.length;
-      if (this.#cut < message.length) break;
+      this.#sentOfFirst += part.length;
+      if (this.#sentOfFirst < message.length) break;
       this.#shift();
     }
 
@@ -297,7 +296,7 @@ export class LaneSender {
   #shift(): void {
     this.#queuedBytes -= this.#queue[this.#first]!.length + QUEUE_ENTRY_BYTES;
     this.#first++;
-    this.#cut = 0;
+    this.#sentOfFirst = 0;
     // Remove sent messages once they are half of the queue, so that a long queue is not moved for each message.
     if (this.#first * 2 >= this.#queue.length) {
       this.#queue = this.#queue.slice(this.#first);
@@ -313,7 +312,7 @@ interface PartialMessage {
   readonly total: number;
 }
 
-/** The receiving side of one lane: checks sequence and credit, and reassembles messages that were cut. */
+/** The receiving side of one lane. It checks the sequence and the credit, and reassembles fragmented messages. */
 export class LaneReceiver {
   readonly #lane: Lane;
   #sequence = 0;
@@ -328,15 +327,15 @@ export class LaneReceiver {
   }
 
   /**
-   * The messages that a data frame completes. `reader` is positioned after the notes. If it throws, no message of
-   * the frame is delivered.
+   * Returns the messages that a data frame completes. `reader` must be positioned after the notes. If this throws, no
+   * message of the frame is delivered.
    */
   take(reader: FrameReader, frameBytes: number, now: Millis): Uint8Array[] {
     this.#takenBytes += frameBytes;
     if (this.#takenBytes > this.#grantedBytes) throw oversized(`it sent beyond its credit in the ${this.#lane} lane`);
     const sequence = reader.uint();
     if (sequence !== this.#sequence)
-      throw malformedFrame(`number ${sequence} of the ${this.#lane} lane came where ${this.#sequence} was due`);
+      throw malformedFrame(`number ${sequence} of the ${this.#lane} lane arrived, but ${this.#sequence} was expected`);
     this.#sequence++;
     this.#progressAt = now;
     if (reader.left === 0) throw malformedFrame("a data frame without data");
@@ -348,23 +347,23 @@ export class LaneReceiver {
     return messages;
   }
 
-  /** While a message is unfinished: when the last frame arrived. The link closes if the rest takes too long. */
+  /** When the last frame arrived, if a message is incomplete. The link closes if the rest takes too long. */
   get waitsSince(): Millis | undefined {
     return this.#partial === undefined ? undefined : this.#progressAt;
   }
 
-  /** Restarts that time: the other side was not at fault, or the other lane had the channel. */
+  /** Resets `waitsSince`, because the delay was not the peer's fault or the other lane was using the channel. */
   excuse(now: Millis): void {
     this.#progressAt = now;
   }
 
-  /** The total to grant now; undefined while the change would be too small. */
+  /** The total to grant now; undefined while the increase is too small to be worth sending. */
   get grantDue(): number | undefined {
     const total = this.#takenBytes + WINDOW_BYTES[this.#lane];
     return total - this.#grantedBytes >= WINDOW_BYTES[this.#lane] / 4 ? total : undefined;
   }
 
-  /** Call it when the grant was put into a frame. */
+  /** Call this once the grant has been put into a frame. */
   granted(totalBytes: number): void {
     this.#grantedBytes = totalBytes;
   }
@@ -392,12 +391,12 @@ export class LaneReceiver {
         return this.#append(this.#partial, part);
       }
       case RECORD_NEXT:
-        if (this.#partial === undefined) throw malformedFrame("a part of no message");
+        if (this.#partial === undefined) throw malformedFrame("a continuation has no first part");
         if (length === 0 || this.#partial.length + length > this.#partial.total)
           throw malformedFrame("a part of a message is empty or too long");
         return this.#append(this.#partial, reader.view(length));
       default:
-        throw malformedFrame("a record of no known kind");
+        throw malformedFrame("a record has an unknown kind");
     }
   }
 

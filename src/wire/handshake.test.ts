@@ -47,7 +47,7 @@ function responder(given: Partial<HandshakeOptions> = {}): Handshake {
 
 function proofOf(handshake: Handshake, hello: Uint8Array): Uint8Array {
   const step = handshake.receive(hello);
-  if (step.kind !== "proving") throw new Error(`a proof was due, not ${step.kind}`);
+  if (step.kind !== "proving") throw new Error(`expected a proof, got ${step.kind}`);
   return step.proof;
 }
 
@@ -118,14 +118,14 @@ test("a node other than the one that was dialled is refused", () => {
   expect(a).toBeInstanceOf(WrongPeerError);
 });
 
-test("a hello that is sent back is refused, also with another id", () => {
+test("a reflected hello is refused, even with a different id", () => {
   const handshake = initiator();
   expect(() => handshake.receive(handshake.hello)).toThrow(WrongPeerError);
   const other = initiator({ peer: undefined });
   expect(() => other.receive(responder({ nonce: filled(1) }).hello)).toThrow(WrongPeerError);
 });
 
-test("a proof that is sent back is refused", () => {
+test("a reflected proof is refused", () => {
   const a = initiator();
   const proof = proofOf(a, responder().hello);
   expect(() => a.receive(proof)).toThrow(WrongSecretError);
@@ -139,7 +139,7 @@ test("a proof from another session is refused", () => {
   expect(() => again.receive(recorded)).toThrow(WrongSecretError);
 });
 
-test("a hello that was changed on its way makes the proof invalid", () => {
+test("a hello that was modified in transit makes the proof invalid", () => {
   const [a, b] = [initiator(), responder()];
   const changed = b.hello.slice();
   // Changes the largest frame, three bytes before the cluster's name and its length, from 65,536 to 32,768.
@@ -174,7 +174,7 @@ test("a refusal arrives with the same error code", () => {
   }
 });
 
-test("a frame at the wrong time is malformed, a too large one oversized", () => {
+test("a frame at the wrong time is malformed, and one that is too large is oversized", () => {
   expect(() => initiator().receive(new Uint8Array())).toThrow(MalformedMessageError);
   expect(() => initiator().receive(new Uint8Array([FRAME_KIND.proof, ...filled(0)]))).toThrow(MalformedMessageError);
   expect(() => initiator().receive(new Uint8Array([FRAME_KIND.foreground, 0, 0, 0]))).toThrow(MalformedMessageError);
@@ -185,7 +185,7 @@ test("a frame at the wrong time is malformed, a too large one oversized", () => 
   expect(() => twice.receive(responder().hello)).toThrow(MalformedMessageError);
 });
 
-test("random and changed frames end in a named error and never complete the handshake", () => {
+test("random and changed frames end in a typed error and never complete the handshake", () => {
   const good = responder();
   const goodProof = proofOf(good, initiator().hello);
   fc.assert(

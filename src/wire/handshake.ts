@@ -1,14 +1,15 @@
 /**
- * The handshake of a link: both sides prove that they know the cluster's secret before they exchange anything else.
- * States, in order: `greeting` (our hello is sent), `proving` (theirs has arrived, our proof is sent), `done`.
+ * The handshake of a link: both sides prove that they know the cluster's secret before they exchange anything else. The
+ * states are `greeting` (our hello is sent), `proving` (the peer's hello has arrived and our proof is sent) and `done`.
  *
  *     hello   kind | lowest and highest protocol version | role | node id | nonce | largest frame accepted | cluster
  *     proof   kind | HMAC-SHA256(K, sender's role, label, both hellos, both DTLS fingerprints)
- *     refuse  kind | one byte that says why
+ *     refuse  kind | one byte for the reason
  *
- * K is derived from the secret by HKDF-SHA256, with the cluster's name as salt. Limits: the proof shows who knows
- * the secret, not which member speaks, so a member can claim another's id. Anyone on the path can forge a refusal
- * before the link is up; that has no more effect than cutting the connection.
+ * K is derived from the secret by HKDF-SHA256, with the cluster's name as salt.
+ *
+ * Limits: the proof shows knowledge of the secret, not identity, so a member can claim another member's id. Anyone on
+ * the network path can forge a refusal before the link is up, which has the same effect as dropping the connection.
  */
 
 import { equalBytes } from "@noble/ciphers/utils.js";
@@ -48,7 +49,7 @@ const PROOF_BYTES = 32;
 
 export type Role = "initiator" | "responder";
 
-/** The other side is this node itself, or not the node that was dialled. No data was exchanged. */
+/** The peer is this node itself, or is not the node that was dialled. No data was exchanged. */
 export class WrongPeerError extends TabringError {
   constructor(message: string) {
     super("wrong-peer", message);
@@ -58,15 +59,15 @@ export class WrongPeerError extends TabringError {
 export interface HandshakeOptions {
   readonly self: NodeId;
   /**
-   * Undefined if the other side is not known yet (a seed that accepts links). Otherwise a handshake from another id
-   * is refused.
+   * The expected peer; a handshake from any other id is refused. Undefined if the peer is not known yet, as for a seed
+   * that accepts links.
    */
   readonly peer: NodeId | undefined;
   /** 1 to 256 bytes of UTF-8. */
   readonly cluster: string;
   /** 32 bytes, from the invite link. */
   readonly secret: Uint8Array;
-  /** The initiator asked for the channel. The two ends must have different roles. */
+  /** The initiator is the side that requested the channel. The two ends must have different roles. */
   readonly role: Role;
   /** 32 random bytes, new for every link. */
   readonly nonce: Uint8Array;
@@ -75,7 +76,7 @@ export interface HandshakeOptions {
    * Undefined for a channel without DTLS (WebSocket, relay): then every frame after the handshake is sealed.
    */
   readonly binding: { readonly local: Uint8Array; readonly remote: Uint8Array } | undefined;
-  /** The largest frame that this side accepts, 16,384 to 65,536 bytes. The smaller number of both sides applies. */
+  /** The largest frame that this side accepts, 16,384 to 65,536 bytes. The smaller of the two sides' values applies. */
   readonly frameBytesMax: number;
   readonly protocol: ProtocolRange;
 }
@@ -133,8 +134,8 @@ export class Handshake {
   }
 
   /**
-   * Handles one frame from the other side. Throws a {@link TabringError} if the handshake fails on this side; then
-   * send {@link refuseFrame}.
+   * Handles one frame from the peer. Throws a {@link TabringError} if this side rejects the handshake; the caller
+   * should then send {@link refuseFrame}.
    */
   receive(frame: Uint8Array): HandshakeStep {
     if (frame.length > HANDSHAKE_BYTES_MAX) throw oversized(`${frame.length} bytes before the handshake was done`);
@@ -143,7 +144,7 @@ export class Handshake {
     if (kind === FRAME_KIND.refuse) return { kind: "refused", error: this.#refusal(reader) };
     if (kind === FRAME_KIND.hello && this.#theirs === undefined) return this.#onHello(frame, reader);
     if (kind === FRAME_KIND.proof && this.#theirs !== undefined) return this.#onProof(this.#theirs, reader);
-    throw malformedFrame(`kind ${kind} has no place at this point of a handshake`);
+    throw malformedFrame(`kind ${kind} is unexpected at this point of the handshake`);
   }
 
   #onHello(frame: Uint8Array, reader: FrameReader): HandshakeStep {
@@ -154,16 +155,16 @@ export class Handshake {
     const hello = readHello(reader);
     if (hello.id === self || equalBytes(hello.nonce, nonce))
       throw new WrongPeerError(
-        "The other side is this node itself. The link was refused and nothing was exchanged. Nothing needs to be done.",
+        "The peer is this node itself. The link was refused and nothing was exchanged. Nothing needs to be done.",
       );
     if (hello.cluster !== cluster)
       throw new WrongSecretError(
-        "The other side belongs to another cluster. The link was refused and nothing was exchanged. Open both " +
-          "tabs by the same invite link.",
+        "The peer belongs to another cluster. The link was refused and nothing was exchanged. Open both " +
+          "tabs with the same invite link.",
       );
     if (peer !== undefined && hello.id !== peer)
       throw new WrongPeerError(
-        `Node ${hello.id.slice(0, 6)} answered where ${peer.slice(0, 6)} was dialled. The link was refused and ` +
+        `Node ${hello.id.slice(0, 6)} answered, but ${peer.slice(0, 6)} was dialled. The link was refused and ` +
           "nothing was exchanged. Nothing needs to be done: the link is dialled again when it is needed.",
       );
     if (hello.role === role) throw malformedFrame(`both sides claim to be the ${role}`);
@@ -179,9 +180,9 @@ export class Handshake {
     reader.end();
     if (!equalBytes(proof, this.#proofOf(theirs.hello.role, theirs.transcript)))
       throw new WrongSecretError(
-        "The other side could not prove that it knows this cluster's secret on this very link. The link was " +
-          "refused and no data was exchanged. Open both tabs by the same invite link; if they were, somebody " +
-          "between them interferes.",
+        "The peer could not prove that it knows this cluster's secret on this link. The link was " +
+          "refused and no data was exchanged. Open both tabs with the same invite link. If you did, someone " +
+          "is tampering with the connection.",
       );
     const key = (role: Role): Uint8Array =>
       hkdf(sha256, this.#options.secret, sha256(theirs.transcript), utf8Encode(`tabring frames 1 ${role}`), 32);
@@ -198,10 +199,10 @@ export class Handshake {
   }
 
   /**
-   * The bytes that both sides must agree on, the initiator's first. Each piece has its length before it, so that no
-   * piece can pass for another. The nonces in the hellos make an old proof useless, and the role a proof that is
-   * sent back. The fingerprints make it useless on any other connection, so a server that puts itself in the middle
-   * is refused. A proof that covered less could be forwarded (libp2p's notes on WebRTC).
+   * The bytes that both sides must agree on, with the initiator's first. Each piece is length-prefixed, so that the
+   * encoding is unambiguous. The nonces in the hellos prevent replaying an old proof, and the role prevents reflecting
+   * a proof back. The fingerprints bind the proof to this connection, so a server acting as a man in the middle is
+   * refused. A proof that covered less could be forwarded (see libp2p's notes on WebRTC).
    */
   #transcript(theirHello: Uint8Array): Uint8Array {
     const { role, binding } = this.#options;
@@ -222,7 +223,7 @@ export class Handshake {
     const refusal = REFUSALS[reader.byte()];
     if (refusal === undefined) throw malformedFrame("a refusal without a known reason");
     reader.end();
-    const text = `The other side refused this link: ${refusal}. No data was exchanged.`;
+    const text = `The peer refused this link: ${refusal}. No data was exchanged.`;
     switch (refusal) {
       case "protocol-version":
         return new ProtocolVersionError(
@@ -230,7 +231,7 @@ export class Handshake {
           this.#theirVersions === undefined ? "of another version" : rangeText(this.#theirVersions),
         );
       case "wrong-secret":
-        return new WrongSecretError(`${text} Open both tabs by the same invite link.`);
+        return new WrongSecretError(`${text} Open both tabs with the same invite link.`);
       case "wrong-peer":
         return new WrongPeerError(`${text} Nothing needs to be done: the link is dialled again when it is needed.`);
       case "malformed-message":
@@ -243,10 +244,10 @@ export class Handshake {
   }
 }
 
-/** The frame that refuses the other side. It contains only the error's code. */
+/** The frame that refuses the peer's handshake. It contains only the error's code. */
 export function refuseFrame(error: TabringError): Uint8Array {
   const place = REFUSALS.indexOf(error.code as Refusal);
-  assert(place >= 0, `${error.code} is no refusal of a handshake`);
+  assert(place >= 0, `${error.code} is not a reason to refuse a handshake`);
   return new Uint8Array([FRAME_KIND.refuse, place]);
 }
 
@@ -277,8 +278,8 @@ function encodeHello(options: HandshakeOptions): Uint8Array {
 }
 
 /**
- * The rest of a hello, after the versions. These come first and are checked first, so that builds of any age can
- * tell each other that they differ.
+ * Reads the rest of a hello, after the protocol versions. The versions come first and are checked first, so that builds
+ * of any age can report a mismatch to each other.
  */
 function readHello(reader: FrameReader): Hello {
   const role = reader.byte();

@@ -1,6 +1,6 @@
 /**
- * Checks a list of STUN and TURN servers that a person has written. One bad entry makes `RTCPeerConnection` throw, so
- * the addresses must follow RFC 7064 and RFC 7065. Every list that passes also fits into the news of a server.
+ * Validates a user-supplied list of STUN and TURN servers. A single bad entry makes `RTCPeerConnection` throw, so the
+ * addresses must follow RFC 7064 and RFC 7065. Every valid list also fits into a `ServerNews` message.
  */
 
 import { utf8Encode } from "../base/bytes.ts";
@@ -16,7 +16,7 @@ const ADDRESS =
 export const ICE_SERVERS_WANTED =
   'a list of at most 16 servers such as { urls: "stun:example.org" }, with `username` and `credential` for TURN';
 
-/** Returns a copy of a valid list, or the first fault in words. The words never contain a password. */
+/** Returns a copy of a valid list, or a description of the first problem. It never contains a password. */
 export function checkIceServers(given: unknown): IceServer[] | string {
   if (!Array.isArray(given)) return "it is not an array";
   if (given.length > ENTRIES_MAX) return `it has ${given.length} servers`;
@@ -57,7 +57,7 @@ function validateAddress(address: unknown): string | undefined {
     return "has an address that is not a short string";
   if (address.includes("@")) return "has a login in its address, which belongs in `username` and `credential`";
   const [, scheme, , port = "1", query] = ADDRESS.exec(address) ?? [];
-  // A query that is not understood may hold a password.
+  // Redact an unrecognized query, because it may contain a password.
   const has = `has the address ${JSON.stringify(address.replace(/\?(?!transport=\w*$).*/s, "?…"))}, but`;
   if (scheme === undefined)
     return `${has} the form is stun:HOST, stun:HOST:PORT, or the same with stuns, turn or turns`;

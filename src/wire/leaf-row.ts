@@ -1,7 +1,7 @@
 /**
- * Changes of Merkle leaf sums as stored on disk: `(leaf set digest)*`, with a checksum like a record. Each
- * transaction that changes records writes one row. From time to time the rows are merged into rows that set the
- * sums of a range of leaves.
+ * The on-disk encoding of changes to Merkle leaf sums: `(leaf set digest)*`, with a checksum like a record's. Each
+ * transaction that changes records writes one row. From time to time these rows are merged into checkpoints, which set
+ * the sums of a range of leaves.
  */
 
 import { type Digest, type Leaf, LEAVES_MAX } from "../core/repair/merkle-forest.ts";
@@ -16,7 +16,7 @@ export interface LeafChange {
   readonly digest: Digest;
 }
 
-/** Written out by hand, which is quicker than `struct`: a start of a large store reads over 100,000. */
+/** Hand-written because that is faster than `struct`, and opening a large store reads over 100,000 of these. */
 const leafChange: PlainField<LeafChange> = {
   write(encoder, change) {
     writeUint(encoder, change.leaf);
@@ -31,12 +31,12 @@ const leafChange: PlainField<LeafChange> = {
 };
 const leafChanges = list("changes of leaves", LEAVES_MAX, 3, leafChange);
 
-/** `changes`, in their order, in a buffer of its own. */
+/** Encodes `changes`, in order, into a new buffer. */
 export function encodeLeafRow(changes: readonly LeafChange[]): Uint8Array {
   return encodeGuarded(changes, leafChanges);
 }
 
-/** @throws MalformedMessageError with code "damaged", whatever is wrong. */
+/** @throws MalformedMessageError with the code "damaged" for any invalid input. */
 export function decodeLeafRow(bytes: Uint8Array): readonly LeafChange[] {
   return decodeGuarded(bytes, "row of leaf sums", leafChanges);
 }

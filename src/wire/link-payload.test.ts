@@ -48,7 +48,7 @@ test("routes and relay payloads decode to what was encoded", () => {
   );
 });
 
-describe("anything else is refused by name", () => {
+describe("anything else is refused with a typed error", () => {
   const refused = (decode: () => unknown) => expect(decode).toThrow(MalformedMessageError);
   const [valid] = fc.sample(routes, { numRuns: 1, seed: 1 });
 
@@ -61,12 +61,12 @@ describe("anything else is refused by name", () => {
     ["more than a route", new Uint8Array([...encodeRoute(valid!), 0])],
   ])("%s", (_, bytes) => refused(() => decodeLinkPayload(bytes)));
 
-  test("a route that is cut short", () => {
+  test("a route that is truncated", () => {
     const bytes = encodeRoute(valid!);
     for (let length = 0; length < bytes.length; length++) refused(() => decodeLinkPayload(bytes.subarray(0, length)));
   });
 
-  test("random bytes are decoded or refused by name", () => {
+  test("random bytes are decoded or refused with a typed error", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         for (const decode of [decodeLinkPayload, decodeRelayPayload])

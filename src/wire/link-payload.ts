@@ -1,18 +1,18 @@
 /**
- * Messages of the transport itself, one layer below the messages of a node. The first byte of each message on a
- * link says which it is:
+ * The transport's own messages, one layer below the messages of a node. The first byte of each message on a link gives
+ * its kind:
  *
  *     node message   0 | the bytes that the node passed to `send`
  *     route          1 | hops | to, 16 bytes | from, 16 bytes | session | sequence | payload
  *
- * A route carries one signal between two nodes without a link, so that they can connect while the server is down. A
- * member that receives it sends it to its target, or, if it has no link to the target and hops are left, to its
- * neighbours.
+ * A route carries one signal between two nodes that have no link, so that they can connect while the server is down. A
+ * member forwards a route to its target. If it has no link to the target and hops are left, it forwards the route to
+ * its neighbours.
  *
  *     relay payload  open, frame, closed or ask | session | a frame of the link (open and frame only)
  *
- * This is the content of a relay envelope. The session keeps frames of an earlier attempt out of a later one: the
- * dialing node numbers its attempts, ascending.
+ * A relay payload is the content of a relay envelope. The dialing node gives its attempts ascending session numbers,
+ * which keep the frames of an earlier attempt out of a later one.
  */
 
 import { OversizedError } from "../base/errors.ts";
@@ -37,21 +37,21 @@ import {
 import { RELAY_BYTES_MAX } from "./signaling.ts";
 import { nodeId } from "./values.ts";
 
-/** The dialing node's number of one attempt; 0 if there is none. */
+/** The number that the dialing node gave to one connection attempt; 0 if there is none. */
 export type Session = number;
 
-/** The most members that a signal passes through. */
+/** The maximum number of members that a signal passes through. */
 export const HOPS_MAX = 2;
 /** The largest payload of a routed signal, in bytes. An offer has about 1,500. */
 export const ROUTE_PAYLOAD_BYTES_MAX = 16_384;
-/** The largest frame of a relayed link: a relay envelope holds 64 KiB, the head of the relay payload included. */
+/** The largest frame of a relayed link. A relay envelope holds 64 KiB, including the relay payload's header. */
 export const RELAYED_FRAME_BYTES_MAX = RELAY_BYTES_MAX - 16;
 
 export interface Route {
   readonly to: NodeId;
   readonly from: NodeId;
   readonly session: Session;
-  /** Different for every signal of `from`, so that members recognize copies. */
+  /** Unique for each signal of `from`, so that members can drop duplicates. */
   readonly sequence: number;
   readonly hops: number;
   readonly payload: string;
@@ -74,7 +74,7 @@ export function wrapNodeMessage(bytes: Uint8Array): Uint8Array {
   if (bytes.length >= MESSAGE_BYTES_MAX)
     throw new OversizedError(
       `A message of ${bytes.length} bytes is over the limit of ${MESSAGE_BYTES_MAX - 1}. It was not sent; the ` +
-        "link and what is stored are untouched. Reconcile siblings, or split the value.",
+        "link and stored data are unaffected. Reconcile siblings, or split the value.",
     );
   const wrapped =
     bytes.length < wrapping.length ? wrapping.subarray(0, bytes.length + 1) : new Uint8Array(bytes.length + 1);
@@ -113,8 +113,11 @@ export function decodeLinkPayload(message: Uint8Array): LinkPayload {
 const relayKinds = ["open", "frame", "closed", "ask"] as const;
 
 /**
- * open: the first frame of a new attempt. frame: a later one. closed: the sender has no such link, or no longer.
- * ask: please dial me; with a session, again, because its WebRTC connection failed here. Older tabs ignore that.
+ * - `open`: the first frame of a new attempt.
+ * - `frame`: a later frame.
+ * - `closed`: the sender does not have this link, or no longer has it.
+ * - `ask`: asks the receiver to dial. With a session, it asks to dial again because that session's WebRTC connection
+ *   failed at the sender; older tabs ignore this.
  */
 export interface RelayPayload {
   readonly kind: (typeof relayKinds)[number];

@@ -115,7 +115,7 @@ function upPair(sealed = false): { a: End; b: End } {
   return { a, b };
 }
 
-describe("coming up", () => {
+describe("establishing a link", () => {
   test("each end comes up once, and only after the other's proof", () => {
     const [a, b] = [new End(linkA()), new End(linkB())];
     expect(b.link.peer).toBeUndefined();
@@ -160,7 +160,7 @@ describe("coming up", () => {
     }
   });
 
-  test("the side that cannot see the fault is told about it", () => {
+  test("the side that cannot detect the fault receives a refusal", () => {
     const [a, b] = [new End(linkA({ peer: "c".repeat(32) as NodeId })), new End(linkB())];
     settle(a, b);
     expect(a.closed?.error).toMatchObject({ code: "wrong-peer" });
@@ -407,7 +407,7 @@ describe("bad frames", () => {
     expect(a.closed?.reason).toBe("malformed-message");
   });
 
-  test("the other side is told with a goodbye", () => {
+  test("the peer receives a goodbye with the reason", () => {
     const { a, b } = upPair();
     a.events.push(...a.link.receive(new Uint8Array([77]), 0));
     settle(a, b);
@@ -489,7 +489,7 @@ describe("heartbeat", () => {
     expect(a.link.wake(SILENT_AFTER_MS)).toEqual([{ kind: "closed", error: undefined, reason: "silent" }]);
   });
 
-  test("a question after a pause and its answer are one frame each, and nothing follows them", () => {
+  test("a request after a pause and its reply are one frame each, and nothing follows them", () => {
     const { a, b } = upPair();
     for (const [from, to] of [
       [a, b],
@@ -503,7 +503,7 @@ describe("heartbeat", () => {
     expect([a.link.wakeAt(), b.link.wakeAt()]).toEqual([5_000 + PING_AFTER_MS, 5_000 + PING_AFTER_MS]);
   });
 
-  test("the ping that an older build sends each second is answered at once", () => {
+  test("the ping that an older build sends each second is answered immediately", () => {
     const { a, b } = upPair();
     for (let now = 1_000; now <= 30_000; now += 1_000) {
       a.link.receive(controlFrame({ ping: true, pong: false, foreground: undefined, background: undefined }), now);
@@ -621,7 +621,7 @@ describe("heartbeat", () => {
   });
 });
 
-describe("the end", () => {
+describe("closing", () => {
   test.each([false, true])("a goodbye tells the other side why (sealed: %s)", (sealed) => {
     const { a, b } = upPair(sealed);
     a.link.send(filled(1), "foreground");

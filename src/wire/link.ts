@@ -1,13 +1,13 @@
 /**
- * One end of a link: it turns frames of an ordered channel (WebRTC data channel, WebSocket, relay) into messages
- * and back. States, in order: `greeting` (waits for the other hello), `proving` (waits for the other proof), `up`,
- * `closed`. It has no clock and no channel of its own. The host has these duties:
+ * One end of a link. It converts between messages and the frames of an ordered channel (WebRTC data channel, WebSocket
+ * or relay). The states are `greeting` (waiting for the peer's hello), `proving` (waiting for its proof), `up` and
+ * `closed`. A link has no clock and does no I/O, so the host must drive it:
  *
- * - the channel opens: create the link, `poll`, put the frames on the channel, set a timer for `wakeAt()`
- * - a frame arrives, or the timer fires: call `receive` or `wake`, handle the events, `poll`, set the timer again
- * - at the end of a turn with a `send`, or when the channel's buffer falls to {@link LOW_WATER_BYTES}: `poll`
- * - after a `closed` event: `poll` once more for the frame that says why, then close the channel
- * - the channel fails: call `close`, which returns no event, and discard its frames
+ * - when the channel opens: create the link, `poll`, put the frames on the channel, and set a timer for `wakeAt()`
+ * - when a frame arrives or the timer fires: call `receive` or `wake`, handle the events, `poll`, and reset the timer
+ * - at the end of a turn that called `send`, or when the channel's buffer falls to {@link LOW_WATER_BYTES}: `poll`
+ * - after a `closed` event: `poll` once more for the frame that gives the reason, then close the channel
+ * - when the channel fails: call `close`, which returns no event, and discard its frames
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -35,11 +35,9 @@ import { FrameOpener, FrameSealer, SEAL_BYTES } from "./seal.ts";
 
 export { LATE_AFTER_MS };
 
-/** With this many bytes in the channel's buffer, it gets no further frame. 16 MiB unsent would kill a data channel. */
+/** No frame is sent while the channel buffers this many bytes. 16 MiB of unsent data would kill a data channel. */
 export const HIGH_WATER_BYTES = 1_048_576;
-/**
- * With this many bytes in the channel's buffer, it gets no background frame, so that a request never waits behind more.
- */
+/** No background frame is sent while the channel buffers this many bytes, which bounds the delay of a request. */
 export const BACKGROUND_WATER_BYTES = 65_536;
 /** The host sets the channel's `bufferedAmountLowThreshold` to this, and then calls {@link Link.poll} again. */
 export const LOW_WATER_BYTES = 32_768;
@@ -47,19 +45,19 @@ export const LOW_WATER_BYTES = 32_768;
 /** How long the handshake may take. */
 export const HANDSHAKE_MS_MAX = 5_000;
 /**
- * When the other side has been quiet for this long, the next frame with a message also carries a ping. The heartbeat of
- * a link is thus that of the node's failure detector, and a request on a dead link is noticed without delay.
+ * If the peer has been quiet for this long, the next data frame also carries a ping. The pings of the node's failure
+ * detector thus serve as the link's heartbeat, and a request on a dead link is noticed promptly.
  */
 export const QUIET_MS = 500;
 /**
- * After this time without a frame, the link sends a ping by itself. That bounds how long a dead link stays open where
- * the node has many peers and pings each one seldom. Builds up to protocol 3 ping after a second, and need only the
- * answer.
+ * After this long without receiving a frame, the link sends its own ping. This bounds how long a dead link stays open
+ * when the node has many peers and pings each one rarely. Builds up to protocol 3 ping after one second, and only need
+ * the reply.
  */
 export const PING_AFTER_MS = 10_000;
-/** How long the other side has to answer a ping. An open channel alone proves nothing. */
+/** How long the peer has to answer a ping. An open channel does not prove that the peer is alive. */
 export const ANSWER_MS_MAX = 2_500;
-/** No link is closed as silent sooner than this after the last frame. */
+/** A link is never closed as silent sooner than this after the last frame. */
 export const SILENT_AFTER_MS = 3_500;
 /** How long an unfinished message may wait for its next part. */
 export const UNFINISHED_MS_MAX = 10_000;
@@ -111,8 +109,8 @@ export class Link {
   #now: Millis;
   #heardAt: Millis;
   /** When the first ping was sent since the last frame arrived. */
-  #askedAt: Millis | undefined;
-  /** A deadline that had passed when a late `wake` found it, and how long the link waits in spite of it. */
+  #pingSentAt: Millis | undefined;
+  /** A deadline that had already passed when a late `wake` ran, and the time until which it is extended. */
   #extended: { readonly deadline: Millis; readonly until: Millis } | undefined;
 
   constructor(options: LinkOptions) {
@@ -129,15 +127,12 @@ export class Link {
     return this.#state;
   }
 
-  /** The node at the other end: the one that proved itself, and before that the expected one. */
+  /** The authenticated peer, or the expected peer until the handshake is done. */
   get peer(): NodeId | undefined {
     return this.#peer ?? this.#expectedPeer;
   }
 
-  /**
-   * True if the last `poll` kept frames back because the channel's buffer was full. Call it again when the buffer
-   * drains.
-   */
+  /** Whether the last `poll` held frames back because the channel's buffer was full. Poll again when it drains. */
   get heldBack(): boolean {
     return this.#heldBack;
   }
@@ -166,9 +161,9 @@ export class Link {
   }
 
   /**
-   * Queues a copy of one message. Returns false, and queues nothing, if the
-   * link is not up, the message exceeds MESSAGE_BYTES_MAX, or the lane's queue is full because the other side does
-   * not read. The host then drops the link: a transport delivers everything or loses the link.
+   * Queues a copy of one message. Returns false and queues nothing if the link is not up, the message exceeds
+   * MESSAGE_BYTES_MAX, or the lane's queue is full because the peer is not reading. The host must then drop the link,
+   * because a transport either delivers everything or loses the link.
    */
   send(bytes: Uint8Array, lane: Lane): boolean {
     return this.#state === "up" && this.#senders[lane].enqueue(bytes);
@@ -194,7 +189,7 @@ export class Link {
           this.#heldBack = true;
           break;
         }
-        if (this.#askedAt === undefined && this.#now - this.#heardAt >= QUIET_MS) this.#ping();
+        if (this.#pingSentAt === undefined && this.#now - this.#heardAt >= QUIET_MS) this.#ping();
         put(sender.frame(this.#takeNotes(), this.#plainBytesMax(lane)));
       }
     }
@@ -205,7 +200,7 @@ export class Link {
     return frames;
   }
 
-  /** When `wake` is due; undefined once closed. Every call of another method can move it in either direction. */
+  /** When `wake` is due; undefined once closed. Any other method may move this time earlier or later. */
   wakeAt(): Millis | undefined {
     if (this.#state === "closed") return undefined;
     const closesAt = this.#closesAt();
@@ -233,8 +228,8 @@ export class Link {
   }
 
   /**
-   * Ends the link from this side without an event, and drops what was queued. Returns the last frames to put on the
-   * channel before it is closed.
+   * Closes the link from this side without an event, and drops queued messages. Returns the last frames to put on the
+   * channel before closing it.
    */
   close(reason: string): Uint8Array[] {
     if (this.#state === "closed") return [];
@@ -269,9 +264,9 @@ export class Link {
   #onFrame(received: Uint8Array): LinkEvent[] {
     if (received.length > this.#frameBytesMax) throw oversized(`a frame of ${received.length} bytes`);
     const frame = this.#opener === undefined ? received : this.#opener.open(received);
-    if (frame === undefined) throw malformedFrame("it does not open with the key of this link");
+    if (frame === undefined) throw malformedFrame("it cannot be decrypted with this link's key");
     this.#heardAt = this.#now;
-    this.#askedAt = undefined;
+    this.#pingSentAt = undefined;
     const reader = new FrameReader(frame);
     const kind = reader.byte();
     switch (kind) {
@@ -291,7 +286,7 @@ export class Link {
       case FRAME_KIND.goodbye:
         return this.#closed(undefined, `goodbye: ${readGoodbye(reader)}`, undefined);
       default:
-        throw malformedFrame(`kind ${kind} has no place on a link that is up`);
+        throw malformedFrame(`kind ${kind} is unexpected on an established link`);
     }
   }
 
@@ -335,25 +330,22 @@ export class Link {
   }
 
   #pingAt(): Millis {
-    // The channel is reliable, so a second ping would get no answer that the first does not.
-    return this.#askedAt === undefined ? this.#heardAt + PING_AFTER_MS : Number.POSITIVE_INFINITY;
+    // The channel is reliable, so a second ping is pointless while the first is unanswered.
+    return this.#pingSentAt === undefined ? this.#heardAt + PING_AFTER_MS : Number.POSITIVE_INFINITY;
   }
 
   #ping(): void {
     this.#pingDue = true;
-    this.#askedAt ??= this.#now;
+    this.#pingSentAt ??= this.#now;
   }
 
-  /**
-   * Counts from the ping and not from the last frame: if the ping was late, the other side still has its full time
-   * to answer.
-   */
+  /** Counts from the ping and not from the last frame, so that the peer has its full time to answer a late ping. */
   #silentAt(): Millis {
-    if (this.#askedAt === undefined) return Number.POSITIVE_INFINITY;
-    return Math.max(this.#askedAt + ANSWER_MS_MAX, this.#heardAt + SILENT_AFTER_MS);
+    if (this.#pingSentAt === undefined) return Number.POSITIVE_INFINITY;
+    return Math.max(this.#pingSentAt + ANSWER_MS_MAX, this.#heardAt + SILENT_AFTER_MS);
   }
 
-  /** When the next answer or part of a message from the other side is due. */
+  /** When the peer's next reply or fragment is due. */
   #deadline(): Millis {
     if (this.#state !== "up") return this.#handshakeUntil;
     let at = this.#silentAt();
@@ -367,10 +359,10 @@ export class Link {
     return this.#extended?.deadline === deadline ? this.#extended.until : deadline;
   }
 
-  /** Closes the link. `told` is the error to refuse the other side with, if this side refuses the handshake. */
-  #closed(error: TabringError | undefined, reason: string, told: TabringError | undefined): LinkEvent[] {
+  /** Closes the link. `refusal` is the error to report to the peer if this side is refusing the handshake. */
+  #closed(error: TabringError | undefined, reason: string, refusal: TabringError | undefined): LinkEvent[] {
     if (this.#state === "up") this.#ready.push(this.#seal(goodbyeFrame(reason)));
-    else if (told !== undefined) this.#ready.push(refuseFrame(told));
+    else if (refusal !== undefined) this.#ready.push(refuseFrame(refusal));
     this.#state = "closed";
     this.#heldBack = false;
     for (const lane of ["foreground", "background"] as const) {

@@ -1,4 +1,4 @@
-/** Pings, probes, gossip and the views of light clients as bytes. */
+/** The binary encoding of pings, probes, gossip and the views of light clients. */
 
 import { LOAD_LEVEL_MAX, SLOW_NAMED_MAX } from "../core/load/load.ts";
 import { MEMBERS_MAX } from "../core/protocol/identifiers.ts";
@@ -46,7 +46,7 @@ import {
 
 const sequence = uint("a sequence number");
 const senderEpoch = uint("the sender's epoch");
-/** Written out by hand, because every link sends them all the time. */
+/** Hand-written for speed, because every link sends pings and pongs constantly. */
 export const ping: Field<Ping> = {
   write(encoder, message) {
     sequence.write(encoder, message.sequence);

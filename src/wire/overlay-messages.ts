@@ -1,4 +1,4 @@
-/** The messages of rings that are too large for links between all members, as bytes. */
+/** The binary encoding of the overlay's messages, used in rings that are too large for a full mesh. */
 
 import { ENTRIES_MAX } from "../core/overlay/liveness.ts";
 import { RELAYS_MAX } from "../core/overlay/router.ts";

@@ -19,7 +19,7 @@ import {
   writeUint,
 } from "./primitives.ts";
 
-test("numbers up to 2^53 - 1 have exactly one form", () => {
+test("numbers up to 2^53 - 1 have exactly one encoding", () => {
   fc.assert(
     fc.property(fc.maxSafeNat(), (value) => {
       const encoder = startEncoding();
@@ -32,7 +32,7 @@ test("numbers up to 2^53 - 1 have exactly one form", () => {
   );
 });
 
-test("text and bytes of any length are read as written, also if the buffer has to grow", () => {
+test("strings and bytes of any length are read as written, even if the buffer has to grow", () => {
   const lengths = fc.oneof(
     fc.nat(300),
     fc.integer({ min: 4_000, max: 4_200 }),
@@ -61,7 +61,7 @@ test("text and bytes of any length are read as written, also if the buffer has t
   );
 });
 
-test("names are distinguished even if they share a slot of the table", () => {
+test("ids are distinguished even if they share a slot of the cache", () => {
   const digits = fc.array(fc.constantFrom("0", "a"), { minLength: 48, maxLength: 48 }).map((list) => list.join(""));
   fc.assert(
     fc.property(fc.array(fc.tuple(digits, fc.constantFrom(16, 24)), { minLength: 1, maxLength: 20 }), (given) => {
@@ -80,7 +80,7 @@ test("names are distinguished even if they share a slot of the table", () => {
   expect(readRecurringHex(startDecoding(repeated), "a name", 16)).toBe("aa".repeat(16));
 });
 
-test("an invalid name throws an assertion error and does not affect later output", () => {
+test("an invalid id throws an assertion error and does not affect later output", () => {
   for (const name of ["abc", "AB", "zz", "é1"]) {
     const encoder = startEncoding();
     writeByte(encoder, 9);

@@ -1,10 +1,10 @@
 /**
- * What all binary formats here are made of: whole numbers, bytes, text and hexadecimal names.
+ * The primitives of all binary formats in this folder: integers, bytes, strings and hexadecimal ids.
  *
- * A writer trusts its caller: a wrong argument is a bug and throws AssertionError. A reader trusts nothing. It checks
- * each length against its limit and against the bytes left before it allocates memory, and accepts one spelling of each
- * number. It throws only MalformedMessageError and its subclass OversizedError. What it returns shares no memory with
- * the input (except {@link readRest}), so that a small value does not keep a large frame in memory.
+ * A writer trusts its caller: an invalid argument is a bug and throws AssertionError. A reader trusts nothing. It
+ * checks each length against its limit and against the remaining bytes before it allocates, and accepts only one
+ * encoding of each number. It throws only MalformedMessageError and its subclass OversizedError. Its results share no
+ * memory with the input (except for {@link readRest}), so that a small value does not keep a large frame alive.
  */
 
 import { assert, fail } from "../base/assert.ts";
@@ -25,20 +25,20 @@ export interface Decoder {
 
 /** `fault` describes what is wrong with the bytes. */
 export function malformed(fault: string): MalformedMessageError {
-  return new MalformedMessageError(`These bytes do not parse: ${fault}. They were dropped and changed nothing.`);
+  return new MalformedMessageError(`Malformed data: ${fault}. It was dropped and nothing was changed.`);
 }
 
 /** For bytes that parse but do not match their checksum. */
 export function damaged(fault: string): MalformedMessageError {
   return new MalformedMessageError(
-    `These bytes are damaged: ${fault}. They were dropped and changed nothing; other replicas still have the original.`,
+    `Corrupt data: ${fault}. It was dropped and nothing was changed; other replicas still have the original.`,
     "damaged",
   );
 }
 
 export function oversized(what: string, given: number, max: number): OversizedError {
   return new OversizedError(
-    `${what} has ${given}, over the protocol's limit of ${max}. It was dropped and changed nothing.`,
+    `${what} has ${given}, over the protocol's limit of ${max}. It was dropped and nothing was changed.`,
   );
 }
 
@@ -93,22 +93,25 @@ export function startDecoding(bytes: Uint8Array): Decoder {
   return { bytes, at: 0 };
 }
 
-/** Learns which bytes were read, and as what, so that the lab can show them. It hears of each byte once, in order. */
+/**
+ * Receives each range of bytes that is read and its meaning, so that the lab can display them. Every byte is reported
+ * once, in order.
+ */
 export interface ReadObserver {
   /** The bytes from `start` up to, but not including, `end` are `what` and mean `value`. Not called for zero bytes. */
   read(what: string, start: number, end: number, value: unknown): void;
-  /** A better form of the value that `read` reported last. */
+  /** Gives a more readable form of the value that `read` reported last. */
   means(value: unknown): void;
   /** Everything read until the matching `leave` is part of `what`. */
   enter(what: string): void;
   leave(): void;
 }
-/** One for all decoders. Without an observer each read costs one comparison. */
+/** Shared by all decoders. Without an observer, the overhead is one comparison per read. */
 let observer: ReadObserver | undefined;
 
 /** Returns what `read` returns, and reports everything that it reads to `by`. */
 export function observeReads<T>(by: ReadObserver, read: () => T): T {
-  assert(observer === undefined, "one observes at a time");
+  assert(observer === undefined, "only one observer at a time");
   observer = by;
   try {
     return read();
@@ -136,25 +139,25 @@ export function bytesLeft(decoder: Decoder): number {
   return decoder.bytes.length - decoder.at;
 }
 
-function demand(decoder: Decoder, bytes: number, what: string): void {
-  if (bytes > bytesLeft(decoder)) throw malformed(`they end within ${what}`);
+function requireBytes(decoder: Decoder, bytes: number, what: string): void {
+  if (bytes > bytesLeft(decoder)) throw malformed(`it ends in the middle of ${what}`);
 }
 
 /** One byte, 0 to 255. */
 export function writeByte(encoder: Encoder, byte: number): void {
-  if ((byte & 0xff) !== byte) fail(`no byte: ${byte}`);
+  if ((byte & 0xff) !== byte) fail(`not a byte: ${byte}`);
   roomFor(encoder, 1)[encoder.at++] = byte;
 }
 export function readByte(decoder: Decoder, what: string): number {
-  demand(decoder, 1, what);
+  requireBytes(decoder, 1, what);
   const byte = decoder.bytes[decoder.at++]!;
   observer?.read(what, decoder.at - 1, decoder.at, byte);
   return byte;
 }
 
-/** A whole number from 0 to 2^53 - 1, seven bits a byte, lowest first. The reader accepts only the shortest form. */
+/** An unsigned varint from 0 to 2^53 - 1: seven bits per byte, lowest first. Only the shortest form is accepted. */
 export function writeUint(encoder: Encoder, value: number): void {
-  if (!Number.isSafeInteger(value) || value < 0) fail(`no unsigned integer: ${value}`);
+  if (!Number.isSafeInteger(value) || value < 0) fail(`not an unsigned integer: ${value}`);
   const bytes = roomFor(encoder, 8);
   let rest = value;
   for (; rest > 0x7f; rest = Math.floor(rest / 128)) bytes[encoder.at++] = rest | 0x80;
@@ -165,7 +168,7 @@ export function readUint(decoder: Decoder, what: string, min = 0, max = Number.M
   let value = 0;
   for (let scale = 1, byte = 0x80; byte > 0x7f; scale *= 128) {
     if (decoder.at === bytes.length || scale > 2 ** 49)
-      throw malformed(`${what} is cut short or too large for a number`);
+      throw malformed(`${what} is truncated or too large for a number`);
     byte = bytes[decoder.at++]!;
     value += (byte & 0x7f) * scale;
   }
@@ -176,7 +179,7 @@ export function readUint(decoder: Decoder, what: string, min = 0, max = Number.M
   return value;
 }
 
-/** A count or a length. Most have one byte, and then need no name, which would have to be built first. */
+/** Reads a count or a length. The fast path for one byte avoids building the field's name. */
 function readSize(decoder: Decoder, kind: string, what: string): number {
   const byte = decoder.bytes[decoder.at] ?? 0x80;
   if (byte > 0x7f || observer !== undefined) return readUint(decoder, kind + what);
@@ -184,14 +187,14 @@ function readSize(decoder: Decoder, kind: string, what: string): number {
   return byte;
 }
 
-/** Four bytes, lowest first. For checksums and digests: most of them would take five bytes as a `uint`. */
+/** Four bytes, little-endian. Used for checksums and digests, most of which would take five bytes as a `uint`. */
 export function writeUint32(encoder: Encoder, value: number): void {
-  if (value >>> 0 !== value) fail(`no unsigned 32-bit integer: ${value}`);
+  if (value >>> 0 !== value) fail(`not an unsigned 32-bit integer: ${value}`);
   const bytes = roomFor(encoder, 4);
   for (let shift = 0; shift < 32; shift += 8) bytes[encoder.at++] = value >>> shift;
 }
 export function readUint32(decoder: Decoder, what: string): number {
-  demand(decoder, 4, what);
+  requireBytes(decoder, 4, what);
   const { bytes, at } = decoder;
   const value = (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
   decoder.at += 4;
@@ -200,7 +203,7 @@ export function readUint32(decoder: Decoder, what: string): number {
 }
 
 /**
- * Whole milliseconds, as a `uint`. Fractions are cut off and negative times become 0, so that a receiver never gets
+ * Whole milliseconds, as a `uint`. Fractions are truncated and negative times become 0, so that a receiver never gets
  * more time than the sender had.
  */
 export function writeMillis(encoder: Encoder, millis: Millis): void {
@@ -237,8 +240,8 @@ export function readChoice<T>(decoder: Decoder, what: string, choices: readonly 
 }
 
 /**
- * The number of items that follow. The reader refuses more than `countMax`, and more than fit into the bytes left
- * if each item takes at least `bytesEach`.
+ * The number of items that follow. The reader rejects a count above `countMax`, or one that cannot fit into the
+ * remaining bytes given that each item takes at least `bytesEach`.
  */
 export function writeCount(encoder: Encoder, count: number): void {
   writeUint(encoder, count);
@@ -246,7 +249,7 @@ export function writeCount(encoder: Encoder, count: number): void {
 export function readCount(decoder: Decoder, what: string, countMax: number, bytesEach: number): number {
   const count = readSize(decoder, "the number of ", what);
   if (count > countMax) throw oversized(`The list of ${what}`, count, countMax);
-  if (count * bytesEach > bytesLeft(decoder)) throw malformed(`they end within the list of ${what}`);
+  if (count * bytesEach > bytesLeft(decoder)) throw malformed(`it ends in the middle of the list of ${what}`);
   return count;
 }
 
@@ -280,7 +283,7 @@ function readLength(decoder: Decoder, what: string, bytesMax: number): number {
 }
 
 function readView(decoder: Decoder, what: string, length: number): Uint8Array {
-  demand(decoder, length, what);
+  requireBytes(decoder, length, what);
   // A plain view: `slice` of Node's Buffer would not copy.
   const view = new Uint8Array(decoder.bytes.buffer, decoder.bytes.byteOffset + decoder.at, length);
   decoder.at += length;
@@ -299,11 +302,11 @@ export function writeText(encoder: Encoder, text: string): void {
 export function readText(decoder: Decoder, what: string, bytesMin: number, bytesMax: number): string {
   const length = readLength(decoder, what, bytesMax);
   if (length < bytesMin) throw malformed(`${what} is empty`);
-  demand(decoder, length, what);
+  requireBytes(decoder, length, what);
   const { bytes, at } = decoder;
   const text = textBetween(bytes, at, (decoder.at += length));
   observer?.read(what, at, decoder.at, bytes.subarray(at, decoder.at));
-  if (text === undefined) throw malformed(`${what} is no valid UTF-8`);
+  if (text === undefined) throw malformed(`${what} is not valid UTF-8`);
   observer?.means(text);
   return text;
 }
@@ -312,9 +315,9 @@ export function readText(decoder: Decoder, what: string, bytesMin: number, bytes
 const DIGIT_VALUES = new Uint8Array(128).fill(255);
 for (let value = 0; value < 16; value++) DIGIT_VALUES[HEX_CODES[value]!] = value;
 
-/** A name of `length` bytes: lower-case hexadecimal in memory, raw bytes on the wire. */
+/** An id of `length` bytes: lower-case hexadecimal in memory, raw bytes on the wire. */
 export function writeHex(encoder: Encoder, text: string, length: number): void {
-  if (text.length !== 2 * length) fail(`no name of ${length} bytes: ${text}`);
+  if (text.length !== 2 * length) fail(`not an id of ${length} bytes: ${text}`);
   const bytes = roomFor(encoder, length);
   let faults = 0;
   for (let i = 0; i < text.length; i += 2) {
@@ -323,24 +326,24 @@ export function writeHex(encoder: Encoder, text: string, length: number): void {
     faults |= high | low;
     bytes[encoder.at++] = (high << 4) | low;
   }
-  if (faults > 15) fail(`no lower-case hexadecimal: ${text}`);
+  if (faults > 15) fail(`not lower-case hexadecimal: ${text}`);
 }
 export function readHex(decoder: Decoder, what: string, length: number): string {
-  demand(decoder, length, what);
+  requireBytes(decoder, length, what);
   const text = hexBetween(decoder.bytes, decoder.at, (decoder.at += length));
   observer?.read(what, decoder.at - length, decoder.at, text);
   return text;
 }
 
 /**
- * Like {@link readHex}, for names that occur often (nodes, actors). A known name costs a comparison and no new
- * string, which saves a third of the time of decoding a small message. The table has one slot for each hash, and a
- * new name replaces the one in its slot.
+ * Like {@link readHex}, but interns ids that recur often, such as nodes and actors. A cached id costs a comparison and
+ * no new string, which saves a third of the time to decode a small message. The cache is direct-mapped: a new id
+ * replaces the one in its slot.
  */
 export function readRecurringHex(decoder: Decoder, what: string, length: number): string {
-  demand(decoder, length, what);
+  requireBytes(decoder, length, what);
   const { bytes, at } = decoder;
-  // Actors of one node share their beginning, and those of different nodes may share their end.
+  // Hash both ends: the actors of one node share a prefix, and those of different nodes may share a suffix.
   const slot = (31 * bytes[at]! + bytes[at + length - 1]! + (bytes[at + length - 2]! << 8)) % RECURRING_MAX;
   const known = recurringTexts[slot]!;
   const knownAt = slot * RECURRING_BYTES_MAX;

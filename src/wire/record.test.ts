@@ -41,7 +41,7 @@ test("the node's own state is read as it was written", () => {
 });
 
 // Paper: E11.
-test("every flipped bit and every truncation is detected as damage", () => {
+test("every flipped bit and every truncation is detected as corruption", () => {
   const minted = { actor: "1".repeat(48) as Actor, start: "s1" };
   const bytes = encodeRecord({ set: { clock: [{ actor: minted.actor, counter: 3 }], siblings: [] }, minted });
   for (let bit = 0; bit < 8 * bytes.length; bit++) {
@@ -52,7 +52,7 @@ test("every flipped bit and every truncation is detected as damage", () => {
   for (let end = 0; end < bytes.length; end++) expectDamaged(() => decodeRecord(bytes.subarray(0, end)));
 });
 
-test("changed bytes with a matching checksum are damage, or exactly the bytes of another record", () => {
+test("changed bytes with a matching checksum are reported as corrupt, or encode another record", () => {
   const changed = storedRecord.chain((record) => mutated(encodeRecord(record))).filter((bytes) => bytes.length >= 5);
   fc.assert(
     fc.property(changed.map(resealed), (bytes) => {
@@ -107,7 +107,7 @@ test("the older format is written as long as it can express the state", () => {
   );
 });
 
-test("a state from a newer build is refused by name, with both formats", () => {
+test("a state from a newer build is refused with an error that gives both formats", () => {
   const bytes = encodeMeta({ incarnation: 1, view: undefined, unopened: [] });
   bytes[0] = 5;
   expect(() => decodeMeta(bytes)).toThrow(NewerFormatError);

@@ -1,9 +1,10 @@
 /**
- * A record and the node's own state as stored on disk: `format checksum body`.
+ * The on-disk encoding of a record and of the node's own state: `format checksum body`.
  *
- * - format, one byte: a reader accepts older ones and refuses newer ones by name. Whoever raises the format of records
- *   must also raise that of the node's state: it is read first, so an older build stops before it touches anything.
- * - checksum: CRC-32 of the body, because disks and drivers damage data. A damaged record is fetched again from the
+ * - format, one byte: a reader accepts older formats and reports newer ones as such. If you raise the format of
+ *   records, also raise that of the node's state. The state is read first, so an older build stops before it touches
+ *   anything.
+ * - checksum: CRC-32 of the body, because disks and drivers corrupt data. A corrupt record is fetched again from the
  *   other replicas and is never treated as missing.
  * - body: equal records have equal bytes (values.ts).
  */
@@ -32,10 +33,10 @@ import { PROFILES_SINCE, actor, dvvSet, partitions, view } from "./values.ts";
 
 const FORMAT = 1;
 /**
- * Format 1 had a view without buckets. Format 3 adds how far the node has caught up with the logs of others, and
- * what it acknowledges from memory. A state with none of that is written in format 2, which version 1 of the
- * protocol also reads. So a cluster can go back to the older build until all nodes have been upgraded.
- * Format 4 adds the profiles of members, and is written only for a view that has any.
+ * Format 1 had a view without buckets. Format 3 adds how far the node has caught up with its peers' logs, and what it
+ * acknowledges from memory. A state with neither is written in format 2, which protocol version 1 also reads, so a
+ * cluster can roll back to the older build until all nodes have been upgraded. Format 4 adds member profiles, and is
+ * written only for a view that has any.
  */
 const META_FORMAT = 4;
 const META_FORMAT_WITH_LOGS = 3;
@@ -44,22 +45,22 @@ const CHECKSUM_AT = 1;
 const BODY_AT = 5;
 const START_CHARACTERS_MAX = 64;
 
-/** `record` in a buffer of its own. */
+/** Encodes `record` into a new buffer. */
 export function encodeRecord(record: StoredRecord): Uint8Array {
   return encodeGuarded(record, storedRecord);
 }
 
-/** Like {@link encodeRecord}, for a caller that copies the bytes at once: the next encoding overwrites them. */
+/** Like {@link encodeRecord}, but the next encoding overwrites the bytes, so the caller must copy them immediately. */
 export function lendRecord(record: StoredRecord): Uint8Array {
   return lendGuarded(record, storedRecord, FORMAT);
 }
 
-/** @throws MalformedMessageError with code "damaged", whatever is wrong. */
+/** @throws MalformedMessageError with the code "damaged" for any invalid input. */
 export function decodeRecord(bytes: Uint8Array): StoredRecord {
   return decodeGuarded(bytes, "record", storedRecord);
 }
 
-/** `meta` in a buffer of its own. */
+/** Encodes `meta` into a new buffer. */
 export function encodeMeta(meta: NodeMeta): Uint8Array {
   const isNew =
     meta.caughtUp !== undefined ||
@@ -70,7 +71,7 @@ export function encodeMeta(meta: NodeMeta): Uint8Array {
   return encodeGuarded(meta, nodeMeta, format);
 }
 
-/** @throws NewerFormatError, or MalformedMessageError with code "damaged", whatever else is wrong. */
+/** @throws NewerFormatError, or MalformedMessageError with the code "damaged" for any other invalid input. */
 export function decodeMeta(bytes: Uint8Array): NodeMeta {
   const [format = 0] = bytes;
   if (format > META_FORMAT) throw new NewerFormatError("state of this node", format, META_FORMAT);
@@ -79,7 +80,7 @@ export function decodeMeta(bytes: Uint8Array): NodeMeta {
 
 const start = text("the start of the node", 0, 3 * START_CHARACTERS_MAX);
 
-/** set (actor start)?; written out by hand, which is quicker than `struct` */
+/** Layout: `set (actor start)?`. Hand-written because that is faster than `struct`. */
 const storedRecord: Field<StoredRecord> = {
   write(encoder, { set, minted }) {
     dvvSet.write(encoder, set);
@@ -96,7 +97,7 @@ const storedRecord: Field<StoredRecord> = {
   }),
 };
 
-/** incarnation view? unopened-partition*, and from format 3 on caught-up buffering */
+/** Layout: `incarnation view? unopened-partition*`, and from format 3 on also `caught-up buffering`. */
 const viewFormOf = (format: number): number => (format >= META_FORMAT ? PROFILES_SINCE : format - 1);
 const optionalView = optional("whether there is a view", view);
 const nodeMeta: Field<NodeMeta> = {
@@ -125,7 +126,7 @@ export function encodeGuarded<T>(content: T, field: Field<T>, format: number = F
   return lendGuarded(content, field, format).slice();
 }
 
-/** Writes the checksum last, into the place kept free for it. */
+/** Writes the format and the body, then fills in the checksum between them. */
 function lendGuarded<T>(content: T, field: Field<T>, format: number): Uint8Array {
   const encoder = startEncoding();
   writeByte(encoder, format);
@@ -150,7 +151,7 @@ export function decodeGuarded<T>(bytes: Uint8Array, what: string, field: Field<T
   } catch (error) {
     if (!(error instanceof MalformedMessageError)) throw error;
     throw new MalformedMessageError(
-      `A stored ${what} is damaged: ${error.message}. Other replicas and members still have what they acknowledged.`,
+      `A stored ${what} is corrupt: ${error.message}. Other replicas and members still have what they acknowledged.`,
       "damaged",
     );
   }

@@ -1,6 +1,6 @@
 /**
- * The messages by which members find records that differ, by Merkle trees and logs of recent writes, and by which
- * they agree to drop tombstones, as bytes.
+ * The binary encoding of the anti-entropy messages (Merkle trees and logs of recent writes), and of the messages with
+ * which members agree to drop tombstones.
  */
 
 import { HASH52_END } from "../base/hash52.ts";
@@ -57,12 +57,12 @@ import {
 
 // Merkle trees
 
-/** The most records in one reply about a leaf, and the most keys in one request for records. */
+/** The maximum number of records in one leaf reply, and of keys in one fetch request. */
 const LISTED_RECORDS_MAX = 4_096;
 
 const level = uint("a level of a tree", 0, DEPTH - 1);
 const index = uint("the index of a tree node");
-/** Nodes of one level, at most one for each partition, indexes ascending. */
+/** Tree nodes of one level in ascending order of index, no more than there can be partitions. */
 function treeNodes<T extends { readonly index: number }>(
   bytesEach: number,
   node: Field<T>,
@@ -80,7 +80,7 @@ export const treeRequest = message<TreeRequest>("tree-request", {
   nodes: treeNodes(2, struct<TreeRequest["nodes"][number]>({ index, digest })),
 });
 
-/** The digest + 1, or 0 while something under the child is not durable yet */
+/** The child's digest + 1, or 0 while something under the child is not durable yet. */
 const child: PlainField<number | undefined> = {
   write: (encoder, sum) => writeUint(encoder, sum === undefined ? 0 : sum + 1),
   read(decoder) {
@@ -125,18 +125,18 @@ export const fetchReply = message<FetchReply>("fetch-reply", {
 const LOG_ID_BYTES = 8;
 export const logId = hex("a log's id", LOG_ID_BYTES);
 export const position = uint("a position");
-/** The most keys in one page of a log. */
+/** The maximum number of keys in one page of a log. */
 const LOGGED_CHANGES_MAX = 4_096;
 const change = struct<LoggedChange>({ key, digest: uint("a digest", 1, HASH52_END - 1) });
 
-/** Positions ascending, each with its partitions */
+/** Log positions in ascending order, each with the partitions that it applies to. */
 const since: Field<CaughtUp["since"]> = checked(
   list("positions", PARTITIONS_MAX, 3, struct<CaughtUp["since"][number]>({ position, partitions })),
   (positions) => {
     if (!ascends(positions, (each) => each.position)) return "the positions are not in order";
-    if (positions.some((each) => each.partitions.length === 0)) return "a position is of no partition";
-    const told = positions.flatMap((each) => each.partitions);
-    return new Set(told).size < told.length ? "a partition has two positions" : undefined;
+    if (positions.some((each) => each.partitions.length === 0)) return "a position has no partitions";
+    const listed = positions.flatMap((each) => each.partitions);
+    return new Set(listed).size < listed.length ? "a partition has two positions" : undefined;
   },
 );
 
@@ -155,7 +155,7 @@ export const recentReply = message<RecentReply>("recent-reply", {
   more: boolean("whether there are more"),
 });
 
-/** How far a node has followed the logs of its peers, peers ascending. record.ts stores it on disk. */
+/** How far a node has read its peers' logs, sorted by peer. record.ts stores this on disk. */
 export const caughtUp = inNodeOrder(
   list("logs", MEMBERS_MAX, NODE_BYTES + LOG_ID_BYTES + 1, struct<CaughtUp>({ peer: nodeId, log: logId, since })),
   ({ peer }) => peer,
@@ -163,7 +163,7 @@ export const caughtUp = inNodeOrder(
 
 // Reaping
 
-/** The most records in one round. */
+/** The maximum number of records in one round. */
 const REAPED_MAX = 64;
 const reaped = recordDigests("records to be reaped", REAPED_MAX);
 const quiet = checked(
@@ -171,7 +171,7 @@ const quiet = checked(
   (places) => (ascends(places, (place) => place) ? undefined : "the places of records are not in order"),
 );
 const watch = checked(text("the name of a watch", 0, 16), (name) =>
-  /^(?:[0-9a-f]{16})?$/.test(name) ? undefined : "that is not the name of a watch",
+  /^(?:[0-9a-f]{16})?$/.test(name) ? undefined : "the name of a watch is invalid",
 );
 
 export const reapWatchRequest = message<ReapWatchRequest>("reap-watch-request", {

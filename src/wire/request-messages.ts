@@ -1,6 +1,4 @@
-/**
- * Reads and writes of single replicas, and client requests that one node forwards to another, as bytes.
- */
+/** The binary encoding of replica reads and writes, and of client requests that one node forwards to another. */
 
 import { assert } from "../base/assert.ts";
 import { HASH52_END } from "../base/hash52.ts";
@@ -52,7 +50,7 @@ const PURPOSES: readonly PurposeOnWire[] = [
   "write-buffered",
   "write-soon",
 ];
-/** Form 1 does not say how durable a write has to be. Form 2 lacks "soon", and asks for strict instead. */
+/** Form 1 cannot express the durability of a write. Form 2 lacks "soon" and requests "strict" instead. */
 const PURPOSES_BY_FORM = [[], PURPOSES.slice(0, 4), PURPOSES.slice(0, 6), PURPOSES];
 /** Repairs, hints and transfers are always stored strictly. */
 const DURABILITY_OF: Record<PurposeOnWire, readonly [PutPurpose, AskedDurability]> = {
@@ -76,9 +74,12 @@ const FOUND: readonly ReplicaGetReply["outcome"][] = ["found", "missing", "faile
 const found = choice("the outcome of a get", FOUND);
 const foundBefore = choice("the outcome of a get", FOUND.slice(0, 4));
 
-// Every get and put sends these four, so they are written out by hand, which is quicker than `message`.
+// Every get and put sends these four messages, so they are hand-written, which is faster than `message`.
 
-/** request ring ttlMs purpose key set hintFor?; from form 2 on, the purpose "write" includes the durability */
+/**
+ * Layout: `request ring ttlMs purpose key set hintFor?`. From form 2 on, the purpose "write" also encodes the
+ * durability.
+ */
 export const replicaPut: Field<ReplicaPut> = {
   write(encoder, put, form, whole) {
     request.write(encoder, put.request);
@@ -93,8 +94,8 @@ export const replicaPut: Field<ReplicaPut> = {
   },
   read(decoder, form, whole) {
     const head = { request: request.read(decoder), ring: ring.read(decoder), ttlMs: ttlMs.read(decoder) };
-    const told = readChoice(decoder, "the purpose of a put", PURPOSES_BY_FORM[form]!);
-    const [purpose, durability] = DURABILITY_OF[told];
+    const code = readChoice(decoder, "the purpose of a put", PURPOSES_BY_FORM[form]!);
+    const [purpose, durability] = DURABILITY_OF[code];
     return {
       kind: "replica-put",
       request: head.request,
@@ -110,8 +111,8 @@ export const replicaPut: Field<ReplicaPut> = {
 };
 
 /**
- * request ring outcome owner counted*; from form 2 on, the outcome is 4 higher if the record is stored strictly, and 8
- * higher if it is only in memory
+ * Layout: `request ring outcome owner counted*`, where `counted` lists the quorum members. From form 2 on, 4 is added
+ * to the outcome if the record is stored strictly, and 8 if it is only in memory.
  */
 export const replicaPutReply: Field<ReplicaPutReply> = {
   write(encoder, reply, form, whole) {
@@ -123,21 +124,21 @@ export const replicaPutReply: Field<ReplicaPutReply> = {
     counted.write(encoder, reply.counted, form, whole);
   },
   read(decoder, form, whole) {
-    const [asked, digest] = [request.read(decoder), ring.read(decoder)];
-    const told = readUint(decoder, "the outcome of a put", 0, STORED.length * (form < 2 ? 1 : DURABILITIES.length) - 1);
+    const [id, digest] = [request.read(decoder), ring.read(decoder)];
+    const code = readUint(decoder, "the outcome of a put", 0, STORED.length * (form < 2 ? 1 : DURABILITIES.length) - 1);
     return {
       kind: "replica-put-reply",
-      request: asked,
+      request: id,
       ring: digest,
-      outcome: STORED[told % STORED.length]!,
+      outcome: STORED[code % STORED.length]!,
       owner: owner.read(decoder),
-      durability: DURABILITIES[Math.floor(told / STORED.length)]!,
+      durability: DURABILITIES[Math.floor(code / STORED.length)]!,
       counted: counted.read(decoder, form, whole),
     };
   },
 };
 
-/** request ring ttlMs key counts; from form 3 on, has or 0 */
+/** Layout: `request ring ttlMs key counts`. From form 3 on, `has` follows, or 0 if it is absent. */
 export const replicaGet: Field<ReplicaGet> = {
   write(encoder, get, form) {
     request.write(encoder, get.request);
@@ -158,7 +159,7 @@ export const replicaGet: Field<ReplicaGet> = {
   }),
 };
 
-/** request ring outcome owner counted*, and the set if it was found */
+/** Layout: `request ring outcome owner counted*`, followed by the set if the outcome is "found". */
 export const replicaGetReply: Field<ReplicaGetReply> = {
   write(encoder, reply, form, whole) {
     assert((reply.outcome === "found") === (reply.set !== undefined), "a set goes with what was found");
@@ -170,11 +171,11 @@ export const replicaGetReply: Field<ReplicaGetReply> = {
     if (reply.set !== undefined) dvvSet.write(encoder, reply.set);
   },
   read(decoder, form, whole) {
-    const [asked, digest] = [request.read(decoder), ring.read(decoder)];
+    const [id, digest] = [request.read(decoder), ring.read(decoder)];
     const outcome = (form < 3 ? foundBefore : found).read(decoder);
     return {
       kind: "replica-get-reply",
-      request: asked,
+      request: id,
       ring: digest,
       outcome,
       owner: owner.read(decoder),
@@ -186,10 +187,7 @@ export const replicaGetReply: Field<ReplicaGetReply> = {
 
 // Forwarded requests
 
-/**
- * Form 1 does not say how often a request was forwarded. Read it as the highest number, so that the receiver
- * coordinates the request itself.
- */
+/** Form 1 has no hop count. It is read as the maximum, so that the receiver coordinates the request itself. */
 const HOPS_UNKNOWN = 255;
 const hops = fromForm(2, byte("how often it was handed on"), HOPS_UNKNOWN);
 
@@ -257,8 +255,8 @@ const newerFailure = variant<RequestFailure, "code">("code", "the code of a fail
 });
 
 /**
- * Form 4 adds "operation-reused". An older peer gets "too-many-siblings" in its place: it is the only other failure
- * that says that nothing was written and that is not retried at another coordinator.
+ * Form 4 adds "operation-reused". An older peer gets "too-many-siblings" instead, which is the only other failure that
+ * means nothing was written and is not retried on another coordinator.
  */
 const failure: Field<RequestFailure> = {
   write(encoder, value, form, whole) {

@@ -5,7 +5,7 @@ import { FrameOpener, FrameSealer, SEAL_BYTES } from "./seal.ts";
 const key = new Uint8Array(32).fill(7);
 const frame = new Uint8Array([1, 2, 3, 4]);
 
-test("frames open in the order in which they were sealed", () => {
+test("frames decrypt in the order in which they were sealed", () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 })), (frames) => {
       const sealer = new FrameSealer(key);
@@ -24,7 +24,7 @@ test("equal frames are encrypted differently", () => {
   expect(sealer.seal(frame)).not.toEqual(sealer.seal(frame));
 });
 
-test("a frame with a flipped bit does not open", () => {
+test("a frame with a flipped bit fails to decrypt", () => {
   const sealed = new FrameSealer(key).seal(frame);
   for (let bit = 0; bit < sealed.length * 8; bit++) {
     const flipped = sealed.slice();
@@ -33,7 +33,7 @@ test("a frame with a flipped bit does not open", () => {
   }
 });
 
-test("a frame that is repeated, out of order, too short or from elsewhere does not open", () => {
+test("a frame that is repeated, out of order, too short or from elsewhere fails to decrypt", () => {
   const sealer = new FrameSealer(key);
   const [first, second] = [sealer.seal(frame), sealer.seal(frame)];
   const opener = new FrameOpener(key);

@@ -1,11 +1,11 @@
 /**
- * Encrypts frames on channels without DTLS between the two ends (WebSocket, relay): ChaCha20-Poly1305 (RFC 8439),
- * with one key for each direction and the frame's number in that direction as the nonce. The number is not sent,
- * because the channel keeps the order. So a frame that was changed, dropped, repeated or sent back does not open,
- * and the link is closed.
+ * Encrypts frames on channels that have no end-to-end DTLS (WebSocket, relay). It uses ChaCha20-Poly1305 (RFC 8439),
+ * with one key per direction and the frame's sequence number as the nonce. The number is not sent, because the channel
+ * is ordered. A frame that was modified, dropped, replayed or reflected therefore fails to decrypt, and the link is
+ * closed.
  *
- * Limits: a key belongs to one direction of one link, so no nonce is used twice. Anyone who learns the cluster's
- * secret can read recorded traffic; DTLS prevents that on WebRTC links.
+ * Limits: each key belongs to one direction of one link, so no nonce is reused. There is no forward secrecy: anyone who
+ * learns the cluster's secret can read recorded traffic. DTLS prevents that on WebRTC links.
  */
 
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
@@ -17,7 +17,7 @@ class FrameNumber {
   readonly #nonce = new Uint8Array(12);
   #next = 0;
 
-  /** The nonce of the next frame: 32 zero bits, then its number, 64 bits, low byte first. */
+  /** The nonce of the next frame: 32 zero bits, then the frame's number as 64 bits, little-endian. */
   take(): Uint8Array {
     let rest = this.#next++;
     for (let i = 4; i < 12; i++) {
@@ -53,7 +53,7 @@ export class FrameOpener {
     this.#key = key;
   }
 
-  /** Undefined if this is not the next frame that the other side sealed. */
+  /** Decrypts a frame. Returns undefined if it is not the next frame that the peer sealed. */
   open(sealed: Uint8Array): Uint8Array | undefined {
     if (sealed.length < SEAL_BYTES) return undefined;
     try {

@@ -1,6 +1,6 @@
 /**
- * What a server tells the nodes that are linked to it: the servers of the cluster, and the STUN and TURN servers to
- * use. It contains passwords, so it travels on the link, after the proof of the secret, and not in the room.
+ * The update that a server sends to the nodes linked to it: the cluster's servers, and the STUN and TURN servers to
+ * use. It contains passwords, so it is sent over the authenticated link and not through the signaling room.
  *
  *     server news    2 | JSON        (`link-payload.ts` has the kinds 0 and 1)
  */
@@ -10,21 +10,21 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import { malformed } from "./primitives.ts";
 import { fitting, list, node, object, or, type Shape, text, where } from "../core/protocol/shapes.ts";
 
-/** Older builds close a link that carries news. */
+/** Older builds close the link if they receive this message. */
 export const NEWS_SINCE_PROTOCOL = 3;
-/** The most servers that a node learns of. */
+/** The maximum number of servers that a node learns about. */
 export const SERVERS_MAX = 8;
 const SERVER_NEWS = 2;
 
 const CHARACTERS_MAX = 2_048;
-// Wider than `ice-list.ts` allows: older servers hand out such addresses, and their news must not end the link.
+// More lenient than `ice-list.ts`, because older servers send such addresses and that must not close the link.
 const iceUrl = text(1, CHARACTERS_MAX, /^(stun|turn)s?:[^\s/]+$/);
 const iceUrls = where(list(16, iceUrl), ({ length }) => length > 0);
 const oneOrMore: Shape<string | string[]> = (given, path) => (Array.isArray(given) ? iceUrls : iceUrl)(given, path);
 const login = or(undefined, text(0, CHARACTERS_MAX));
 const iceServer = where(
   object({ urls: oneOrMore, username: login, credential: login }),
-  // Browsers make no connection at all if a TURN server lacks these.
+  // Browsers refuse to make any connection if a TURN server lacks credentials.
   ({ urls, username = "", credential = "" }) =>
     (username !== "" && credential !== "") || [urls].flat().every((url) => url.startsWith("stun")),
 );
@@ -32,7 +32,7 @@ const iceServers = list(16, iceServer);
 const address = where(text(1, CHARACTERS_MAX, /^wss?:\/\/[^\s#]+$/), isUrl);
 const news = object({ iceServers, servers: list(SERVERS_MAX, object({ node, address })) });
 
-/** Every host has it, and it only computes. */
+/** Declared here because every runtime has `URL`, and it has no side effects. */
 declare const URL: new (text: string) => { readonly host: string };
 
 /** Older browsers lack `URL.canParse`. */
@@ -64,13 +64,13 @@ export function isServerAddress(given: unknown): given is string {
   return fitting(address, given) !== undefined;
 }
 
-/** Whether an address leads every device to itself. */
+/** Whether the address is a loopback address, which refers to a different machine on every device. */
 export function isLoopback(url: string): boolean {
   return /^\w+:\/\/(([\w.-]+\.)?localhost|127(\.\d+){3}|\[::1\])([:/?#]|$)/.test(url);
 }
 
-export function encodeServerNews(told: ServerNews): Uint8Array {
-  return utf8Encode(String.fromCharCode(SERVER_NEWS) + JSON.stringify(told));
+export function encodeServerNews(update: ServerNews): Uint8Array {
+  return utf8Encode(String.fromCharCode(SERVER_NEWS) + JSON.stringify(update));
 }
 
 /** Undefined for a link message of another kind. @throws MalformedMessageError */
@@ -79,6 +79,6 @@ export function decodeServerNews(message: Uint8Array): ServerNews | undefined {
   try {
     return news(JSON.parse(utf8Decode(message.subarray(1)) ?? ""), []) as ServerNews;
   } catch {
-    throw malformed("they are no news of a server");
+    throw malformed("it is not a valid server update");
   }
 }

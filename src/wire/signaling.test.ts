@@ -85,7 +85,7 @@ describe("refused", () => {
   const join = { type: "join", protocol: 1, cluster: "shop", node: alice };
   const signal = { type: "signal", to: alice, session: "s", payload: "{}" };
   const malformed: Record<string, string> = {
-    "no JSON": "{",
+    "not JSON": "{",
     nothing: "",
     null: "null",
     "a number": "7",
@@ -105,7 +105,7 @@ describe("refused", () => {
     "a protocol that is text": JSON.stringify({ ...join, protocol: "1" }),
     "an empty session": JSON.stringify({ ...signal, session: "" }),
     "a payload that is no text": JSON.stringify({ ...signal, payload: {} }),
-    "half a character": '{"type":"\ud800"}',
+    "a lone surrogate": '{"type":"\ud800"}',
   };
   for (const [name, text] of Object.entries(malformed)) {
     test(name, () => {
@@ -165,7 +165,7 @@ describe("refused", () => {
     expect(({} as { polluted?: boolean }).polluted).toBeUndefined();
   });
 
-  test("changed messages are refused by name", () => {
+  test("changed messages are refused with a typed error", () => {
     const texts = fc.oneof(...Object.values<fc.Arbitrary<ClientMessage>>(ofClient)).map(formatMessage);
     const changed = texts
       .chain((text) => mutated(Buffer.from(text)))
@@ -202,7 +202,7 @@ describe("relay envelopes", () => {
     expect(() => decodeRelay(Uint8Array.of(...largest, 0))).toThrow(OversizedError);
   });
 
-  test("too short ones and other versions are refused", () => {
+  test("envelopes that are too short and other versions are refused", () => {
     const envelope = encodeRelay(alice, new Uint8Array(0));
     for (let end = 0; end < envelope.length; end++) {
       expect(() => decodeRelay(envelope.subarray(0, end))).toThrow(MalformedMessageError);

@@ -1,11 +1,11 @@
 /**
- * Messages between a tab and the signaling server on one WebSocket: JSON texts to find each other, binary ones to
- * relay.
+ * The messages between a tab and the signaling server, on one WebSocket: JSON for discovery and signaling, and binary
+ * for relaying.
  *
- * A tab joins the room of its cluster, learns which nodes are present, and sends them signals (offers, answers,
- * candidates) through the server. The signals are sealed, so the server cannot read them; it adds `from`. If two
- * nodes cannot connect by WebRTC, the server relays their sealed frames. Tabs of one browser can do without the
- * server and broadcast `RoomMessage`s.
+ * A tab joins its cluster's room, learns which nodes are present, and sends them signals (offers, answers and
+ * candidates) through the server. Signals are encrypted, so the server cannot read them; it only adds `from`. If two
+ * nodes cannot connect by WebRTC, the server relays their encrypted frames. Tabs of one browser need no server and
+ * broadcast `RoomMessage`s instead.
  *
  * Every message is checked against a strict schema and rebuilt from its known fields, so that `__proto__` and other
  * unknown fields are never passed on.
@@ -45,11 +45,11 @@ export const SIGNALING_PROTOCOL = 1;
 /** The largest text message, in bytes of UTF-8. */
 export const TEXT_BYTES_MAX = 65_536;
 /**
- * The largest payload of a signal, in characters. JSON doubles quotes and the like, and the whole must still fit
+ * The largest payload of a signal, in characters. JSON escaping makes it longer, and the whole message must still fit
  * into {@link TEXT_BYTES_MAX}.
  */
 export const PAYLOAD_CHARACTERS_MAX = 49_152;
-/** The most nodes in the room of one browser, and in a `joined`. A server announces further ones by `present`. */
+/** The maximum number of nodes in one browser's room, and in a `joined`. A server announces the rest with `present`. */
 export const ROOM_MEMBERS_MAX = 64;
 /** The largest payload of a relay envelope. */
 export const RELAY_BYTES_MAX = 65_536;
@@ -71,7 +71,7 @@ const session = text(1, 64);
 const payload = text(0, PAYLOAD_CHARACTERS_MAX);
 const protocol = oneOf(SIGNALING_PROTOCOL);
 
-/** A greeting of another protocol version may have other fields, so the version is checked first. */
+/** A `join` or `here` of another protocol version may have different fields, so the version is checked first. */
 const anyGreeting = object({ type: oneOf("join", "here"), protocol: integer() });
 const clientMessage = variant(
   {
@@ -148,7 +148,7 @@ export function encodeRelay(node: NodeId, bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * The returned `bytes` are a view of `envelope`, not a copy, because a frame is forwarded or opened at once.
+ * The returned `bytes` are a view of `envelope`, not a copy, because a frame is forwarded or decrypted immediately.
  * @throws MalformedMessageError, OversizedError, ProtocolVersionError.
  */
 export function decodeRelay(envelope: Uint8Array): { node: NodeId; bytes: Uint8Array } {
@@ -173,7 +173,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw malformed("they are no JSON");
+    throw malformed("it is not JSON");
   }
 }
 
@@ -182,7 +182,7 @@ function assertTextLength(text: string): void {
   try {
     if (length <= TEXT_BYTES_MAX) length = utf8Length(text);
   } catch (error) {
-    if (error instanceof LoneSurrogateError) throw malformed("they hold half a character");
+    if (error instanceof LoneSurrogateError) throw malformed("it contains a lone surrogate");
     throw error;
   }
   if (length > TEXT_BYTES_MAX) throw oversized("A signaling message", length, TEXT_BYTES_MAX);
@@ -197,10 +197,10 @@ function validate<T>(shape: Shape<T>, parsed: unknown): T {
     return shape(parsed, []);
   } catch (error) {
     if (!(error instanceof Misfit)) throw error;
-    if (error.path.length === 0) throw malformed("no such message");
+    if (error.path.length === 0) throw malformed("the message type is unknown");
     const place = error.path.join(".");
     if (error.isTooLong)
-      throw new OversizedError(`The field ${place} is too long. The message was dropped and changed nothing.`);
+      throw new OversizedError(`The field ${place} is too long. The message was dropped and nothing was changed.`);
     throw malformed(`the field ${place.slice(0, 64)} is missing, wrong or unknown`);
   }
 }

@@ -1,4 +1,4 @@
-/** Statistics of a node and sizes of partitions as bytes. */
+/** The binary encoding of a node's statistics and of partition sizes. */
 
 import { BUCKETS_MAX, type HistogramData, VALUE_MAX } from "../base/histogram.ts";
 import {
@@ -36,7 +36,7 @@ const size = struct<Omit<SizesReply["sizes"][number], "partition">>({
 });
 export const sizesReply = message<SizesReply>("sizes-reply", {
   request,
-  /** partition*, then the size of each */
+  /** Layout: `partition*`, then the size of each. */
   sizes: {
     write(encoder, sizes, form, whole) {
       const named = sizes.map(({ partition }) => partition);
@@ -50,7 +50,7 @@ export const sizesReply = message<SizesReply>("sizes-reply", {
 
 export const statisticsRequest = message<StatisticsRequest>("statistics-request", { request });
 
-/** Totals stop at the largest number that can be written, however long a node runs. */
+/** A counter that saturates at the largest encodable number, so that it stays valid however long a node runs. */
 function total(what: string): PlainField<number> {
   const field = uint(what);
   return { ...field, write: (encoder, sum) => field.write(encoder, Math.min(sum, Number.MAX_SAFE_INTEGER)) };
@@ -67,7 +67,7 @@ function counts<Name extends string>(names: readonly Name[]): Field<Readonly<Rec
   return struct(Object.fromEntries(fields) as Fields<Readonly<Record<Name, number>>>);
 }
 
-/** sum max (bucket count)*; each bucket as the number of empty ones since the one before */
+/** Layout: `sum max (bucket count)*`. Each bucket is written as the number of empty buckets since the previous one. */
 const histogram: PlainField<HistogramData> = {
   write(encoder, { sum, max, buckets }) {
     bucketTotal.write(encoder, sum);

@@ -1,4 +1,4 @@
-/** The message of tables, as bytes. `core/tables/group-message.ts` checks its text. */
+/** The binary envelope of table messages. `core/tables/group-message.ts` validates the JSON inside. */
 
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { TABLE_TOPICS, type TableMessage } from "../core/protocol/message.ts";

@@ -1,4 +1,4 @@
-/** A row of the tables on the disk: text with a checksum, like a record. `core/tables` knows what the text says. */
+/** The on-disk encoding of table data: a string with a checksum, like a record's. `core/tables` interprets it. */
 
 import { TabringError } from "../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
@@ -11,7 +11,7 @@ export function encodeTableRow(content: string): Uint8Array {
   return encodeGuarded(content, row);
 }
 
-/** Undefined if it is damaged. */
+/** Returns undefined if the row is corrupt. */
 export function decodeTableRow(bytes: Uint8Array): string | undefined {
   try {
     return decodeGuarded(bytes, "row of the tables", row);

@@ -1,6 +1,6 @@
 /**
- * The messages by which partitions move to their new owners, and by which a node collects the records of a partition
- * for an archive or a point-in-time read, as bytes.
+ * The binary encoding of the messages that move partitions to their new owners, and that collect the records of a
+ * partition for an archive or a point-in-time read.
  */
 
 import { KEY_BYTES_MAX } from "../core/protocol/identifiers.ts";
@@ -18,7 +18,7 @@ import { boolean, choice, message, millis, optional, paged, text, uint, uint32, 
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { address, nodeIds, partition, partitions, recordDigests, records, request, ring } from "./values.ts";
 
-/** The most records in one page, and the most that a request can name as already known. */
+/** The maximum number of records in one page, and of records that a request can list as already known. */
 export const PAGE_RECORDS_MAX = 65_536;
 const bytesMax = uint("the size of a page", 1, MESSAGE_BYTES_MAX);
 

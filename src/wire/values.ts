@@ -1,9 +1,10 @@
 /**
- * The parts of messages, stored records and contexts as fields: names, clocks, records, members and claims. `x*` is a
- * counted list, `x?` a presence byte and perhaps x.
+ * The fields that messages, stored records and contexts are built from: ids, clocks, records, members and claims. In
+ * the layouts below, `x*` is a count followed by that many x, and `x?` is a presence byte followed by x if present.
  *
- * Equal values have equal bytes. A reader refuses any other spelling, unsorted and repeated entries included. So
- * records can be compared by their bytes, and a decoded record has the order that dvvset.ts relies on.
+ * The encoding is canonical: equal values have equal bytes, and a reader rejects any other encoding, including unsorted
+ * or duplicate entries. So records can be compared by their bytes, and a decoded record has the order that dvvset.ts
+ * relies on.
  */
 
 import { assert } from "../base/assert.ts";
@@ -95,13 +96,13 @@ import {
 export const NODE_BYTES = 16;
 const ACTOR_BYTES = 24;
 const OPERATION_BYTES = 16;
-/** The least bytes that one item takes. With them a reader limits how many items it accepts. */
+/** The minimum encoded size of each item. Readers use these to bound the counts that they accept. */
 const DOT_BYTES_MIN = ACTOR_BYTES + 1;
 const SIBLING_BYTES_MIN = 1 + DOT_BYTES_MIN + OPERATION_BYTES + 2;
 const MEMBER_BYTES_MIN = NODE_BYTES + 9;
 const CLAIM_BYTES_MIN = 2;
 const BUCKET_BYTES_MIN = 2 + 1 + NODE_BYTES + 6;
-/** The most dots of one sibling: a retried write gets one from each coordinator that it reached. */
+/** The maximum number of dots in one sibling. A retried write gets one from each coordinator that it reached. */
 const DOTS_MAX = MEMBERS_MAX;
 const CAPACITY_MAX = 1_000;
 const ZONE_CHARACTERS_MAX = 64;
@@ -122,7 +123,7 @@ export const operationId = hex("an operation id", OPERATION_BYTES) as PlainField
 export const key = text("a key", 1, KEY_BYTES_MAX) as PlainField<Key>;
 export const digest = uint("a digest", 0, HASH52_END - 1);
 
-/** 0 for a delete, or 1 and at most 1 MiB of bytes */
+/** Layout: 0 for a delete, or 1 followed by at most 1 MiB of bytes. */
 export const value: PlainField<Uint8Array | null> = {
   write(encoder, bytes) {
     writeBoolean(encoder, bytes !== null);
@@ -132,7 +133,7 @@ export const value: PlainField<Uint8Array | null> = {
     readBoolean(decoder, "whether there is a value") ? readBytes(decoder, "a value", VALUE_BYTES_MAX) : null,
 };
 
-/** dot: actor counter */
+/** Layout of a dot: `actor counter`. */
 function writeDot(encoder: Encoder, dot: Dot): void {
   actor.write(encoder, dot.actor);
   writeUint(encoder, dot.counter);
@@ -141,7 +142,7 @@ function readDot(decoder: Decoder): Dot {
   return { actor: actor.read(decoder), counter: readUint(decoder, "a counter", 1) };
 }
 
-/** dot*, actors ascending */
+/** Layout: `dot*`, sorted by actor. */
 export const clock: PlainField<Clock> = {
   write(encoder, dots) {
     writeCount(encoder, dots.length);
@@ -157,12 +158,15 @@ export const clock: PlainField<Clock> = {
       dots.push(dot);
     }
     leave();
-    // A list that grew by `push` has room for 16 more items, which a cached record would keep.
+    // Copy to trim the array: one grown by `push` has spare capacity for 16 items, which a cached record would keep.
     return dots.slice();
   },
 };
 
-/** sibling: dot* (ascending, at least one) operation at value, and for a value its checksum */
+/**
+ * Layout of a sibling: `dot* operation at value`, then a checksum unless it is a delete. The dots are sorted, and there
+ * is at least one.
+ */
 function writeSibling(encoder: Encoder, sibling: Sibling): void {
   writeCount(encoder, sibling.dots.length);
   for (const dot of sibling.dots) writeDot(encoder, dot);
@@ -186,7 +190,7 @@ function readSibling(decoder: Decoder, covering: Clock): Sibling {
       throw malformed("the dots of a sibling are unsorted or repeat");
     dots.push(dot);
   }
-  // A key with one writer needs only one list in memory.
+  // If the key has a single writer, the dots equal the clock, so share one array.
   const kept = clocksEqual(dots, covering) ? covering : dots.slice();
   const operation = operationId.read(decoder);
   const at = readMillis(decoder, "the time of a write");
@@ -197,11 +201,14 @@ function readSibling(decoder: Decoder, covering: Clock): Sibling {
   return { dots: kept, operation, at, value: content, checksum };
 }
 
-/** A put writes the same set for the disk and for each peer, one after the other. Larger ones are mostly values. */
+/**
+ * Caches the encoding of the last set, because a put writes the same set for the disk and then for each peer. Larger
+ * sets are not cached, because they consist mostly of values.
+ */
 const lastSetRoom = new Uint8Array(16_384);
 let lastSet: { readonly set: DvvSet; readonly bytes: Uint8Array } | undefined;
 
-/** clock sibling*, operations ascending; the clock covers every dot, and no two siblings share one */
+/** Layout: `clock sibling*`, sorted by operation. The clock covers every dot, and no two siblings share a dot. */
 export const dvvSet: PlainField<DvvSet> = {
   write(encoder, set) {
     if (set === lastSet?.set) return writeRaw(encoder, lastSet.bytes);
@@ -255,9 +262,9 @@ function clockCovers(dots: Clock, dot: Dot): boolean {
 }
 
 /**
- * n r w (a byte each) partitions, and in placements 1 and 2 tokensPerNode. The upper three bits of n's
- * byte are the placement, with 0 for placement 3. So a build that knows only placement 3 reads it as before, and
- * refuses the others because their n is too large.
+ * Layout: `n r w` (one byte each) and `partitions`, then `tokensPerNode` in placements 1 and 2. The upper three bits of
+ * n's byte hold the placement, with 0 for placement 3. So a build that knows only placement 3 reads that as before, and
+ * rejects the others because their n appears too large.
  */
 export const clusterParameters: PlainField<ClusterParameters> = {
   write(encoder, { n, r, w, partitions, placement, tokensPerNode }) {
@@ -284,12 +291,12 @@ export const clusterParameters: PlainField<ClusterParameters> = {
   },
 };
 
-/** node*; their order may have a meaning */
+/** Layout: `node*`. The order is preserved, because it may be significant. */
 export function nodeIds(what: string): Field<readonly NodeId[]> {
   return list(what, MEMBERS_MAX, NODE_BYTES, nodeId);
 }
 
-/** A list that is sorted by node ids, without repetition. The writer sorts it; that of a view is sorted already. */
+/** A list sorted by node id, without duplicates. The writer sorts it if necessary; a view's lists are sorted. */
 export function inNodeOrder<T>(items: Field<readonly T[]>, nodeOf: (item: T) => NodeId): Field<readonly T[]> {
   return {
     write: (encoder, given, form, whole) => items.write(encoder, sortedByNode(given, nodeOf), form, whole),
@@ -307,14 +314,14 @@ function assertNodeOrder<T>(items: readonly T[], nodeOf: (item: T) => NodeId): v
   if (!ascends(items, nodeOf)) throw malformed("a list of nodes is unsorted or repeats one");
 }
 
-/** node*, ascending */
+/** Layout: `node*`, sorted. */
 export function sortedNodeIds(what: string): Field<readonly NodeId[]> {
   return inNodeOrder(nodeIds(what), (node) => node);
 }
 
 /**
- * member: node incarnation version capacity zone holders protocolMin protocolMax hidden departure, in
- * placements 1 and 2 tokens, and from form 4 on profile. The length of the holders follows from the number of
+ * Layout of a member: `node incarnation version capacity zone holders protocolMin protocolMax hidden departure`, then
+ * `tokens` in placements 1 and 2, and `profile` from form 4 on. The length of `holders` follows from the number of
  * partitions.
  */
 function writeMember(encoder: Encoder, member: Member, parameters: ClusterParameters, form: number): void {
@@ -341,10 +348,12 @@ function readMember(decoder: Decoder, parameters: ClusterParameters, form: numbe
   const zone = readText(decoder, "a zone", 1, 3 * ZONE_CHARACTERS_MAX);
   if (zone.length > ZONE_CHARACTERS_MAX) throw malformed(`a zone has more than ${ZONE_CHARACTERS_MAX} characters`);
   const holders = readRaw(decoder, "the holders", holderBytes(partitions));
-  if (partitions < 8 && holders[0]! >> partitions !== 0) throw malformed("a holder's bit stands for no partition");
+  if (partitions < 8 && holders[0]! >> partitions !== 0)
+    throw malformed("a holder bit is set for a partition that does not exist");
   const protocolMin = readByte(decoder, "a protocol version");
   const protocolMax = readByte(decoder, "a protocol version");
-  if (protocolMin < 1 || protocolMin > protocolMax) throw malformed("the protocol versions of a member are no range");
+  if (protocolMin < 1 || protocolMin > protocolMax)
+    throw malformed("the protocol versions of a member are not a valid range");
   const hidden = readBoolean(decoder, "whether a member is hidden");
   const departure = readDeparture(decoder, node);
   const tokens = readTokens(decoder, parameters);
@@ -353,7 +362,7 @@ function readMember(decoder: Decoder, parameters: ClusterParameters, form: numbe
   return { ...member, ...(departure && { departure }), ...(profile && { profile }) };
 }
 
-/** profile: label (empty for none), then dormantAfterMs (0 for none, 1 for Infinity) */
+/** Layout of a profile: `label` (empty for none), then `dormantAfterMs` (0 for none, 1 for Infinity). */
 export const PROFILES_SINCE = 4;
 function writeProfile(encoder: Encoder, { label = "", dormantAfterMs = 0 }: Profile): void {
   writeText(encoder, label);
@@ -369,8 +378,9 @@ function readProfile(decoder: Decoder): Profile | undefined {
 }
 
 /**
- * departure: 0 for none; or 1 leaving, 2 left, 3 removed, followed by the node that said so and the time. Only a member
- * itself decides to leave, so 1 with another node means dormant. Older builds read that as leaving.
+ * Layout of a departure: 0 for none; or 1 (leaving), 2 (left) or 3 (removed), followed by the node that declared it and
+ * the time. Only a member itself can decide to leave, so 1 with another node means dormant. Older builds read that as
+ * leaving.
  */
 const STANDINGS = ["leaving", "left", "removed"] as const;
 function writeDeparture(encoder: Encoder, departure: Departure | undefined): void {
@@ -393,11 +403,11 @@ function holderBytes(partitions: number): number {
 }
 
 /**
- * tokens: in placement 1 each as the number of places between it and the one before, in placement 2 four bytes
- * each, in placement 3 nothing
+ * Layout of tokens: in placement 1, each is the gap from the previous token; in placement 2, each takes four bytes.
+ * Placement 3 has none.
  */
 function writeTokens(encoder: Encoder, tokens: readonly number[], parameters: ClusterParameters): void {
-  assert(parameters.placement !== 3 || tokens.length === 0, "in placement 3 nobody has tokens of its own");
+  assert(parameters.placement !== 3 || tokens.length === 0, "in placement 3 members have no tokens");
   if (parameters.placement === 3) return;
   writeCount(encoder, tokens.length);
   tokens.forEach((token, i) => {
@@ -418,7 +428,7 @@ function readTokens(decoder: Decoder, parameters: ClusterParameters): number[] {
   return tokens;
 }
 
-/** members: member*, node ids ascending */
+/** Layout: `member*`, sorted by node id. */
 export function writeMembers(
   encoder: Encoder,
   members: readonly Member[],
@@ -441,8 +451,8 @@ function readMembers(decoder: Decoder, parameters: ClusterParameters, form: numb
 }
 
 /**
- * claims: node* (each owner once, in the order of their first claims), then for each partition the index of its
- * owner and the version; in placements 1 and 2 nothing
+ * Layout of claims: `node*` (each owner once, in order of first claim), then for each partition the index of its owner
+ * and the claim's version. Placements 1 and 2 have none.
  */
 export function writeClaims(
   encoder: Encoder,
@@ -478,7 +488,7 @@ function readClaims(decoder: Decoder, { partitions, placement }: ClusterParamete
   return claims;
 }
 
-/** What a field needs of the view or the news that it is part of. */
+/** The part of the enclosing view or gossip message that a field depends on. */
 interface OfCluster {
   readonly parameters: ClusterParameters;
 }
@@ -494,7 +504,7 @@ export const claims: Field<readonly Claim[], OfCluster> = {
 const POLICIES = ["siblings", "last-write-wins", "merge"] as const;
 const MERGE_NAME_BYTES_MAX = 32;
 
-/** 0 siblings | 1 last-write-wins | 2 and the name of a merge */
+/** Layout: 0 for siblings, 1 for last-write-wins, or 2 followed by the name of a merge. */
 const bucketPolicy: PlainField<BucketPolicy> = {
   write(encoder, policy) {
     const merge = mergeNameOf(policy);
@@ -523,13 +533,13 @@ const bucket = struct<BucketEntry>({
   }),
 });
 
-/** bucket*, names ascending; no quorum is larger than n */
+/** Layout: `bucket*`, sorted by name. No quorum may be larger than n. */
 export const buckets: Field<readonly BucketEntry[], OfCluster> = checked(
   list("buckets", BUCKETS_MAX, BUCKET_BYTES_MIN, bucket),
   (entries, { parameters }: OfCluster) => {
     for (const { name, properties } of entries) {
       const fault = validateBucket(name, properties, parameters.n);
-      if (fault !== undefined) return `a bucket cannot be: ${fault}`;
+      if (fault !== undefined) return `a bucket is invalid: ${fault}`;
     }
     return ascends(entries, ({ name }) => name) ? undefined : "buckets are unsorted or one is repeated";
   },
@@ -544,17 +554,17 @@ export const view = struct<View>({
 });
 
 export const partition: PlainField<Partition> = uint("a partition", 0, PARTITIONS_MAX - 1);
-/** partition*, ascending */
+/** Layout: `partition*`, sorted. */
 export const partitions: Field<readonly Partition[]> = checked(
   list("partitions", PARTITIONS_MAX, 1, partition),
   (some) => (ascends(some, (each) => each) ? undefined : "the partitions are not in order"),
 );
 
-/** (key set)* */
+/** Layout: `(key set)*`. */
 export function records(countMax: number): Field<readonly { readonly key: Key; readonly set: DvvSet }[]> {
   return list("records", countMax, 4, struct({ key, set: dvvSet }));
 }
-/** (key digest)* */
+/** Layout: `(key digest)*`. */
 export function recordDigests(
   what: string,
   countMax: number,

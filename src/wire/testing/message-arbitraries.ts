@@ -40,7 +40,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** With the ordinary prototype, so that they are strictly equal to decoded objects. */
+/** Generates objects with the ordinary prototype, so that they are strictly equal to decoded objects. */
 function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record(model, { noNullPrototype: true });
 }
@@ -49,7 +49,7 @@ function maybe<T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> {
   return fc.option(value, { nil: undefined });
 }
 
-/** Some of these, sorted by a name that none of them shares. */
+/** An array of these values, sorted by a unique name. */
 function sortedBy<T>(nameOf: (item: T) => string, item: fc.Arbitrary<T>, maxLength?: number): fc.Arbitrary<T[]> {
   return fc
     .uniqueArray(item, { selector: nameOf, ...(maxLength === undefined ? {} : { maxLength }) })
@@ -332,7 +332,7 @@ const windowBounds = record({
   until: maybe(key),
 });
 
-/** What messages of each kind contain besides it. The compiler reports a missing one. */
+/** The fields of each kind of message, other than `kind`. The compiler reports a missing kind. */
 const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } = {
   ping: record({ sequence: uint, epoch: uint }),
   pong: record({ sequence: uint, epoch: uint }),
