@@ -1,7 +1,7 @@
 /**
- * Checks and copies the arguments of callers before anything happens. Each option is read only once, so a caller
- * can change its object afterwards. An undefined option counts as left out. `request.ts` checks keys, values,
- * quorums and operation ids.
+ * Validates and copies the arguments of public calls before anything else happens. Each option is read only once, so
+ * the caller may modify its object afterwards. An option that is undefined counts as omitted. Keys, values, quorums and
+ * operation ids are validated in `request.ts`.
  */
 
 import { InvalidArgumentError, rejectOptions, warnIgnored, describeValue } from "./invalid-argument.ts";
@@ -11,24 +11,24 @@ export { InvalidArgumentError, rejectOptions, warnIgnored, describeValue };
 export interface Kind {
   readonly wanted: string;
   /**
-   * Returns the argument as the store keeps it, or undefined if it does not fit. `of` is the object that has the
-   * option.
+   * Returns the store's own copy of the argument, or undefined if the argument is invalid. `of` is the options object
+   * that contains it.
    */
   own(given: unknown, of: object): unknown;
 }
 
 export type Kinds<Options> = { readonly [Name in keyof Required<Options>]: Kind };
 
-/** The longest delay that timers accept. A longer one would fire at once. */
+/** The longest delay that timers accept. A longer delay would fire immediately. */
 export const MILLIS_MAX = 2 ** 31 - 1;
 
 export function kind(wanted: string, fits: (given: unknown) => boolean): Kind {
   return { wanted, own: (given) => (fits(given) ? given : undefined) };
 }
 
-/** Whoever receives the argument checks it. */
+/** Accepts any value. The code that uses the argument validates it. */
 export const ANY: Kind = kind("given", () => true);
-export const TEXT: Kind = kind("text", (given) => typeof given === "string");
+export const TEXT: Kind = kind("a string", (given) => typeof given === "string");
 export const FLAG: Kind = kind("true or false", (given) => typeof given === "boolean");
 export const OBJECT: Kind = kind("an object", (given) => typeof given === "object" && given !== null);
 export const NUMBER: Kind = kind("a number", (given) => typeof given === "number" && !Number.isNaN(given));
@@ -37,10 +37,10 @@ export const MILLIS: Kind = {
   own: (given) => (typeof given === "number" && given >= 0 ? Math.min(given, MILLIS_MAX) : undefined),
 };
 export const TEXTS: Kind = {
-  wanted: "a list of texts",
+  wanted: "an array of strings",
   own: (given) => (Array.isArray(given) && given.every((each) => typeof each === "string") ? [...given] : undefined),
 };
-/** The function may be a method of the object that it came with. */
+/** Binds the function to its options object, because it may be a method of that object. */
 export const FUNCTION: Kind = {
   wanted: "a function",
   own: (given, of) => (typeof given === "function" ? (given.bind(of) as unknown) : undefined),
@@ -64,8 +64,8 @@ export function isPlain(given: unknown): given is Readonly<Record<string, unknow
 }
 
 /**
- * Returns the argument as the store keeps it, or throws {@link InvalidArgumentError}. `nothing` tells the caller
- * what was not done.
+ * Returns the store's own copy of the argument, or throws {@link InvalidArgumentError}. `nothing` is the sentence of
+ * the error message that says what was not done, such as "Nothing was sent."
  */
 export function parseArgument<Own>(what: string, given: unknown, kind: Kind, nothing: string, of: object = {}): Own {
   const own = given === undefined ? undefined : kind.own(given, of);
@@ -75,9 +75,10 @@ export function parseArgument<Own>(what: string, given: unknown, kind: Kind, not
 }
 
 /**
- * Returns the options of a call as a plain object of the store's own. An unknown name is never ignored silently. If it
- * looks like a misspelt option, it is refused. Otherwise `others` decides: the call is refused, or it goes on with a
- * warning, because callers pass one object to several calls. A function says which names are refused.
+ * Validates the options of a call and copies them into a new plain object. An unknown option is never ignored silently.
+ * If its name looks like a misspelling, the call is rejected. Otherwise `others` decides: "refused" rejects the call,
+ * "warned" only logs a warning (callers often pass one object to several calls), and a function returns true for the
+ * names to reject.
  */
 export function parseOptions<Options extends object>(
   call: string,
@@ -90,18 +91,19 @@ export function parseOptions<Options extends object>(
   if (given === undefined || given === null) return taken as Options;
   if (!isPlain(given))
     throw new InvalidArgumentError(
-      `The options of ${call} are ${describeValue(given)}, but must be an object. ${nothing} It may have ${listOf(kinds)}.`,
+      `The options of ${call} are ${describeValue(given)}, but must be an object. ${nothing} ` +
+        `Valid options: ${listOf(kinds)}.`,
     );
   for (const name of Object.keys(kinds) as (keyof Options & string)[]) {
     const value = given[name];
-    // Configuration that comes from JSON has null for what is left out.
+    // Treat null as omitted, because configuration loaded from JSON has no undefined.
     if (value === undefined || (value === null && kinds[name] !== ANY)) continue;
     taken[name] = parseArgument(`The option \`${name}\` of ${call}`, value, kinds[name], nothing, given);
   }
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(kinds, name) || (given[name] ?? undefined) === undefined) continue;
     const meant = closestTo(name, Object.keys(kinds));
-    const advice = meant === undefined ? `It has ${listOf(kinds)}.` : `Did you mean \`${meant}\`?`;
+    const advice = meant === undefined ? `Valid options: ${listOf(kinds)}.` : `Did you mean \`${meant}\`?`;
     if (meant !== undefined || (typeof others === "function" ? others(name) : others === "refused"))
       throw new InvalidArgumentError(`${call} has no option \`${name}\`. ${nothing} ${advice}`);
     warnIgnored(call, name, advice);
@@ -116,8 +118,8 @@ function listOf(kinds: object): string {
 }
 
 /**
- * The option that was probably meant: it differs only in case, is a longer or shorter form, or is up to two
- * letters off.
+ * Finds the option that the caller probably meant: a known name that differs only in case, is a prefix or an extension
+ * of the given name, or is at most two edits away.
  */
 function closestTo(name: string, known: readonly string[]): string | undefined {
   const given = name.toLowerCase();
@@ -128,13 +130,13 @@ function closestTo(name: string, known: readonly string[]): string | undefined {
       .filter((each) => isLong(each) && isLong(given))
       .find((each) => {
         const other = each.toLowerCase();
-        return other.startsWith(given) || given.startsWith(other) || lettersOff(given, other) <= 2;
+        return other.startsWith(given) || given.startsWith(other) || editDistance(given, other) <= 2;
       })
   );
 }
 
 /** The number of letters to add, drop or replace (Levenshtein distance). */
-function lettersOff(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {
     const next = [i];

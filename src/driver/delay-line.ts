@@ -1,8 +1,8 @@
 /**
- * Delays messages, for demonstrations and tests. Each line keeps its order, even if the delay changes: a message with a
- * shorter delay does not overtake the earlier ones. A message without a delay passes at once if its line is empty.
+ * Delays messages, for demonstrations and tests. Each line is a FIFO queue, even if the delay changes: a message with a
+ * shorter delay does not overtake earlier messages. A message with no delay passes immediately if its line is empty.
  *
- * Limits: WAITING_BYTES_MAX over all lines. Further messages are refused, and the caller closes the link.
+ * Limits: WAITING_BYTES_MAX across all lines. Further messages are rejected, and the caller closes the link.
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
@@ -11,10 +11,10 @@ import type { Clock } from "./ports.ts";
 export const WAITING_BYTES_MAX = 64 * 1_048_576;
 
 interface Waiting {
-  /** It is released at this time at the earliest, and after all messages before it. */
+  /** The earliest time at which the message is released. It also waits for all earlier messages in its line. */
   readonly dueAt: Millis;
   readonly bytes: number;
-  readonly goOn: () => void;
+  readonly deliver: () => void;
 }
 
 interface Line {
@@ -36,22 +36,22 @@ export class DelayLine<Name> {
   }
 
   /** Returns false, and drops the message, if there is no room for it. */
-  put(name: Name, delayMs: Millis, bytes: number, goOn: () => void): boolean {
+  put(name: Name, delayMs: Millis, bytes: number, deliver: () => void): boolean {
     let line = this.#lines.get(name);
     if (line === undefined && delayMs <= 0) {
-      goOn();
+      deliver();
       return true;
     }
     if (this.#bytes + bytes > WAITING_BYTES_MAX) return false;
     if (line === undefined) this.#lines.set(name, (line = { queue: [], disarm: () => undefined }));
-    line.queue.push({ dueAt: this.#clock.now() + delayMs, bytes, goOn });
+    line.queue.push({ dueAt: this.#clock.now() + delayMs, bytes, deliver });
     this.#bytes += bytes;
     if (line.queue.length === 1) this.#arm(name, line);
     return true;
   }
 
-  dropThose(isOne: (name: Name) => boolean): void {
-    for (const name of [...this.#lines.keys()]) if (isOne(name)) this.#drop(name);
+  dropWhere(matches: (name: Name) => boolean): void {
+    for (const name of [...this.#lines.keys()]) if (matches(name)) this.#drop(name);
   }
 
   #drop(name: Name): void {
@@ -76,8 +76,8 @@ export class DelayLine<Name> {
     for (let next = line.queue[0]; next !== undefined && next.dueAt <= now; next = line.queue[0]) {
       line.queue.shift();
       this.#bytes -= next.bytes;
-      next.goOn();
-      // The message may have ended the link of this line.
+      next.deliver();
+      // Delivering the message may have closed the link and dropped this line.
       if (this.#lines.get(name) !== line) return;
     }
     this.#arm(name, line);

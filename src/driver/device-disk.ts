@@ -1,6 +1,6 @@
 /**
- * The port for the cache and the outbox: named values that all tabs of a browser share, apart from the disks of their
- * nodes. `browser/device-database.ts` implements it on IndexedDB, and `MemoryDevice` for tests.
+ * The storage port for the cache and the outbox: named values shared by all tabs of a browser, separate from the disks
+ * of their nodes. `browser/device-database.ts` implements it on IndexedDB, and `MemoryDevice` implements it for tests.
  */
 
 import { StorageError } from "../base/errors.ts";
@@ -11,7 +11,7 @@ export type DeviceEntry = readonly [name: string, value: unknown];
 export interface DeviceListener {
   /** Another tab has announced these changes. */
   changed(entries: readonly DeviceEntry[]): void;
-  /** `forgetCluster` has deleted everything. Later writes are refused. */
+  /** `forgetCluster` has deleted everything. Later writes are rejected. */
   forgotten(): void;
 }
 
@@ -21,16 +21,16 @@ export interface DeviceDisk {
   read(prefix: string): Promise<DeviceEntry[]>;
   /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */
   write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void>;
-  /** Tells the other open tabs. */
+  /** Notifies the other open tabs of these changes. */
   announce(entries: readonly DeviceEntry[]): void;
-  /** Writes that have begun are completed. */
+  /** Writes that are already in flight still complete. */
   close(): void;
 }
 
-/** One browser profile in memory. Each store that runs in it gets a `disk()` of its own. */
+/** An in-memory browser profile. Each store that runs in the profile gets its own `disk()`. */
 export class MemoryDevice {
   readonly values = new Map<string, unknown>();
-  /** While this is true, a write that adds anything is refused. */
+  /** While true, any write that adds data is rejected. */
   isFull = false;
   readonly #listeners = new Set<DeviceListener>();
 

@@ -7,10 +7,10 @@ import type { Storage } from "./ports.ts";
 
 const HINTS_READ_BYTES_MAX = 16 * 1_048_576;
 
-/** What a node's own disk holds of a key. */
+/** The record and the hints that a node's local disk holds for one key. */
 export interface DiskRecords {
   readonly record: StoredRecord | undefined;
-  /** The record's checksum is wrong. */
+  /** The record is corrupt: its checksum does not match. */
   readonly damaged: boolean;
   readonly hints: readonly { readonly target: NodeId; readonly record: StoredRecord }[];
 }

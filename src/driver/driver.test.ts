@@ -1,6 +1,6 @@
 /**
- * The driver's own duties, tested with whole nodes on memory links and memory disks, with the real codec, links
- * and group commit.
+ * Tests the driver's own responsibilities, using complete nodes on in-memory links and disks, with the real codec, link
+ * layer and group commit.
  */
 
 import { afterEach, describe, expect, test, vi } from "vitest";
@@ -16,7 +16,7 @@ import { MemoryDisk, MemoryStorage } from "./memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { Storage } from "./ports.ts";
 
-/** Waits until everything in progress in this process has ended. */
+/** Waits until all pending asynchronous work in this process has finished. */
 async function idle(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise<void>((resolve) => setImmediate(resolve));
 }
@@ -98,7 +98,7 @@ afterEach(async () => {
 });
 
 describe("driver", () => {
-  test("the messages of a frame share a step, and so do the results of a transaction", async () => {
+  test("the messages of one frame are processed in one step, as are the results of one transaction", async () => {
     const [first] = await world.cluster(2);
     const steps = vi.spyOn(MemberNode.prototype, "stepAll");
     const putAll = () =>
@@ -118,7 +118,7 @@ describe("driver", () => {
     expect(observed.filter((kind) => kind === "replica-put-reply")).toHaveLength(5);
   });
 
-  test("clusters with different parameters refuse each other once, and the error names both values", async () => {
+  test("clusters with different parameters reject each other once, and the error names both values", async () => {
     const first = await world.open(1);
     first.found({ ...defaultParameters, partitions: 16 });
     const second = await world.open(2);
@@ -169,14 +169,14 @@ describe("driver", () => {
     expect(answered).toBe(true);
   });
 
-  test("a disk that fails causes an error, and its records do not count as missing", async () => {
+  test("a failed disk read causes an error, and the record is not reported as missing", async () => {
     const storage = new FailingStorage(new MemoryStorage());
     const driver = await world.open(1, undefined, storage);
     driver.found({ ...defaultParameters, partitions: 16 });
     await world.clock.pass(1_000);
     storage.failNextRead();
     await expect(world.during(driver.get(key("a"), undefined, undefined))).rejects.toBeInstanceOf(QuorumError);
-    // Twice, because a put is retried once if its own disk refused it before anything was sent.
+    // Fail twice, because a put is retried once if the local disk fails before anything was sent.
     storage.failNextRead();
     storage.failNextRead();
     await expect(world.during(driver.put(key("a"), write(1), undefined, undefined))).rejects.toBeInstanceOf(
@@ -187,7 +187,7 @@ describe("driver", () => {
   });
 
   // Paper: D18.
-  test("a put whose quorum cannot be reached rejects with a QuorumError that names the silent nodes", async () => {
+  test("a put that cannot reach its quorum rejects with a QuorumError naming the unresponsive nodes", async () => {
     const drivers = await world.cluster(3);
     await drivers[1]!.close();
     await drivers[2]!.close();
@@ -203,7 +203,7 @@ describe("driver", () => {
   });
 
   // Paper: E11.
-  test("a record that is damaged on the disk is not served, whichever bit is wrong, even after a restart", async () => {
+  test("a record that is corrupt on disk is not served after a restart, whichever bit is flipped", async () => {
     const disk = new MemoryDisk();
     const first = await world.open(1, disk);
     first.found({ ...defaultParameters, partitions: 16 });
@@ -244,7 +244,7 @@ describe("driver", () => {
   });
 
   // Paper: D39.
-  test("one replica flushes a put within 100 ms, all do with dw, and closing stores buffered writes", async () => {
+  test("one replica flushes a put within 100 ms, all do with dw, and close stores buffered writes", async () => {
     const storages = [new MemoryStorage(), new MemoryStorage()];
     const first = await world.open(1, undefined, storages[0]);
     first.found({ ...defaultParameters, n: 2, r: 1, w: 1, partitions: 16 });
@@ -280,7 +280,7 @@ describe("driver", () => {
     expect((failure as QuorumError).message).toMatch(/strict commits it needed 2 \(dw\).*fewer with dw\.$/);
   });
 
-  test("a bucket is set once it is durable here, others learn of it, and invalid ones are refused", async () => {
+  test("setBucket resolves once durable, spreads to other nodes, and rejects invalid settings", async () => {
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
     const alone = await world.open(9);
     await expect(alone.setBucket("carts", { ...none, policy: "siblings" })).rejects.toBeInstanceOf(NotReadyError);
@@ -302,7 +302,7 @@ describe("driver", () => {
     );
   });
 
-  test("a membership change resolves once it is durable, and closing rejects it and a request for sizes", async () => {
+  test("a membership change resolves once durable; close rejects pending changes and size requests", async () => {
     const storages = [new FailingStorage(new MemoryStorage()), new FailingStorage(new MemoryStorage())];
     const first = await world.open(1, undefined, storages[0]);
     first.found({ ...defaultParameters, n: 1, r: 1, w: 1, partitions: 16 });
@@ -327,13 +327,13 @@ describe("driver", () => {
     await idle();
     const closing = first.close();
     const [changed, sized] = await outcomes;
-    expect(String((changed as PromiseRejectedResult).reason)).toMatch(/look at the members/);
+    expect(String((changed as PromiseRejectedResult).reason)).toMatch(/check `nodes\(\)`/);
     expect(sized.status).toBe("rejected");
     storages[0]!.releaseCommits();
     await closing;
   });
 
-  test("malformed bytes are reported, end the link, and change nothing", async () => {
+  test("a malformed message is reported, closes the link, and changes nothing", async () => {
     const drivers = await world.cluster(2);
     world.transports.get(id(2))!.send(id(1), new Uint8Array([1, 2, 3]), "foreground");
     await world.clock.pass(100);
@@ -343,7 +343,7 @@ describe("driver", () => {
     expect(drivers[0]!.linkOf(id(2))).toBe("memory");
   });
 
-  test("an aborted request rejects with the signal's reason, and closing rejects requests in progress", async () => {
+  test("an aborted request rejects with the signal's reason, and close rejects requests in flight", async () => {
     const storage = new FailingStorage(new MemoryStorage());
     const driver = await world.open(1, undefined, storage);
     driver.found({ ...defaultParameters, partitions: 16 });

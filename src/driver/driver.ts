@@ -1,9 +1,9 @@
 /**
- * Runs one node on real time: gives it events, performs its effects through the ports, sets its one timer, and
- * settles the promises of its callers. It decides nothing about the protocol.
+ * Runs one node in real time: feeds it events, performs its effects through the ports, sets its single timer, and
+ * settles its callers' promises. The driver makes no protocol decisions.
  *
- * States: new, open, closed. Bytes that cannot be parsed change nothing: they are reported, and the link to their
- * sender is closed. Limits: those of the ports, and the node's `requestsMax` for requests in progress.
+ * States: new, open, closed. A message that cannot be parsed changes no state: it is reported, and the link to its
+ * sender is closed. Limits: the limits of the ports, and the node's `requestsMax` for requests in flight.
  */
 
 import type { Seed } from "../base/prng.ts";
@@ -48,18 +48,21 @@ const lightClients = onDemand("light clients", () => import("../core/light-clien
 const reaping = onDemand("reaping tombstones", () => import("../core/tombstones/reaping.ts"));
 const tableCode = onDemand("tables", () => import("./table-start.ts"));
 
-/** Messages about tables that wait for the code. The oldest is dropped: its sender repeats what matters. */
+/**
+ * How many table messages are queued while the table code loads. On overflow the oldest is dropped, which is safe
+ * because senders retry the messages that matter.
+ */
 const TABLE_MESSAGES_MAX = 32;
 const TABLES_AGAIN_MS = 5_000;
 
 const CLOSED =
-  "This node was closed while the request was under way. A put may still take effect; what was acknowledged is safe.";
+  "This node was closed while the request was in flight. A put may still take effect; acknowledged writes are safe.";
 const CLOSED_IN_CHANGE =
-  "This node was closed while it stored a change of the membership. The change may have been made or not: " +
-  "look at the members. The data is safe.";
+  "This node was closed while storing a membership change. The change may or may not have been applied: " +
+  "check `nodes()`. No data was lost.";
 const CLOSED_IN_BUCKET =
-  "This node was closed while it set a bucket. The bucket may be set or not: set it again to be sure. " +
-  "The data is safe.";
+  "This node was closed during `setBucket`. The settings may or may not have been applied: call it again. " +
+  "No data was lost.";
 
 export interface DriverOptions {
   readonly id: NodeId;
@@ -75,13 +78,13 @@ export interface DriverOptions {
   /** Runs a light client, which stores nothing. */
   readonly light?: boolean;
   readonly onNote?: (note: Note, atMs: Millis) => void;
-  /** Whether `onNote` needs the notes that each write makes. By default it does. */
+  /** Whether `onNote` needs the trace events that every write produces. The default is true. */
   readonly isTraced?: () => boolean;
-  /** Something was refused: a wrong secret, a wrong version, or malformed bytes from a peer. */
+  /** Called when something was rejected: a wrong secret, a wrong version, or malformed bytes from a peer. */
   readonly onRefused?: (error: Error, peer: NodeId | undefined) => void;
   /** The node no longer belongs to the cluster, and other nodes have all its data. */
   readonly onDeparted?: (standing: "left" | "removed", by: NodeId) => void;
-  /** A message of a channel has arrived. */
+  /** Called when a channel message arrives. */
   readonly onHeard?: (channel: string, author: NodeId, text: string) => void;
   /** A link came up or was lost. */
   readonly onLinks?: () => void;
@@ -92,13 +95,13 @@ export interface DriverOptions {
 }
 
 /**
- * Watches a node, for tools. The node waits for it, so it must return quickly. Its exceptions are rethrown
- * asynchronously and never reach the node.
+ * Lets tools observe a node. The callbacks run synchronously, so they must return quickly. Exceptions that they throw
+ * are rethrown asynchronously and never reach the node.
  */
 export interface NodeObserver {
   /**
-   * The node took an event and returned these effects, which are performed after this call. `event.at` is in the
-   * time of the driver's clock. Do not change the event or the effects.
+   * The node processed an event and returned these effects, which are performed after this call. `event.at` is measured
+   * by the driver's clock. Do not modify the event or the effects.
    */
   stepped(event: NodeEvent, effects: readonly ObservedEffect[]): void;
   /** This record or hint is now durable at this address; null means that it was removed. */
@@ -107,14 +110,14 @@ export interface NodeObserver {
 
 type Got = Extract<ClientResult, { outcome: "got" }>;
 type Put = Extract<ClientResult, { outcome: "put" }>;
-/** A caller's event, which gets its number from the driver. */
+/** A client request event, before the driver assigns its request id. */
 type CallerEvent = DistributedOmit<Extract<Happening, { readonly request: RequestId }>, "request">;
 
-interface AskOptions {
+interface RequestOptions {
   readonly request?: RequestId;
   readonly signal?: AbortSignal | undefined;
-  /** The error text if the node is closed before it has answered. */
-  readonly closedText?: string;
+  /** The error message to use if the node closes before it answers. */
+  readonly closedMessage?: string;
 }
 
 export class Driver {
@@ -123,21 +126,21 @@ export class Driver {
   readonly #input: FreezableInput;
   readonly #callers = new WaitingCallers();
   readonly #links = new Map<NodeId, LinkInfo["kind"]>();
-  /** Linked peers that were refused because of their parameters. Each is reported once. */
-  readonly #strangers = new Set<NodeId>();
+  /** Connected peers that were rejected because their cluster parameters differ. Each peer is reported once. */
+  readonly #mismatchedPeers = new Set<NodeId>();
   readonly #observers = new Set<NodeObserver>();
-  /** Events that wait for the end of the turn. */
+  /** Events queued until the end of the current event loop turn. */
   readonly #gathered: Happening[] = [];
   #node: MemberNode | LightClient | undefined;
   #tablesStart: Promise<void> | undefined;
-  /** Defined once the node has the code of tables and their rows. */
+  /** Defined once the table code and the stored table rows are loaded. */
   tables: TablesWatch | undefined;
   #wantsTables = false;
   readonly #tableMessages: (Happening & { kind: "message-received" })[] = [];
   #closed = false;
   #overload: OverloadedError | undefined;
   #onStarted = (): void => undefined;
-  /** Resolves when the node has read what it needs of its disk, and has stored its start. */
+  /** Resolves when the node has loaded its initial state from disk and has persisted the fact that it started. */
   readonly started: Promise<void> = new Promise((resolve) => (this.#onStarted = resolve));
   #at: Millis = 0;
   #cancelTimer: (() => void) | undefined;
@@ -147,16 +150,16 @@ export class Driver {
     this.#options = options;
     this.#disk = new NodeDisk(options.storage, options.clock, {
       ended: (result) => this.#step(result),
-      stored: (writes) => this.#tellStored(writes),
+      stored: (writes) => this.#notifyStored(writes),
       refusalChanged: () => options.onDisk?.(),
     });
     this.#input = options.input ?? new FreezableInput();
-    this.#input.open((happening) => this.#take(happening));
+    this.#input.open((event) => this.#take(event));
   }
 
   /**
-   * Opens the disk and the links, and starts the node. Rejects if the disk cannot be opened, or if the node's own
-   * state on it is damaged.
+   * Opens the disk and the transport, and starts the node. Rejects if the disk cannot be opened, or if the node state
+   * stored on it is corrupt.
    */
   async open(): Promise<void> {
     const { transport, id, config, seeds } = this.#options;
@@ -165,11 +168,11 @@ export class Driver {
     );
     const hasTables = (await this.#disk.tableRows(1)).entries.length > 0;
     const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
-    // If it was closed meanwhile, nothing would close the links.
+    // The driver may have been closed during the awaits above. Nothing would then close a transport opened below.
     if (this.#closed) throw notOpenError();
     const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [], hasTables };
     const node = (this.#node = new Node(options));
-    // Nothing waits for it: without the code, tombstones only stay longer.
+    // Not awaited: if the reaper fails to load, the only effect is that tombstones are kept longer.
     if (node instanceof MemberNode && config.reapAfterMs < Infinity)
       reaping().then(
         ({ Reaping }) => node.addReaper(Reaping),
@@ -185,7 +188,7 @@ export class Driver {
       },
       lost: (peer) => {
         this.#links.delete(peer);
-        this.#strangers.delete(peer);
+        this.#mismatchedPeers.delete(peer);
         this.#step({ kind: "peer-lost", peer });
         this.#options.onLinks?.();
       },
@@ -195,7 +198,7 @@ export class Driver {
     });
   }
 
-  /** Founds the cluster; see the event `found-cluster`. */
+  /** Bootstraps a new cluster; see the event `found-cluster`. */
   found(parameters: ClusterParameters): void {
     this.#step({ kind: "found-cluster", parameters });
   }
@@ -230,48 +233,54 @@ export class Driver {
   }
 
   /**
-   * Resolves when the entry is durable here. Rejects with InvalidBucketError, NotReadyError or OverloadedError if
-   * it is refused.
+   * Resolves when the bucket's settings are durable on this node. Rejects with InvalidBucketError, NotReadyError or
+   * OverloadedError if the node refuses them.
    */
   setBucket(name: string, properties: BucketProperties): Promise<void> {
     const read = ({ refusal }: AnswerOf<"bucket-set">): void => {
       if (refusal !== undefined) throw bucketError(refusal);
     };
-    return this.#ask({ kind: "set-bucket", name, properties }, read, { closedText: CLOSED_IN_BUCKET });
+    return this.#submit({ kind: "set-bucket", name, properties }, read, { closedMessage: CLOSED_IN_BUCKET });
   }
 
-  /** Rejects if the code of tables or their rows cannot be loaded. */
+  /** Sends a table request. Rejects if the table code or the stored table rows cannot be loaded. */
   async table(ask: TableAsk, timeoutMs: Millis, signal?: AbortSignal): Promise<TableResult> {
     const starting = this.#isOpen() ? this.#startTables() : Promise.resolve();
     const [, leftMs] = await loadedWithin(this.#options.clock, timeoutMs, starting);
     const read = ({ result }: AnswerOf<"table-result">) => result;
-    return this.#ask({ kind: "client-table", ask, timeoutMs: leftMs }, read, { signal });
+    return this.#submit({ kind: "client-table", ask, timeoutMs: leftMs }, read, { signal });
   }
 
   /** The statistics of all members, and the members that did not answer. */
   survey(timeoutMs: Millis | undefined, signal?: AbortSignal): Promise<AnswerOf<"report-statistics">> {
     const read = (answer: AnswerOf<"report-statistics">) => answer;
-    return this.#ask({ kind: "client-statistics", timeoutMs }, read, { signal });
-  }
-
-  /** The sizes of these partitions, ascending by partition. Those for which no node answers in time are missing. */
-  sizes(partitions: readonly Partition[], timeoutMs: Millis): Promise<readonly PartitionSize[]> {
-    return this.#ask({ kind: "client-sizes", partitions, timeoutMs }, ({ sizes }: AnswerOf<"report-sizes">) => sizes);
+    return this.#submit({ kind: "client-statistics", timeoutMs }, read, { signal });
   }
 
   /**
-   * Makes an operator's change. Resolves with the reason if it is refused, and with undefined once it is durable
-   * here and about to be gossiped.
+   * Returns the sizes of these partitions, in ascending partition order. A partition is omitted if no node reports its
+   * size in time.
+   */
+  sizes(partitions: readonly Partition[], timeoutMs: Millis): Promise<readonly PartitionSize[]> {
+    return this.#submit(
+      { kind: "client-sizes", partitions, timeoutMs },
+      ({ sizes }: AnswerOf<"report-sizes">) => sizes,
+    );
+  }
+
+  /**
+   * Applies an operator's membership change. Resolves with the reason if the change is rejected, or with undefined once
+   * it is durable on this node and about to be gossiped.
    */
   changeMembership(change: MembershipChange): Promise<ChangeRefusal | undefined> {
     const read = ({ refusal }: AnswerOf<"report-change">) => refusal;
     const wallMs = this.#options.clock.wall();
-    return this.#ask({ kind: "change-membership", change, wallMs }, read, { closedText: CLOSED_IN_CHANGE });
+    return this.#submit({ kind: "change-membership", change, wallMs }, read, { closedMessage: CLOSED_IN_CHANGE });
   }
 
   /**
-   * Reads a partition from the cluster, page by page. The last item is "done" or "failed"; to stop earlier, leave
-   * the loop. The caller brings the reader, so that other pages need not load it.
+   * Reads a partition from the cluster, page by page. The last item is "done" or "failed"; break out of the loop to
+   * stop earlier. The caller passes in the reader class, so that applications that never need it do not load it.
    */
   async *gather(Reader: typeof PartitionReader, wanted: Gathering): AsyncGenerator<Gathered> {
     if (this.#node instanceof MemberNode) this.#node.addReader(Reader);
@@ -280,7 +289,7 @@ export class Driver {
     let isOver = false;
     try {
       while (!isOver) {
-        const { what } = await this.#ask(event, (answer: AnswerOf<"gathered">) => answer, { request });
+        const { what } = await this.#submit(event, (answer: AnswerOf<"gathered">) => answer, { request });
         isOver = what.outcome !== "page";
         yield what;
         event = { kind: "client-gather-more" };
@@ -291,15 +300,15 @@ export class Driver {
   }
 
   /**
-   * Follows a window of keys. Each item has what is new since the one before. Ends with an error when the
-   * signal aborts or the node is closed.
+   * Subscribes to a window of keys. Each item holds the changes since the previous item. Throws when the signal aborts
+   * or the node is closed.
    */
   async *follow(wanted: WantedKeys, signal: AbortSignal): AsyncGenerator<Followed> {
     const request = this.#callers.nextRequest();
     let event: CallerEvent = { kind: "client-follow", ...wanted };
     try {
       for (;;) {
-        const { what } = await this.#ask(event, (answer: AnswerOf<"followed">) => answer, { request, signal });
+        const { what } = await this.#submit(event, (answer: AnswerOf<"followed">) => answer, { request, signal });
         yield what;
         event = { kind: "client-follow-more" };
       }
@@ -340,7 +349,7 @@ export class Driver {
     return this.#links.get(peer);
   }
 
-  /** Stops the node and rejects the requests in progress. Acknowledged writes stay on the disk. Idempotent. */
+  /** Stops the node and rejects the requests in flight. Acknowledged writes stay on disk. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#input.thaw();
@@ -368,7 +377,7 @@ export class Driver {
       ));
   }
 
-  /** Starts the tables without a caller, and tries until that succeeds. Buckets work meanwhile. */
+  /** Starts the tables in the background, and retries until that succeeds. Buckets keep working in the meantime. */
   #wantTables(): void {
     this.#wantsTables = true;
     this.#startTables().catch((error: unknown) => {
@@ -399,28 +408,26 @@ export class Driver {
       what.kind === "get"
         ? { kind: "client-get", request, key: what.key, r: what.r, pr: what.pr, timeoutMs }
         : { kind: "client-put", request, key: what.key, write: what.write, prefer, timeoutMs };
-    return this.#ask(event, read, { request, signal });
+    return this.#submit(event, read, { request, signal });
   }
 
-  /** The rejections of one turn share an error, because its stack costs more than the rest of a rejection. */
+  /** All rejections in one turn share one error object, because capturing a stack trace is their main cost. */
   #overloaded(): OverloadedError {
     if (this.#overload === undefined) void Promise.resolve().then(() => (this.#overload = undefined));
     return (this.#overload ??= new OverloadedError());
   }
 
-  /**
-   * Gives the node a caller's event. `read` turns the node's answer into the caller's result or error.
-   */
-  #ask<What extends Answer, Result>(
+  /** Submits a client request to the node. `read` converts the node's answer into the caller's result or error. */
+  #submit<What extends Answer, Result>(
     event: CallerEvent,
     read: (what: What) => Result | Error,
-    { request = this.#callers.nextRequest(), signal, closedText = CLOSED }: AskOptions = {},
+    { request = this.#callers.nextRequest(), signal, closedMessage = CLOSED }: RequestOptions = {},
   ): Promise<Result> {
     if (this.#closed || this.#node === undefined) return Promise.reject(notOpenError());
     if (signal?.aborted === true) return Promise.reject(asError(signal.reason));
     const abandoned = (): void => this.#step({ kind: "client-abandoned", request });
     // The kind of the event decides the kind of its answer.
-    const result = this.#callers.wait(request, (what) => read(what as What), closedText, signal, abandoned);
+    const result = this.#callers.wait(request, (what) => read(what as What), closedMessage, signal, abandoned);
     this.#step("request" in event ? (event as Happening) : { ...event, request });
     return result;
   }
@@ -432,14 +439,14 @@ export class Driver {
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
       this.#options.onRefused?.(error, peer);
-      // A newer build may send messages that this one does not know. Anything else that cannot be parsed ends the link.
+      // A newer build may send message kinds that this build does not know. Any other parse error closes the link.
       if (!(error instanceof UnknownMessageError)) this.#options.transport.disconnect(peer);
       return;
     }
     if (!this.#isOpen()) return;
     const received = { kind: "message-received", from: peer, epoch: decoded.epoch, message: decoded.message } as const;
     const { message } = decoded;
-    // A member that only passes a message of the tables on does not need their code.
+    // A member that only forwards a table message does not need to load the table code.
     const { kind } = message.kind === "routed" && message.to === this.#options.id ? message.message : message;
     if (kind === "table-message" && this.tables === undefined) {
       if (this.#tableMessages.push(received) > TABLE_MESSAGES_MAX) this.#tableMessages.shift();
@@ -451,35 +458,39 @@ export class Driver {
     return this.#node !== undefined && !this.#closed;
   }
 
-  #step(happening: Happening): void {
-    if (this.#isOpen()) this.#input.give(happening);
+  #step(event: Happening): void {
+    if (this.#isOpen()) this.#input.give(event);
   }
 
-  /** The messages of a frame and the results of a transaction come in one turn, and share a step at its end. */
-  #take(happening: Happening): void {
-    const { kind } = happening;
-    const count = this.#gathered.push(happening);
+  /**
+   * The messages of one frame, or the results of one transaction, arrive in the same turn. They are batched into a
+   * single step at the end of that turn.
+   */
+  #take(event: Happening): void {
+    const { kind } = event;
+    const count = this.#gathered.push(event);
     if (kind !== "message-received" && kind !== "stored" && kind !== "loaded") this.#stepGathered();
-    // Cheaper than `queueMicrotask`, which leaves the JavaScript engine.
+    // A resolved promise is cheaper than `queueMicrotask`, which calls out of the JavaScript engine.
     else if (count === 1) void Promise.resolve().then(() => this.#stepGathered());
   }
 
   #stepGathered(): void {
     const node = this.#node;
-    // An earlier event of the same turn may have closed it.
+    // An earlier event in the same turn may have closed the driver.
     while (node !== undefined && !this.#closed && this.#gathered.length > 0) {
       this.#at = Math.max(this.#at, this.#options.clock.now());
-      // The monotonic clock may stand still while a computer sleeps, and a lease of the tables must end all the same.
+      // Pass the wall clock too: the monotonic clock may stop while the computer sleeps, but a table lease must still
+      // expire.
       const wall = this.#options.clock.wall();
       const isQuiet = this.#options.isTraced?.() === false;
       let effects: Effect[];
       if (node instanceof MemberNode && this.#observers.size === 0)
         effects = node.stepAll(this.#gathered.splice(0), this.#at, isQuiet, undefined, wall);
       else {
-        // Observers are told which event had which effects.
+        // Step through one event at a time, so that observers can see which event caused which effects.
         const event: NodeEvent = { wall, ...this.#gathered.shift()!, at: this.#at };
         effects = node.step(event);
-        this.#tell((observer) => observer.stepped(event, effects.map(observed)));
+        this.#notifyObservers((observer) => observer.stepped(event, effects.map(observed)));
       }
       for (const effect of effects) this.#perform(effect);
       this.#arm(node.wakeAt());
@@ -487,16 +498,16 @@ export class Driver {
     }
   }
 
-  #tell(what: (observer: NodeObserver) => void): void {
+  #notifyObservers(what: (observer: NodeObserver) => void): void {
     for (const observer of this.#observers) callAside(() => what(observer));
   }
 
-  #tellStored(writes: Extract<Effect, { kind: "store" }>["writes"]): void {
+  #notifyStored(writes: Extract<Effect, { kind: "store" }>["writes"]): void {
     if (this.#observers.size === 0) return;
     for (const write of writes) {
       if (write.store !== "records" && write.store !== "hints") continue;
       const { store, address, record } = write;
-      this.#tell((observer) => observer.stored(store, address, record));
+      this.#notifyObservers((observer) => observer.stored(store, address, record));
     }
   }
 
@@ -537,20 +548,20 @@ export class Driver {
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":
         if (effect.note.what === "phase") this.#onStarted();
-        if (effect.note.what === "parameters-differ") this.#onStranger(effect.note.peer, effect.note.difference);
+        if (effect.note.what === "parameters-differ") this.#onMismatchedPeer(effect.note.peer, effect.note.difference);
         return this.#options.onNote?.(effect.note, this.#at);
       default:
         return unreachable(effect);
     }
   }
 
-  #onStranger(peer: NodeId, difference: string): void {
-    if (this.#strangers.has(peer)) return;
-    this.#strangers.add(peer);
+  #onMismatchedPeer(peer: NodeId, difference: string): void {
+    if (this.#mismatchedPeers.has(peer)) return;
+    this.#mismatchedPeers.add(peer);
     this.#options.onRefused?.(new ParametersDifferError(difference), peer);
   }
 
-  /** A record that has outgrown the largest message is not sent; the request that waits for it times out. */
+  /** A record that exceeds the maximum message size is not sent, and the request waiting for it times out. */
   #send({ to, epoch, lane, message, protocol }: Effect & { kind: "send" }): void {
     try {
       const { transport } = this.#options;

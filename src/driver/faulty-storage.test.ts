@@ -20,7 +20,7 @@ const write: fc.Arbitrary<StorageWrite> = fc.record({
   value: fc.option(fc.uint8Array({ minLength: 1, maxLength: 3 })),
 });
 
-test("a full disk refuses whole commits that need room, and still allows removals and reads", async () => {
+test("a full disk rejects entire commits that need space, but still allows deletes and reads", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.record({ full: fc.boolean(), writes: fc.array(write, { minLength: 1, maxLength: 3 }) })),

@@ -1,7 +1,7 @@
 /**
- * Wraps a disk that can be full, for demonstrations and tests. A full disk refuses every commit that stores a record,
- * a hint or a page of history, as a whole, like a browser whose quota is used up. Reads, removals and the node's own
- * small state still work.
+ * A storage wrapper that can simulate a full disk, for demonstrations and tests. While full, it rejects every commit
+ * that stores a record, a hint or history, like a browser that has exhausted its quota. Reads, deletes and writes of
+ * the node's small metadata still succeed.
  */
 
 import { StorageError } from "../base/errors.ts";
@@ -30,8 +30,8 @@ export class FaultyStorage implements Storage {
     if (this.isFull && writes.some(({ store, value }) => value !== null && NEEDS_ROOM.has(store)))
       return Promise.reject(
         new StorageError(
-          "The disk is full, because that fault is switched on. This was not stored; " +
-            "what was acknowledged before is safe and can be read. End the fault.",
+          "The disk is full (simulated by `faults.fillDisk`). This write was not stored; " +
+            "acknowledged writes are safe and readable. Call `faults.fillDisk(false)`.",
         ),
       );
     return this.#storage.commit(writes, durability);

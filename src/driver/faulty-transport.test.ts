@@ -49,7 +49,7 @@ describeTransportContract("in front of memory, without a fault", async () => {
   };
 });
 
-/** A faulty transport in front of one that records everything, on a clock that the test moves. */
+/** A faulty transport that wraps a recording transport, on a virtual clock. */
 function recorded(): {
   readonly faulty: FaultyTransport;
   readonly passed: NodeId[];
@@ -98,7 +98,7 @@ test("messages to a muted peer are lost until it is no longer muted, and message
   expect(passed).toEqual([cat, bob]);
 });
 
-test("the configured share of messages is lost: none at 0 and all at 1,000", () => {
+test("the configured fraction of messages is lost: none at 0 and all at 1,000", () => {
   for (const [perMille, least, most] of [
     [0, 10_000, 10_000],
     [250, 7_200, 7_800],
@@ -139,7 +139,7 @@ test("however the latency changes, each message arrives once, in order, and neve
   );
 });
 
-test("messages that wait for a lost or closed link are lost with it, and those of other links are not", async () => {
+test("delayed messages are dropped when their link closes, and other links are unaffected", async () => {
   const { faulty, passed, received, behind, clock } = recorded();
   faulty.latencyMs = 100;
   for (const peer of [bob, cat, ada]) {
@@ -154,7 +154,7 @@ test("messages that wait for a lost or closed link are lost with it, and those o
   expect(received).toEqual([2]);
 });
 
-test("a link that exceeds the limit of the delay line is closed, and its waiting messages are lost", async () => {
+test("a link that overflows the delay line is closed, and its queued messages are dropped", async () => {
   const { faulty, passed, ended, clock } = recorded();
   faulty.latencyMs = 100;
   const large = new Uint8Array(WAITING_BYTES_MAX / 4);
@@ -172,7 +172,7 @@ test("a link that exceeds the limit of the delay line is closed, and its waiting
 const pingOf = (sequence: number) => encodeMessage({ kind: "ping", sequence, epoch: 1 }, 1);
 const pongOf = (sequence: number) => encodeMessage({ kind: "pong", sequence, epoch: 1 }, 1);
 
-test("the next message of a kind to a peer is caught once: dropped, duplicated or delayed", async () => {
+test("a one-shot fault drops, duplicates or delays only the next matching message", async () => {
   const { faulty, passed, clock, caught } = recorded();
   const fault = { to: bob, kind: "ping", byMs: 0 } as const;
   faulty.toCatch = [{ ...fault, how: "drop" }];
@@ -200,7 +200,7 @@ test("the next message of a kind to a peer is caught once: dropped, duplicated o
   expect(caught.slice(1)).toEqual(["duplicate ping", "delay ping"]);
 });
 
-test("a message that was delayed alone is lost with its link", async () => {
+test("a message delayed by a one-shot fault is dropped when its link closes", async () => {
   const { faulty, passed, behind, clock } = recorded();
   faulty.toCatch = [{ to: bob, kind: "ping", how: "delay", byMs: 200 }];
   faulty.send(bob, pingOf(1), "foreground");
@@ -212,7 +212,7 @@ test("a message that was delayed alone is lost with its link", async () => {
 test.each([
   { borrowsBytes: false, latencyMs: 0 },
   { borrowsBytes: true, latencyMs: 30 },
-])("a message that outlives `send` gets a buffer of its own: %o", async ({ borrowsBytes, latencyMs }) => {
+])("a message that outlives `send` is copied to its own buffer: %o", async ({ borrowsBytes, latencyMs }) => {
   const clock = new LeapingClock();
   const kept: Uint8Array[] = [];
   const behind: Partial<Transport> = { borrowsBytes, send: (_, bytes) => void kept.push(bytes) };

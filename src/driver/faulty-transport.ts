@@ -1,12 +1,12 @@
 /**
- * Wraps a transport to inject the faults of a network, for demonstrations and tests.
- * - lost: all messages to muted peers, and a share of all other messages;
- * - caught: the next message of a kind to a peer is dropped, delayed or duplicated, once;
- * - late: messages wait for the added latency in both directions, in order.
- * Links and their heartbeats are not affected. Messages that wait for a link are lost with the link. The wrapped
- * transport makes the cuts itself, because they end links.
+ * A transport wrapper that injects network faults, for demonstrations and tests.
+ * - Loss: all messages to muted peers are dropped, and a configurable fraction of all other messages.
+ * - One-shot faults: the next message of a given kind to a given peer is dropped, delayed or duplicated.
+ * - Latency: messages are delayed in both directions, and keep their order.
+ * Links and their heartbeats are not affected. Delayed messages are lost if their link closes. Network partitions are
+ * implemented by the wrapped transport, because they close links.
  *
- * Limits: CAUGHT_MAX messages to catch, and those of the delay line. A link that needs more room there is closed.
+ * Limits: CAUGHT_MAX one-shot faults, and the delay line's limit. A link that exceeds the latter is closed.
  */
 
 import type { Lane } from "../core/protocol/effect.ts";
@@ -18,12 +18,12 @@ import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 
 export const CAUGHT_MAX = 64;
 
-/** What happens to the next message of a kind to a peer. */
+/** A one-shot fault, applied to the next message of the given kind that is sent to the given peer. */
 export interface MessageFault {
   readonly to: NodeId;
   readonly kind: Message["kind"];
   readonly how: "drop" | "delay" | "duplicate";
-  /** The length of a delay. Later messages may overtake the delayed one. */
+  /** The delay, if `how` is "delay". Later messages may overtake the delayed message. */
   readonly byMs: Millis;
 }
 
@@ -32,14 +32,14 @@ export class FaultyTransport implements Transport {
   readonly #transport: Transport;
   readonly #random: (bytes: number) => Uint8Array;
   readonly #onCaught: (fault: MessageFault, message: Message) => void;
-  /** One line for each peer and lane, one for what a peer sends, and one for each message that is delayed alone. */
-  readonly #late: DelayLine<string>;
+  /** Has one line per peer and outgoing lane, one per peer for incoming messages, and one per "delay" fault. */
+  readonly #delayLine: DelayLine<string>;
   muted: readonly NodeId[] = [];
   /** How many of a thousand messages are lost, 0 to 1,000. */
   perMilleLost = 0;
-  /** The added latency in each direction. A change does not affect messages that already wait. */
+  /** The added latency in each direction. Changing it does not affect messages that are already queued. */
   latencyMs: Millis = 0;
-  /** Up to CAUGHT_MAX faults. A message meets the first one that fits it, which is then removed. */
+  /** Up to CAUGHT_MAX one-shot faults. The first fault that matches a message is applied and then removed. */
   toCatch: readonly MessageFault[] = [];
   #delayed = 0;
 
@@ -52,7 +52,7 @@ export class FaultyTransport implements Transport {
     this.#transport = transport;
     this.#random = random;
     this.#onCaught = onCaught;
-    this.#late = new DelayLine(clock);
+    this.#delayLine = new DelayLine(clock);
   }
 
   open(handlers: TransportHandlers): Promise<void> {
@@ -63,8 +63,8 @@ export class FaultyTransport implements Transport {
         handlers.lost(peer, reason);
       },
       received: (peer, bytes) => {
-        if (this.#isPrompt) return handlers.received(peer, bytes);
-        this.#putOff(peer, "received", bytes, () => handlers.received(peer, bytes));
+        if (this.#hasNoDelay) return handlers.received(peer, bytes);
+        this.#delay(peer, "received", bytes, () => handlers.received(peer, bytes));
       },
       refused: (error, peer) => handlers.refused(error, peer),
       seedChanged: () => handlers.seedChanged?.(),
@@ -80,35 +80,35 @@ export class FaultyTransport implements Transport {
 
   send(peer: NodeId, lent: Uint8Array, lane: Lane): void {
     if (this.muted.includes(peer)) return;
-    const isSound = this.#isPrompt && this.toCatch.length === 0 && this.perMilleLost <= 0;
-    if (isSound && this.#transport.borrowsBytes === true) return this.#transport.send(peer, lent, lane);
+    const isFaultless = this.#hasNoDelay && this.toCatch.length === 0 && this.perMilleLost <= 0;
+    if (isFaultless && this.#transport.borrowsBytes === true) return this.#transport.send(peer, lent, lane);
     const bytes = new Uint8Array(lent);
-    const goOn = (): void => this.#transport.send(peer, bytes, lane);
+    const deliver = (): void => this.#transport.send(peer, bytes, lane);
     const fault = this.#caught(peer, bytes);
     if (fault?.how === "drop" || this.#loses()) return;
-    if (fault?.how === "delay") this.#putOff(peer, `apart ${++this.#delayed}`, bytes, goOn, fault.byMs);
-    else this.#putOff(peer, lane, bytes, goOn);
-    if (fault?.how === "duplicate") this.#putOff(peer, lane, bytes, goOn);
+    if (fault?.how === "delay") this.#delay(peer, `apart ${++this.#delayed}`, bytes, deliver, fault.byMs);
+    else this.#delay(peer, lane, bytes, deliver);
+    if (fault?.how === "duplicate") this.#delay(peer, lane, bytes, deliver);
   }
 
   close(): Promise<void> {
-    this.#late.dropThose(() => true);
+    this.#delayLine.dropWhere(() => true);
     return this.#transport.close();
   }
 
-  get #isPrompt(): boolean {
-    return this.latencyMs <= 0 && this.#late.isEmpty;
+  get #hasNoDelay(): boolean {
+    return this.latencyMs <= 0 && this.#delayLine.isEmpty;
   }
 
-  #putOff(peer: NodeId, line: string, bytes: Uint8Array, goOn: () => void, moreMs: Millis = 0): void {
-    if (!this.#late.put(`${peer} ${line}`, this.latencyMs + moreMs, bytes.length, goOn)) this.disconnect(peer);
+  #delay(peer: NodeId, line: string, bytes: Uint8Array, deliver: () => void, moreMs: Millis = 0): void {
+    if (!this.#delayLine.put(`${peer} ${line}`, this.latencyMs + moreMs, bytes.length, deliver)) this.disconnect(peer);
   }
 
   #drop(peer: NodeId): void {
-    this.#late.dropThose((line) => line.startsWith(peer));
+    this.#delayLine.dropWhere((line) => line.startsWith(peer));
   }
 
-  /** Finds and removes the fault that this message meets. Decodes the message only if there is a fault for the peer. */
+  /** Finds and removes the first fault matching this message. Decodes the message only if the peer has a fault. */
   #caught(peer: NodeId, bytes: Uint8Array): MessageFault | undefined {
     if (this.toCatch.every(({ to }) => to !== peer)) return undefined;
     const { message } = decodeMessage(bytes);

@@ -11,11 +11,11 @@ const message: Happening = {
 
 function opened(): { readonly input: FreezableInput; readonly taken: Happening[] } {
   const [input, taken]: [FreezableInput, Happening[]] = [new FreezableInput(), []];
-  input.open((happening) => taken.push(happening));
+  input.open((event) => taken.push(event));
   return { input, taken };
 }
 
-test("events pass at once, wait in order while the input is frozen, and all pass when it thaws", () => {
+test("events pass immediately, queue in order while the input is frozen, and are released on thaw", () => {
   const { input, taken } = opened();
   input.give({ kind: "wake" });
   expect([taken.length, input.isFrozen]).toEqual([1, false]);
@@ -30,12 +30,12 @@ test("events pass at once, wait in order while the input is frozen, and all pass
   expect(taken).toHaveLength(5);
 });
 
-test("events that follow a new freeze during a thaw wait for the next thaw", () => {
+test("if the input is frozen again during a thaw, the remaining events wait for the next thaw", () => {
   const input = new FreezableInput();
   const taken: Happening[] = [];
-  input.open((happening) => {
-    taken.push(happening);
-    if (happening.kind === "wake") input.freeze();
+  input.open((event) => {
+    taken.push(event);
+    if (event.kind === "wake") input.freeze();
   });
   input.freeze();
   for (const each of [message, { kind: "wake" }, message] as const) input.give(each);

@@ -1,9 +1,9 @@
 /**
- * Wraps the way of events into a node, so that the node can be frozen like a background tab, for demonstrations and
- * tests. While it is frozen, all events wait in their order: messages, completed reads and writes, its timer, links
- * that come and go, and the requests of callers. When it thaws, the node takes them all at once.
+ * Sits in front of a node's event input, so that demonstrations and tests can freeze the node like a background tab.
+ * While the node is frozen, all events are queued in order: messages, completed reads and writes, timer events, link
+ * changes and client requests. When it thaws, the node processes the whole queue immediately.
  *
- * Limits: HELD_MAX messages and HELD_BYTES_MAX bytes of them wait.
+ * Limits: HELD_MAX queued messages, with a total size of HELD_BYTES_MAX.
  */
 
 import type { Happening } from "../core/protocol/event.ts";
@@ -14,31 +14,31 @@ export const HELD_BYTES_MAX = 64 * 1_048_576;
 export type { DistributedOmit, Happening } from "../core/protocol/event.ts";
 
 export class FreezableInput {
-  #take: (happening: Happening) => void = () => undefined;
+  #take: (event: Happening) => void = () => undefined;
   /** Undefined unless frozen. */
   #held: Happening[] | undefined;
   #messages = 0;
   #bytes = 0;
 
-  open(take: (happening: Happening) => void): void {
+  open(take: (event: Happening) => void): void {
     this.#take = take;
   }
 
   /**
-   * `bytes` is the size of a message, 0 for other events. Returns false, and drops the message, if there is no room
-   * for it: then the caller has to close its link, because a link loses no single message.
+   * `bytes` is the size of a message, or 0 for other events. Returns false and drops the message if the queue is full.
+   * The caller must then close the link, because a link must never silently skip a message.
    */
-  give(happening: Happening, bytes = 0): boolean {
+  give(event: Happening, bytes = 0): boolean {
     if (this.#held === undefined) {
-      this.#take(happening);
+      this.#take(event);
       return true;
     }
-    if (happening.kind === "message-received") {
+    if (event.kind === "message-received") {
       if (this.#messages >= HELD_MAX || this.#bytes + bytes > HELD_BYTES_MAX) return false;
       this.#messages++;
       this.#bytes += bytes;
     }
-    this.#held.push(happening);
+    this.#held.push(event);
     return true;
   }
 
@@ -52,7 +52,7 @@ export class FreezableInput {
     this.#held = undefined;
     this.#messages = 0;
     this.#bytes = 0;
-    for (const happening of held) this.give(happening);
+    for (const event of held) this.give(event);
   }
 
   get isFrozen(): boolean {

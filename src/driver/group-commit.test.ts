@@ -64,7 +64,7 @@ describe("GroupCommit", () => {
     expect(await storage.read(get("same"))).toEqual([Uint8Array.of(9)]);
   });
 
-  test("after a group the next transaction waits for the queued tasks, but not after a single commit", async () => {
+  test("the next transaction waits for queued tasks after a group, but not after a single commit", async () => {
     const { memory } = await opened();
     const tasks: (() => void)[] = [];
     const nextTask = () => new Promise<void>((resolve) => tasks.push(resolve));
@@ -114,7 +114,7 @@ describe("GroupCommit", () => {
   });
 
   // Paper: D38.
-  test("the waiting commits are limited, and further ones are refused at once without harm", async () => {
+  test("the commit queue is bounded, and excess commits are rejected without affecting others", async () => {
     const { failing, storage } = await opened();
     failing.holdCommits();
     const value = new Uint8Array(1_048_576);
@@ -148,7 +148,7 @@ describe("GroupCommit", () => {
     expect(await storage.read(get("a"))).toEqual([Uint8Array.of(1)]);
   });
 
-  test("closing refuses new commits and waits for the earlier ones", async () => {
+  test("closing rejects new commits and waits for the pending commits", async () => {
     const { memory, failing, storage } = await opened();
     failing.holdCommits();
     const calls: Promise<void>[] = [];
@@ -165,7 +165,7 @@ describe("GroupCommit", () => {
   });
 });
 
-describe("sums of leaves", () => {
+describe("Merkle leaf sums", () => {
   const add = (leaf: number, digest: number): LeafChange => ({ leaf, change: "add", digest });
   const set = (leaf: number, digest: number): LeafChange => ({ leaf, change: "set", digest });
   const rows = (memory: MemoryStorage): number => memory.disk.stores.leaves.size;
@@ -177,7 +177,7 @@ describe("sums of leaves", () => {
     return sums.sort((a, b) => a.leaf - b.leaf);
   }
 
-  test("take one row for each transaction, however many commits it has", async () => {
+  test("use one journal entry per transaction, however many commits it has", async () => {
     const { memory, storage } = await opened();
     await Promise.all(Array.from({ length: 100 }, (_, i) => storage.commit(put(`k${i}`), "relaxed", [add(i % 3, 1)])));
     expect([memory.counts.commits, rows(memory)]).toEqual([1, 1]);
@@ -191,7 +191,7 @@ describe("sums of leaves", () => {
     ]);
   });
 
-  test("take no row for a commit that changes none of them", async () => {
+  test("use no journal entry for a commit that changes no sums", async () => {
     const { memory, storage } = await opened();
     await storage.commit(put("a"));
     await storage.commit([{ store: "meta", key: "node", value: Uint8Array.of(1) }], "strict");
@@ -216,7 +216,7 @@ describe("sums of leaves", () => {
     expect(await loaded(memory.disk)).toEqual([{ leaf: 1, digest: 9 }]);
   });
 
-  test("change with the records or not at all", async () => {
+  test("change atomically with the records", async () => {
     for (const applied of [true, false]) {
       const { memory, failing, storage } = await opened();
       await storage.commit(put("before"), "relaxed", [add(1, 1)]);
@@ -228,7 +228,7 @@ describe("sums of leaves", () => {
     }
   });
 
-  test("are folded after 1,024 transactions, and closing waits for the fold", async () => {
+  test("are checkpointed after 1,024 transactions, and closing waits for the checkpoint", async () => {
     const { memory, storage } = await opened();
     for (let i = 0; i < 1_023; i++) await storage.commit([], "relaxed", [add(i % 5, 1)]);
     expect(rows(memory)).toBe(1_023);
@@ -245,7 +245,7 @@ describe("sums of leaves", () => {
     ]);
   });
 
-  test("agree with a plain table after any commits, failures and restarts", async () => {
+  test("match a simple model after any commits, failures and restarts", async () => {
     const commit = fc.record({
       leaf: fc.nat(5),
       change: fc.constantFrom("add", "set"),

@@ -1,10 +1,10 @@
 /**
- * Wraps a storage to put all waiting commits into one transaction. An IndexedDB transaction costs about as much as
- * ten puts inside it, so grouping decides the write throughput. Reads are grouped in the same way.
+ * A storage wrapper that batches all queued commits into one transaction. An IndexedDB transaction costs about as much
+ * as ten puts inside it, so batching determines write throughput. Reads are batched in the same way.
  *
- * A commit waits, is part of one running transaction, and is then settled. If a transaction fails, all its commits
- * fail, and it is unknown whether they were applied. Limits: the constants below. A call that exceeds what may wait is
- * refused at once with a `StorageError`.
+ * A commit is queued, runs as part of one transaction, and is then settled. If a transaction fails, all of its commits
+ * fail, and it is unknown whether they were applied. Limits: the constants below. A call that would overflow the queue
+ * is rejected immediately with a `StorageError`.
  */
 
 import { StorageError } from "../base/errors.ts";
@@ -14,17 +14,20 @@ import type { Clock, Durability, ScanPage, ScanRange, Storage, StorageRead, Stor
 import { storedBytes } from "./memory-storage.ts";
 import { asError } from "./request-errors.ts";
 
-/** A call is never split, so that a commit stays atomic: a single larger one has a transaction of its own. */
+/** Commits must stay atomic, so a call is never split. A call above these limits gets its own transaction. */
 const GROUP_ITEMS_MAX = 4_096;
 const GROUP_BYTES_MAX = 8 * 1_048_576;
 const WAITING_BYTES_MAX = 64 * 1_048_576;
 const WAITING_CALLS_MAX = 65_536;
 
-/** Takes the outcome of a call. The calls of a transaction end in one turn, so the node takes them in one step. */
+/**
+ * Receives the outcome of a call. All calls of a transaction complete in one turn, so the node can process them in a
+ * single step.
+ */
 type Ended<Result> = (outcome: Result | Error) => void;
 type Values = (Uint8Array | undefined)[];
 
-/** One commit or read that waits. */
+/** A queued commit or read. */
 interface Call<Item, Result> {
   readonly items: readonly Item[];
   readonly bytes: number;
@@ -37,8 +40,8 @@ interface Commit extends Call<StorageWrite, undefined> {
 type Read = Call<StorageRead, Values>;
 
 /**
- * Runs waiting calls in groups, in order, and one group at a time: more at a time would be smaller and cost more. There
- * is no timer: a single call starts in the next microtask.
+ * Runs queued calls in groups, in order, one group at a time. Concurrent groups would be smaller and therefore cost
+ * more. There is no batching timer: a lone call starts in the next microtask.
  */
 class Groups<Waiting extends Call<unknown, never>> {
   readonly #clock: Clock | undefined;
@@ -58,7 +61,7 @@ class Groups<Waiting extends Call<unknown, never>> {
     this.#running ??= this.#runNext();
   }
 
-  /** Resolves when the calls that were added so far have ended. */
+  /** Resolves when all calls added so far have completed. */
   async ended(): Promise<void> {
     const last = this.waiting.at(-1);
     while (last !== undefined && this.waiting.includes(last)) await this.#running;
@@ -80,7 +83,7 @@ class Groups<Waiting extends Call<unknown, never>> {
     this.waitingBytes -= bytes;
     try {
       await this.#run(this.waiting.splice(0, count));
-      // Under load, the messages that have arrived meanwhile add their calls to the next group.
+      // Under load, yield first, so that messages that arrived in the meantime can add their calls to the next group.
       if (count > 1) await this.#clock?.nextTask?.();
     } finally {
       this.#running = this.waiting.length > 0 ? this.#runNext() : undefined;
@@ -90,7 +93,7 @@ class Groups<Waiting extends Call<unknown, never>> {
 
 export class GroupCommit implements Storage {
   readonly #storage: Storage;
-  /** Adds the changed sums of Merkle leaves to each transaction, as one row. */
+  /** Adds one journal entry to each transaction, with the changes to the sums of the Merkle leaves. */
   readonly #journal: LeafJournal;
   readonly #commits: Groups<Commit>;
   readonly #reads: Groups<Read>;
@@ -114,8 +117,8 @@ export class GroupCommit implements Storage {
   }
 
   /**
-   * Like `Storage.commit`; the changes of `leaves` are part of the same transaction. The written values are not
-   * copied: do not change them until the commit is settled.
+   * Like `Storage.commit`, but also applies the `leaves` changes in the same transaction. The values are not copied, so
+   * do not modify them until the commit has settled.
    */
   commit(
     writes: readonly StorageWrite[],
@@ -125,7 +128,7 @@ export class GroupCommit implements Storage {
     return promised<undefined>((ended) => this.addCommit(writes, durability, leaves, ended));
   }
 
-  /** `commit` without a promise. */
+  /** The callback form of `commit`. */
   addCommit(
     writes: readonly StorageWrite[],
     durability: Durability,
@@ -140,46 +143,46 @@ export class GroupCommit implements Storage {
       return refuse(
         ended,
         new StorageError(
-          `The disk is behind: ${waiting.length} commits with ${waitingBytes} bytes wait for it. ` +
-            "This one was not written; what was acknowledged before is safe. Write more slowly.",
+          `The disk cannot keep up: ${waiting.length} commits (${waitingBytes} bytes) are queued. ` +
+            "This commit was not written; acknowledged writes are safe. Reduce the write rate.",
         ),
       );
     this.#commits.add({ items: writes, leaves, durability, bytes, ended });
   }
 
-  /** Resolves when the commits that were called so far have ended. */
+  /** Resolves when all commits submitted so far have completed. */
   committed(): Promise<void> {
     return this.#commits.ended();
   }
 
   /**
-   * A read sees the commits that had resolved before it was called, and no others need to be visible: the node
-   * never reads a key while it writes it.
+   * A read sees every commit that resolved before the read was called. Pending commits need not be visible, because the
+   * node never reads a key while it is writing that key.
    */
   read(reads: readonly StorageRead[]): Promise<Values> {
     return promised((ended) => this.addRead(reads, ended));
   }
 
-  /** `read` without a promise. */
+  /** The callback form of `read`. */
   addRead(reads: readonly StorageRead[], ended: Ended<Values>): void {
     if (this.#closing !== undefined) return refuse(ended, closedError());
     if (this.#reads.waiting.length >= WAITING_CALLS_MAX)
       return refuse(
         ended,
         new StorageError(
-          `The disk is behind: ${WAITING_CALLS_MAX} reads wait for it. Nothing was changed. Read more slowly.`,
+          `The disk cannot keep up: ${WAITING_CALLS_MAX} reads are queued. Nothing was changed. Reduce the read rate.`,
         ),
       );
     this.#reads.add({ items: reads, bytes: 0, ended });
   }
 
-  /** Scans are not grouped: each is a transaction of its own. */
+  /** Scans are not batched: each scan is a separate transaction. */
   scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
     if (this.#closing !== undefined) return Promise.reject(closedError());
     return this.#storage.scan(store, range);
   }
 
-  /** Refuses new calls, waits for the earlier ones, and closes the wrapped storage. */
+  /** Rejects new calls, waits for the pending calls, and closes the wrapped storage. */
   close(): Promise<void> {
     this.#closing ??= Promise.all([this.#commits.ended(), this.#reads.ended()])
       .then(() => this.#journal.idle())
@@ -202,7 +205,7 @@ export class GroupCommit implements Storage {
     try {
       if (leaves.length > 0) writes.push(this.#journal.row(leaves));
       await this.#storage.commit(writes, durability);
-      this.#journal.tidy();
+      this.#journal.checkpointIfDue();
     } catch (error) {
       failure = asError(error);
     }
@@ -230,13 +233,13 @@ function promised<Result>(call: (ended: Ended<Result>) => void): Promise<Result>
   );
 }
 
-/** Not at once: the caller may be in the middle of a step. */
+/** Reports the error asynchronously, because the caller may be in the middle of a step. */
 function refuse(ended: Ended<never>, error: StorageError): void {
   void Promise.resolve(error).then(ended);
 }
 
 export function closedError(): StorageError {
   return new StorageError(
-    "The storage is closed. Nothing was written; what was acknowledged before is safe. Open the store again.",
+    "The storage is closed. Nothing was written; acknowledged writes are safe. Open the store again.",
   );
 }

@@ -1,9 +1,9 @@
-/** The option `iceServers` of a store, a server and the Vite plugin. */
+/** Validates the `iceServers` option of a store, a server and the Vite plugin. */
 
 import { InvalidArgumentError, type Kind } from "./arguments.ts";
 import { ICE_SERVERS_WANTED, checkIceServers } from "../wire/ice-list.ts";
 
-/** `nothing` tells the caller what was not done. A function's result is checked each time it is called. */
+/** `nothing` is the error's sentence about what was not done. A function's result is validated after each call. */
 export function iceOption(nothing: string): Kind {
   const wanted = `${ICE_SERVERS_WANTED}, or a function that returns one`;
   return {

@@ -1,4 +1,4 @@
-/** The error and the warning for wrong arguments. It imports nothing, so that `json` alone stays small. */
+/** The error and the warning for invalid arguments. This file has no imports, so that `json` alone stays small. */
 
 /** An argument has the wrong type, or an option has an unknown name or value. Nothing was done. */
 export class InvalidArgumentError extends TypeError {
@@ -6,9 +6,9 @@ export class InvalidArgumentError extends TypeError {
   readonly code = "invalid-argument";
 }
 
-/** Describes a value in words. Leaves out its content, which may be a secret. */
+/** Describes a value for an error message. Omits the contents of strings and objects, which may be secret. */
 export function describeValue(given: unknown): string {
-  if (typeof given === "string") return "text";
+  if (typeof given === "string") return "a string";
   if (typeof given === "function") return "a function";
   if (typeof given !== "object" || given === null) return String(given);
   return `of type ${Object.prototype.toString.call(given).slice(8, -1)}`;
@@ -23,11 +23,11 @@ export function warnIgnored(call: string, option: string, advice = "Remove it.")
   if (warned.has(text)) return;
   if (warned.size >= WARNINGS_MAX) warned.clear();
   warned.add(text);
-  // oxlint-disable-next-line no-console -- Many of these calls have no store whose listeners could be told.
+  // oxlint-disable-next-line no-console -- Many of these calls have no store that could emit a warning event.
   console.warn(text);
 }
 
-/** For a call that has no options: warns of each one that plain JavaScript passes as a further argument. */
+/** For calls that take no options: warns about each option that a plain JavaScript caller passes anyway. */
 export function rejectOptions(call: string, given: unknown): void {
   if (typeof given !== "object" || given === null) return;
   for (const [option, value] of Object.entries(given))

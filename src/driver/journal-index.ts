@@ -1,9 +1,10 @@
 /**
- * The latest write of each key in the journal, and reads and scans that see it in front of the stores.
+ * Indexes the latest write of each key in the journal, and overlays those writes on reads and scans of the underlying
+ * stores.
  *
- * Keys are grouped by their first two characters. Addresses begin with a hash, so a scan sorts only the few of 256
- * groups that it passes. Lists need the records in the order of their keys, which is kept beside the groups.
- * Limits: those of the journal.
+ * Keys are grouped by their first two characters. Addresses begin with a hash, so a scan sorts only the few of the 256
+ * groups that it visits. Lists need records in key order, so a separate sorted set of record keys is kept as well.
+ * Limits: the journal's limits.
  */
 
 import { keyOfRecord } from "../core/ring/address.ts";
@@ -12,19 +13,19 @@ import { type Entry, REMOVED } from "./journal-row.ts";
 import type { RowStorage, ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
 import { SortedKeys } from "./sorted-keys.ts";
 
-/** What an entry weighs beside its value. */
+/** The overhead of one indexed write, in bytes, in addition to its value. */
 export const ENTRY_WEIGHT = 64;
 
 const groupOf = (key: string): string => key.slice(0, 2);
 
 export class JournalIndex {
   weight = 0;
-  readonly #behind: RowStorage;
+  readonly #storage: RowStorage;
   readonly #stores: Partial<Record<StoreName, Map<string, Map<string, Entry>>>> = {};
   readonly #recordKeys = new SortedKeys();
 
   constructor(behind: RowStorage) {
-    this.#behind = behind;
+    this.#storage = behind;
   }
 
   get({ store, key }: StorageRead): Entry | undefined {
@@ -41,11 +42,11 @@ export class JournalIndex {
     this.weight += entry.length + (replaced === undefined ? ENTRY_WEIGHT : -replaced.length);
     group.set(entry.key, entry);
     if (replaced === undefined && entry.store === "records") this.#recordKeys.add(keyOfRecord(entry.key));
-    // A key that came and went within the journal leaves nothing to fold.
+    // A key that was created and deleted within the journal leaves nothing to checkpoint.
     if (entry.isNew && entry.length === REMOVED) this.drop(entry);
   }
 
-  /** Does nothing if a later write has replaced the entry. */
+  /** Does nothing if a later write has replaced this write. */
   drop(entry: Entry): void {
     if (this.get(entry) !== entry) return;
     this.weight -= entry.length + ENTRY_WEIGHT;
@@ -54,9 +55,9 @@ export class JournalIndex {
   }
 
   async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
-    // The journal is asked first: a key that a fold moves meanwhile is then found at least once.
+    // Query the journal first, so that a key moved by a concurrent checkpoint is found at least once.
     const here = this.#recordKeys.list(range);
-    const behind = await this.#behind.listKeys?.(range);
+    const behind = await this.#storage.listKeys?.(range);
     return behind && keysIn(range, [...here, ...behind]);
   }
 
@@ -65,19 +66,22 @@ export class JournalIndex {
     const others = reads.filter((_, i) => entries[i] === undefined);
     const [here, behind] = await Promise.all([
       this.valuesOf(entries.filter((entry) => entry !== undefined)),
-      others.length === 0 ? [] : this.#behind.read(others),
+      others.length === 0 ? [] : this.#storage.read(others),
     ]);
     let [nextHere, nextBehind] = [0, 0];
     return entries.map((entry) => (entry === undefined ? behind[nextBehind++] : here[nextHere++]));
   }
 
-  /** Copies; undefined for removals. The disk is asked in this turn, before a fold can remove the rows. */
+  /**
+   * Returns copies of the values, or undefined for deletes. The disk read is issued in this turn, before a checkpoint
+   * can remove the journal entries.
+   */
   async valuesOf(entries: readonly Entry[]): Promise<(Uint8Array | undefined)[]> {
     const spans = entries.flatMap(({ part, at, length }) => (part.bytes ? [] : { number: part.number, at, length }));
     const values = entries.map(({ part, at, length }) =>
       length === REMOVED ? undefined : (part.bytes?.slice(at, at + length) ?? null),
     );
-    const read = spans.length === 0 ? [] : await this.#behind.readBodies(spans);
+    const read = spans.length === 0 ? [] : await this.#storage.readBodies(spans);
     let next = 0;
     return values.map((value) => (value === null ? read[next++] : value));
   }
@@ -86,20 +90,20 @@ export class JournalIndex {
     const entries: [string, Uint8Array][] = [];
     let bytes = 0;
     for (;;) {
-      // One more than fits shows whether anything is left.
+      // Request one extra item to learn whether more remain.
       const rest = { after, before, countMax: countMax + 1 - entries.length, bytesMax: bytesMax - bytes };
-      // Both sides are asked in the same turn, so that no fold moves a key in between.
+      // Query the journal and the store in the same turn, so that no checkpoint can move a key in between.
       const { front, removals, end } = this.#first(store, rest);
       const [here, page] = await Promise.all([
         this.valuesOf(front),
-        this.#behind.scan(store, {
+        this.#storage.scan(store, {
           after,
           before: end ?? before,
           countMax: rest.countMax + removals,
           bytesMax: removals > 0 ? bytesMax : rest.bytesMax,
         }),
       ]);
-      /** Both sides are known up to this key; undefined if to the end. */
+      /** The results of both sources are complete up to this key; undefined if they cover the whole range. */
       const last = page.done ? end : page.entries.at(-1)![0];
       const values = new Map<string, Uint8Array | undefined>(page.entries);
       for (const [i, { key }] of front.entries()) if (key <= (last ?? before)) values.set(key, here[i]);
@@ -115,7 +119,7 @@ export class JournalIndex {
     }
   }
 
-  /** The first entries of the range, in order. `end` is the last of their keys if they have reached a limit. */
+  /** Returns the first writes in the range, in key order. If a limit was reached, `end` is the last key returned. */
   #first(store: StoreName, range: ScanRange): { front: Entry[]; removals: number; end?: string } {
     const { after, before } = range;
     const groups = this.#stores[store];

@@ -1,13 +1,17 @@
 /**
- * A row of the journal holds the writes of one commit. Its head is `guard directory value* directory guard`.
+ * The format of a journal entry (`Row`), which holds the writes of one commit. Its header (`head`) has the layout
+ * `guard directory value* directory guard`.
  *
- * - directory: the JSON array `[store, key, length, ...]`, which the engine writes and parses natively.
+ * - directory: the JSON array `[store, key, length, ...]`, which the JavaScript engine writes and parses natively.
  * - guard: the length and the CRC-32 of the directory, four bytes each.
  *
- * A large row keeps its values in a body of their own, so that a start reads only heads, and memory needs no bodies.
+ * The type `Entry` describes one write within a journal entry, not the journal entry itself.
  *
- * Values have checksums of their own, and the directory is there twice. So damage in one place costs only the values
- * that it touches, and the node learns their keys. Another format needs another version of the database.
+ * A large entry keeps its values in a separate payload (`body`), so that startup reads only headers, and payloads need
+ * not stay in memory.
+ *
+ * Values have their own checksums, and the directory is stored twice. Corruption in one place therefore loses only the
+ * values that it touches, and the node still learns their keys. Changing this format requires a new database version.
  */
 
 import { crc32 } from "../base/crc32.ts";
@@ -15,26 +19,26 @@ import { STORE_NAMES } from "./memory-storage.ts";
 import type { StorageWrite, StoreName } from "./ports.ts";
 
 const GUARD_BYTES = 8;
-/** Added to the store's number in the directory if the value is in the body. */
+/** Added to the store's number in the directory if the value is in the payload. */
 const IN_BODY = 16;
-/** The length of a removal. */
+/** The length that marks a delete. */
 export const REMOVED = -1;
 
-/** The head or the body of a row. */
+/** The header or the payload of a journal entry. */
 export interface Part {
   readonly number: number;
-  /** Undefined for a body that only the disk has. */
+  /** Undefined for a payload that is only on disk. */
   bytes: Uint8Array | undefined;
 }
 
-/** A write, and where its value lies. */
+/** One write in a journal entry, and the location of its value. */
 export interface Entry {
   readonly store: StoreName;
   readonly key: string;
   part: Part;
   at: number;
   readonly length: number;
-  /** The store behind the journal is known not to have the key. */
+  /** The key is known to be absent from the underlying store. */
   isNew: boolean;
 }
 
@@ -51,7 +55,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export function encodeRow(number: number, writes: readonly StorageWrite[], bodyFromBytes: number): Row {
-  // Leaf sums stay in the head, because each start needs them.
+  // Leaf sums stay in the header, because they are needed at every startup.
   const bytesOf = ({ store, value }: StorageWrite): number => (store === "leaves" ? 0 : (value?.length ?? 0));
   let bodyBytes = 0;
   for (const write of writes) bodyBytes += bytesOf(write);
@@ -83,13 +87,13 @@ export function encodeRow(number: number, writes: readonly StorageWrite[], bodyF
   return row;
 }
 
-/** No entries if both directories are damaged, or if the head has lost bytes. */
+/** The result has no writes if both directories are corrupt, or if the header has lost bytes. */
 export function decodeRow(number: number, head: Uint8Array): Row {
   const view = new DataView(head.buffer, head.byteOffset);
   for (const guard of head.length < GUARD_BYTES ? [] : [0, head.length - GUARD_BYTES]) {
     const start = GUARD_BYTES + view.getUint32(guard);
     const text = guard === 0 ? head.subarray(GUARD_BYTES, start) : head.subarray(-start, guard);
-    // Zeros would pass as the checksum of nothing.
+    // Reject an empty directory: an all-zero guard would be valid for it, because the CRC-32 of no bytes is 0.
     if (text.length === 0 || crc32(text) !== view.getUint32(guard + 4)) continue;
     const row = rowOf(number, head, JSON.parse(decoder.decode(text)) as Directory, start);
     if (row !== undefined) return row;
@@ -118,6 +122,6 @@ function rowOf(number: number, head: Uint8Array, directory: Directory, start: nu
     if (isInBody) bodyBytes += length;
     else headBytes += Math.max(0, length);
   }
-  // Values that have moved could pass as those of other keys.
+  // If the length is wrong, values may have shifted and could be mistaken for the values of other keys.
   return headBytes + start === head.length ? { head, body, bodyBytes, entries } : undefined;
 }

@@ -1,4 +1,4 @@
-/** The journal on a disk that fails, fills up, damages rows and loses power. */
+/** Tests the journal on a disk that fails, fills up, corrupts entries and loses power. */
 
 import { describe, expect, test, vi } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
@@ -12,7 +12,7 @@ import { SortedBytes } from "./memory-storage.ts";
 import type { StorageWrite } from "./ports.ts";
 import { describeStorageContract } from "./testing/storage-contract.ts";
 
-/** Nearly every row has a body, and only the disk keeps it for long. */
+/** With these limits nearly every entry has a separate payload, which is soon evicted from memory. */
 const WITH_BODIES = { bodyFromBytes: 3, bodiesKeptBytes: 6 };
 const SMALL = {
   ...JOURNAL_LIMITS,
@@ -50,8 +50,8 @@ async function opened(limits: Partial<typeof JOURNAL_LIMITS> = {}, disk = new Cr
     return Object.fromEntries(entries.map(([key, value]) => [key, utf8Decode(value)!]));
   };
   const write = (...writes: StorageWrite[]) => journal.commit(writes, "relaxed");
-  const fold = () => clock.pass(JOURNAL_LIMITS.foldAfterMs);
-  return { disk, storage, clock, journal, admission, state, write, fold };
+  const checkpoint = () => clock.pass(JOURNAL_LIMITS.foldAfterMs);
+  return { disk, storage, clock, journal, admission, state, write, checkpoint };
 }
 
 function callsOf(disk: CrashingDisk): DiskCall[] {
@@ -60,7 +60,7 @@ function callsOf(disk: CrashingDisk): DiskCall[] {
   return calls;
 }
 
-describeStorageContract("a journal whose folds overtake its commits", {
+describeStorageContract("a journal whose checkpoints overtake its commits", {
   persistent: true,
   makeDisk: () => {
     const disk = new CrashingDisk(Prng.fromNumber(1));
@@ -68,9 +68,9 @@ describeStorageContract("a journal whose folds overtake its commits", {
   },
 });
 
-describe("folding", () => {
-  test("a commit is one row, is read from memory, and only a key's last value is folded", async () => {
-    const { disk, storage, clock, journal, write, fold } = await opened();
+describe("checkpoints", () => {
+  test("a commit is one entry and is read from memory; only a key's last value is checkpointed", async () => {
+    const { disk, storage, clock, journal, write, checkpoint } = await opened();
     const calls = callsOf(disk);
     const commit = vi.spyOn(storage, "commit");
     await write(put("a", "1"), { ...put("brief", "1"), isNew: true });
@@ -78,25 +78,25 @@ describe("folding", () => {
     expect(await journal.read([remove("a")])).toEqual([utf8Encode("2")]);
     await clock.pass(JOURNAL_LIMITS.foldAfterMs - 1);
     expect(calls).toEqual(["append", "append"]);
-    await fold();
+    await checkpoint();
     expect(commit.mock.calls).toEqual([[[put("a", "2")], "strict"]]);
     expect([disk.rows.size, clock.pending]).toEqual([0, 0]);
   });
 
-  test("the node's own state is in its store at once, where other tabs read it", async () => {
+  test("the node's metadata bypasses the journal, so that other tabs can read it immediately", async () => {
     const { disk, write } = await opened();
     await write(put("a", "1"), { ...put("node", "m"), store: "meta" });
     expect([disk.behind.stores.meta.get("node"), disk.unflushed]).toEqual([utf8Encode("m"), 1]);
   });
 
-  test("replaced values are folded away long before the limit", async () => {
+  test("overwritten values are discarded by checkpoints long before the size limit", async () => {
     const { disk, write } = await opened({ foldBytes: 20_000 });
     for (let i = 0; i < 300; i++) await write(put("often", "x".repeat(1_000)));
     expect(disk.rows.size).toBeLessThan(50);
     expect(disk.behind.bytes).toBe(0);
   });
 
-  test("folds of a large journal keep to the rate that the node admits", async () => {
+  test("checkpoints of a large journal respect the node's background work rate", async () => {
     const { disk, clock, admission, write } = await opened({ foldWrites: 1, foldAboveBytes: 0 });
     admission.perSecond = 20;
     for (let i = 0; i < 50; i++) await write(put(`k${i}`, "x"));
@@ -104,11 +104,11 @@ describe("folding", () => {
     expect(disk.rows.size).toBe(39);
   });
 
-  test("rows that are only old are folded once a second while the node is busy, and all when it is idle", async () => {
-    const { disk, clock, admission, write, fold } = await opened({ foldWrites: 1 });
+  test("old entries are checkpointed once a second on a busy node, and immediately on an idle node", async () => {
+    const { disk, clock, admission, write, checkpoint } = await opened({ foldWrites: 1 });
     admission.perSecond = 20;
     for (let i = 0; i < 50; i++) await write(put(`k${i}`, "x"));
-    await fold();
+    await checkpoint();
     await clock.pass(3_000);
     expect(disk.rows.size).toBe(46);
     admission.perSecond = Infinity;
@@ -116,7 +116,7 @@ describe("folding", () => {
     expect(disk.rows.size).toBe(0);
   });
 
-  test("at the limit commits wait for folds although no timer fires, and fail if those fail", async () => {
+  test("at the size limit, commits wait for a checkpoint without a timer, and fail if it fails", async () => {
     const { disk, admission, write, state } = await opened(SMALL);
     admission.perSecond = 1;
     for (let i = 0; i < 100; i++) await write(put(`k${i}`, "x"));
@@ -128,12 +128,12 @@ describe("folding", () => {
   });
 
   test.each([
-    ["heads", {}, 2],
-    ["bodies", { bodyFromBytes: 1, bodiesKeptBytes: 0 }, 3],
+    ["headers", {}, 2],
+    ["payloads", { bodyFromBytes: 1, bodiesKeptBytes: 0 }, 3],
   ])(
-    "a fold of %s that is interrupted at any step, with any loss of power, keeps what was flushed",
+    "a checkpoint of %s keeps all flushed writes if it is interrupted at any step, with any power loss",
     async (_, limits, steps) => {
-      const folded = [put("a", "0"), put("b", "0"), put("c", "0")];
+      const checkpointed = [put("a", "0"), put("b", "0"), put("c", "0")];
       const commits = [
         [put("a", "1"), remove("b"), put("d", "1")],
         [put("e", "2"), put("a", "2")],
@@ -141,42 +141,42 @@ describe("folding", () => {
         [put("b", "4"), remove("c")],
         [put("a", "5"), remove("e")],
       ];
-      const states = commits.map((_, i) => applied({}, [...folded, ...commits.slice(0, i + 1).flat()]));
+      const states = commits.map((_, i) => applied({}, [...checkpointed, ...commits.slice(0, i + 1).flat()]));
       let isInterrupted = true;
       let step = 0;
       for (; isInterrupted; step++)
         for (const fate of ["lost", "kept"] as const)
           for (let lost = 0; lost < 6; lost++) {
-            const { disk, journal, write, fold } = await opened({ ...limits, foldBytes: 2_000 });
-            await write(...folded);
-            await fold();
+            const { disk, journal, write, checkpoint } = await opened({ ...limits, foldBytes: 2_000 });
+            await write(...checkpointed);
+            await checkpoint();
             for (const [i, writes] of commits.entries()) await journal.commit(writes, i === 1 ? "strict" : "relaxed");
             let calls = 0;
             disk.fate = () => (calls++ < step ? "done" : fate);
-            await fold();
+            await checkpoint();
             isInterrupted = calls > step;
             disk.crash(lost);
             disk.fate = () => "done";
             const next = await opened({}, disk);
             const found = await next.state();
             expect(states.slice(lost === 0 ? -1 : 1)).toContainEqual(found);
-            await next.fold();
+            await next.checkpoint();
             expect([await next.state(), disk.rows.size]).toEqual([found, 0]);
           }
-      // Two of the rows have no current value, so their bodies are not read.
+      // Two of the entries have no live value, so their payloads are not read.
       expect(step).toBe(steps * commits.length + 1 - 2 * (steps - 2));
     },
   );
 });
 
-test("after any failures, full disks, folds and power cuts the journal agrees with a plain table", async () => {
+test("the journal matches a simple model after any failures, full disks, checkpoints and power loss", async () => {
   const keys = ["a", "aa", "aa1", "aa2", "aa3", "ab", "ab1", "b", "ba1", "ba2", "c", "cc"];
   for (let seed = 1; seed <= 60; seed++) {
     const prng = Prng.fromNumber(seed);
     const disk = new CrashingDisk(prng);
     let now = await opened(SMALL, disk);
     let state: State = {};
-    /** What a power cut may leave: the states since the last strict commit. */
+    /** The states that may survive a power loss: all states since the last strict commit. */
     let survivors = [state];
     for (let round = 0; round < 60; round++) {
       const where = `seed ${seed}, round ${round}`;
@@ -224,11 +224,11 @@ test("after any failures, full disks, folds and power cuts the journal agrees wi
   }
 });
 
-describe("large rows", () => {
+describe("large journal entries", () => {
   const LIMITS = { bodyFromBytes: 1_000, bodiesKeptBytes: 25_000, foldAboveBytes: 100_000, bytesMax: 120_000 };
   const large = (i: number): StorageWrite => put(`k${i}`, String(i).padEnd(10_000, "x"));
 
-  test("stay packed far beyond what memory keeps, and a start reads only their heads", async () => {
+  test("stay in the journal after they are evicted from memory, and startup reads only their headers", async () => {
     const { disk, journal, write } = await opened(LIMITS);
     const calls = callsOf(disk);
     for (let i = 0; i < 40; i++) await write(large(i));
@@ -240,31 +240,31 @@ describe("large rows", () => {
     const next = await opened(LIMITS, disk);
     expect(calls).toEqual(["readRows"]);
     expect(Object.keys(await next.state())).toHaveLength(40);
-    await next.fold();
+    await next.checkpoint();
     expect([disk.bodies.size, disk.behind.stores.records.get("k7")]).toEqual([0, large(7).value]);
   });
 
-  test("have a limit on the disk", async () => {
+  test("use a limited amount of disk space", async () => {
     const { disk, admission, write } = await opened({ ...LIMITS, foldWrites: 1 });
     admission.perSecond = 1;
     for (let i = 0; i < 40; i++) await write(put(`k${i}`, "x".repeat(100_000)));
     expect(disk.bodies.size).toBe(8);
   });
 
-  test("answer reads while a fold removes them", async () => {
-    const { disk, journal, write, fold } = await opened({ ...LIMITS, bodiesKeptBytes: 0 });
+  test("can be read while a checkpoint removes them", async () => {
+    const { disk, journal, write, checkpoint } = await opened({ ...LIMITS, bodiesKeptBytes: 0 });
     await write(large(1));
     let read: Promise<unknown> | undefined;
     disk.fate = (call) => {
       if (call === "removeRows") read = Promise.resolve().then(() => journal.read([large(1)]));
       return "done";
     };
-    await fold();
+    await checkpoint();
     expect(await read).toEqual([large(1).value]);
   });
 });
 
-test("a journal whose rows cannot be read answers nothing", async () => {
+test("a journal whose entries cannot be read rejects all reads", async () => {
   const { disk, write, state } = await opened();
   disk.fate = (call) => (call === "append" || call === "readRows" ? "kept" : "done");
   await expect(write(put("a", "1"))).rejects.toBeInstanceOf(StorageError);
@@ -277,14 +277,14 @@ test("a journal whose rows cannot be read answers nothing", async () => {
 describe("a full disk", () => {
   const LARGE = "x".repeat(1_000);
 
-  test("gets back the room of replaced values, although the oldest row needs room to be folded", async () => {
+  test("reclaims the space of overwritten values, even though a checkpoint needs space first", async () => {
     const { disk, write, state } = await opened({ foldBytes: 8_000 });
     disk.bytesMax = 30_000;
     for (let i = 0; i < 200; i++) await write(i % 50 === 0 ? put(`k${i}`, LARGE + LARGE) : put("often", LARGE + i));
     expect(Object.keys(await state())).toEqual(["k0", "k100", "k150", "k50", "often"]);
   });
 
-  test("does not try a refused commit again behind a later one", async () => {
+  test("does not retry a rejected commit after a later commit", async () => {
     const { disk, write, state } = await opened();
     for (let i = 0; i < 3; i++) await write(put("a", LARGE));
     disk.bytesMax = disk.bytes + 100;
@@ -292,8 +292,8 @@ describe("a full disk", () => {
     expect(await state()).toEqual({ a: "later" });
   });
 
-  test("holds as much as without a journal, refuses the rest, and still takes removals", async () => {
-    const { disk, write, state, fold } = await opened({ foldBytes: 8_000 });
+  test("holds as much data as without a journal, rejects the rest, and still accepts deletes", async () => {
+    const { disk, write, state, checkpoint } = await opened({ foldBytes: 8_000 });
     disk.bytesMax = 50_000;
     const stored: string[] = [];
     for (let i = 10; i < 70; i++)
@@ -304,16 +304,16 @@ describe("a full disk", () => {
     expect(stored).toHaveLength(49);
     expect(Object.keys(await state())).toEqual(stored);
     await write(...stored.map(remove));
-    await fold();
+    await checkpoint();
     expect(disk.bytes).toBe(0);
   });
 });
 
-describe("a damaged row", () => {
+describe("a corrupt journal entry", () => {
   const writes = [put("a", "first"), remove("b"), put("c\u{1f600}\ud800", "third")];
   const valueOf = ({ part, at, length }: Entry) => (length === REMOVED ? null : part.bytes!.slice(at, at + length));
 
-  test("keeps all its keys whichever byte is wrong, and only the value with that byte differs", () => {
+  test("keeps all its keys whichever byte is wrong, and only the value containing that byte differs", () => {
     const { head: row, entries } = encodeRow(1, writes, Infinity);
     for (let at = 0; at < row.length; at++) {
       const found = decodeRow(
@@ -326,20 +326,20 @@ describe("a damaged row", () => {
     }
   });
 
-  test("gives no value to another key if it has lost bytes", () => {
+  test("never assigns a value to the wrong key if it has lost bytes", () => {
     const { head: row } = encodeRow(1, writes, Infinity);
     for (let at = 0; at < row.length; at++)
       for (const short of [row.slice(0, at), row.filter((_, i) => i !== at)])
         expect(decodeRow(1, short).entries).toEqual([]);
   });
 
-  test("that cannot be read at all costs only its own commit, and a fold removes it", async () => {
+  test("that is unreadable loses only its own commit, and a checkpoint removes it", async () => {
     const { disk, write } = await opened();
     for (const key of ["a", "b", "c"]) await write(put(key, "1"));
     disk.crash();
     [...disk.rows.values()][1]!.fill(0);
-    const { state, fold } = await opened({}, disk);
-    await fold();
+    const { state, checkpoint } = await opened({}, disk);
+    await checkpoint();
     expect([await state(), disk.rows.size]).toEqual([{ a: "1", c: "1" }, 0]);
   });
 });

@@ -1,13 +1,15 @@
 /**
- * A journal in front of a storage whose cost is by the record, as IndexedDB's is. A commit appends one packed row.
- * Rows answer reads before the stores do. Memory has their heads and the latest bodies (`journal-row.ts`). `meta`
- * bypasses the journal, in the same transaction, because other tabs read it.
+ * A journal in front of a storage that has a high cost per record, such as IndexedDB. Each commit appends one packed
+ * journal entry (`Row`, see `journal-row.ts`). Reads consult the journal before the stores. All entry headers and the
+ * most recent payloads are kept in memory. Writes to `meta` bypass the journal, within the same transaction, because
+ * other tabs read that store.
  *
- * A fold takes the oldest rows. It stores their writes that no later row has replaced, flushes, and then removes the
- * rows. It may stop anywhere and be repeated. A key that is written often is hardly ever folded.
+ * A checkpoint takes the oldest entries, stores those of their writes that no later entry has replaced, flushes, and
+ * then removes the entries. It can be interrupted at any point and safely repeated. A frequently written key is rarely
+ * checkpointed.
  *
- * Once the disk is full, all rows are folded, and commits go straight to the stores until the next start.
- * Limits: `JOURNAL_LIMITS`. Group commit limits the calls that wait.
+ * Once the disk is full, all entries are checkpointed, and commits go directly to the stores until the next restart.
+ * Limits: `JOURNAL_LIMITS`. Group commit limits the number of queued calls.
  */
 
 import { StorageError } from "../base/errors.ts";
@@ -27,35 +29,39 @@ import {
   type StoreName,
 } from "./ports.ts";
 
+/** In these option names, "fold" means checkpoint and "body" means payload. */
 export const JOURNAL_LIMITS = {
-  /** Folding begins when the oldest row is this old, or when the rows weigh this much (`#load`). */
+  /** Checkpointing starts when the oldest entry reaches this age, or when `#load` exceeds this size. */
   foldAfterMs: 30_000,
   foldAboveBytes: 64 * 1_048_576,
-  /** Above this weight, commits wait for folds. */
+  /** Above this size, commits wait for checkpoints. */
   bytesMax: 80 * 1_048_576,
-  /** A fold takes no further row once it has this many writes or this weight. */
+  /** A checkpoint stops adding entries once it has this many writes or this many bytes. */
   foldWrites: 128,
   foldBytes: 1_048_576,
-  /** A row with values of this size has a body. Memory keeps this much of the latest bodies. */
+  /** An entry whose values reach the first size gets a separate payload. The second size limits the payload cache. */
   bodyFromBytes: 16_384,
   bodiesKeptBytes: 16 * 1_048_576,
 };
-/** What a row weighs beside its bytes: it takes memory, and time at the next start. */
+/** The overhead of a journal entry, in bytes. It accounts for memory and for replay time at the next startup. */
 const ROW_WEIGHT = 2_048;
-/** Folding also begins when the rows weigh this many times their current writes, so that a small store stays small. */
+/**
+ * Checkpointing also starts when the journal is this many times larger than its live writes, so that a small store
+ * stays small.
+ */
 const WEIGHT_FACTOR = 5;
-/** Bodies take only room on the disk, so the limits allow this many times as much of them. */
+/** Payloads use only disk space, so their size limits are higher by this factor. */
 const BODY_FACTOR = 6;
-const FOLD_AGAIN_MS = 1_000;
-/** The number of the row that keeps room for a fold: on a full disk, a fold needs room before it frees any. */
+const CHECKPOINT_AGAIN_MS = 1_000;
+/** The number of the entry that reserves disk space. On a full disk, a checkpoint needs space before it frees any. */
 const RESERVE = 0;
 
-/** How a `RowStorage` refuses a write for which it has no room. Nothing of it was stored. */
+/** Thrown by a `RowStorage` that has no space for a write. No part of the write was stored. */
 export class DiskFullError extends StorageError {}
 
-/** Without its entries: most are soon replaced, and a fold decodes them again. */
+/** A journal entry without its decoded writes: most are soon replaced, and a checkpoint can decode them again. */
 interface KeptRow extends Omit<Row, "entries"> {
-  /** With the body. */
+  /** Includes the payload. */
   readonly weight: number;
   readonly dueAt: number;
 }
@@ -70,25 +76,28 @@ export class Journal implements Storage {
   #rows: KeptRow[] = [];
   #weight = 0;
   #bodyBytes = 0;
-  /** The bodies that memory has, oldest first. */
+  /** The payloads cached in memory, oldest first. */
   #bodies: Part[] = [];
   #keptBytes = 0;
-  /** The last row whose append has begun; whose append has ended; and up to which memory agrees with the disk. */
+  /** Entry numbers: the last append that began, the last that ended, and the last for which memory matches the disk. */
   #begun = 0;
   #ended = 0;
   #known = 0;
-  /** Otherwise the storage answers all calls, or refuses them. */
+  /** While false, all calls are passed directly to the underlying storage. */
   #isActive = false;
-  /** The disk has refused a write for lack of room. */
+  /** The disk has rejected a write for lack of space. */
   #isFull = false;
   #hasReserve = false;
   #commits = 0;
-  /** Resolves when the last commit that waits for room has ended. */
+  /** Resolves when the last commit that is waiting for space has completed. */
   #waiting: Promise<unknown> | undefined;
-  #folding: Promise<void> | undefined;
+  #checkpointing: Promise<void> | undefined;
   #slicesPerSecond = (): number => Infinity;
   #pausedUntil = 0;
-  /** While the node is busy, age alone starts one fold a second: each costs as much as a hundred requests. */
+  /**
+   * While the node is busy, entry age triggers at most one checkpoint per second, because a checkpoint costs as much as
+   * a hundred requests.
+   */
   #restsUntil = 0;
   #armedFor = Infinity;
   #cancelTimer: (() => void) | undefined;
@@ -106,11 +115,11 @@ export class Journal implements Storage {
     if (this.#isActive || !this.#storage.hasRows) return;
     this.#isActive = true;
     try {
-      // These rows are due soon, so that short visits do not pile them up.
+      // Checkpoint these entries soon, so that they do not accumulate over many short page visits.
       for (const [number, head] of await this.#storage.readRows(RESERVE + 1, Infinity))
-        this.#add(decodeRow(number, head), FOLD_AGAIN_MS);
+        this.#add(decodeRow(number, head), CHECKPOINT_AGAIN_MS);
     } catch (error) {
-      // Without the rows, the stores would answer with old values.
+      // Without the journal entries, the stores would return stale values.
       await this.close();
       throw error;
     }
@@ -139,7 +148,7 @@ export class Journal implements Storage {
     if (this.#waiting === undefined && !this.#mustWait) {
       const wasFull = this.#isFull;
       return this.#append(writes, durability).catch((error: unknown) => {
-        // The journal itself may have taken the room. A second try must not overtake a later commit.
+        // The journal itself may have used up the space, so retry, unless that would overtake a later commit.
         if (wasFull || !(error instanceof DiskFullError) || count !== this.#commits || !this.#isActive) throw error;
         this.#isFull = true;
         return this.commit(writes, durability);
@@ -153,7 +162,7 @@ export class Journal implements Storage {
     return commit;
   }
 
-  /** Leaves the rows for the next start: a page that is closing has no time to fold. */
+  /** Leaves the entries for the next startup, because a closing page has no time for a checkpoint. */
   async close(): Promise<void> {
     if (this.#waiting !== undefined) await this.#waiting;
     this.#isActive = false;
@@ -164,7 +173,10 @@ export class Journal implements Storage {
     this.#index = new JournalIndex(this.#storage);
   }
 
-  /** What the limits count: the heads, which take memory and time at the next start, or else the bodies. */
+  /**
+   * The size that the limits apply to: the headers, which cost memory and startup time, or the payloads divided by
+   * BODY_FACTOR, whichever is larger.
+   */
   get #load(): number {
     return Math.max(this.#weight - this.#bodyBytes, this.#bodyBytes / BODY_FACTOR);
   }
@@ -176,16 +188,16 @@ export class Journal implements Storage {
   async #makeRoom(earlier: Promise<unknown> | undefined): Promise<void> {
     await earlier;
     try {
-      while (this.#isActive && this.#mustWait) await (this.#known < this.#ended ? this.#catchUp() : this.#fold());
+      while (this.#isActive && this.#mustWait) await (this.#known < this.#ended ? this.#catchUp() : this.#checkpoint());
     } catch (error) {
-      // A disk that has no room for a fold may still have room for this commit.
+      // A disk that has no space for a checkpoint may still have space for this commit.
       if (this.#known < this.#ended || this.#load > this.#limits.bytesMax) throw error;
     }
   }
 
   async #append(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
     const packed = writes.filter(({ store }) => store !== "meta");
-    // Removals of keys that no row has need no row, so a full disk takes them.
+    // Deleting a key that is not in the journal needs no journal entry, so it succeeds even on a full disk.
     const isDirect = (write: StorageWrite): boolean =>
       this.#known === this.#begun &&
       (write.value === null ? !this.#index.get(write) : this.#isFull && this.#weight === 0);
@@ -216,16 +228,19 @@ export class Journal implements Storage {
     if (body.bytes === undefined) return;
     this.#bodies.push(body);
     this.#keptBytes += bodyBytes;
-    while (this.#keptBytes > this.#limits.bodiesKeptBytes) this.#forgetOldestBody();
+    while (this.#keptBytes > this.#limits.bodiesKeptBytes) this.#evictOldestBody();
   }
 
-  #forgetOldestBody(): void {
+  #evictOldestBody(): void {
     const body = this.#bodies.shift()!;
     this.#keptBytes -= body.bytes!.length;
     body.bytes = undefined;
   }
 
-  /** A failed append may have stored its row. Reads must show what the next start will find, so the disk is asked. */
+  /**
+   * A failed append may still have stored its entry. Reads must match what the next startup will find, so reload the
+   * uncertain entries from disk.
+   */
   async #catchUp(): Promise<void> {
     const last = this.#begun;
     for (const [number, head] of await this.#storage.readRows(this.#known + 1, last))
@@ -236,7 +251,8 @@ export class Journal implements Storage {
 
   #reserve(): void {
     this.#hasReserve = true;
-    // Twice a fold's weight, because its last row may exceed that. Random, because browsers compress what they store.
+    // Reserve twice the size of a checkpoint, because its last entry may overshoot the limit. The bytes are random,
+    // because browsers compress what they store.
     const noise = new Uint32Array(this.#limits.foldBytes >> 1).map(() => Math.random() * 2 ** 32);
     this.#storage
       .append([], "relaxed", [RESERVE, new Uint8Array(noise.buffer)])
@@ -247,16 +263,19 @@ export class Journal implements Storage {
     if (error instanceof DiskFullError) this.#isFull = true;
   }
 
-  /** Starts a fold if one is due, or sets the timer. Each commit calls it, because timers of hidden tabs are late. */
+  /**
+   * Starts a checkpoint if one is due, or else sets the timer. Every commit calls this too, because hidden tabs
+   * throttle timers.
+   */
   #schedule(): void {
     const [oldest] = this.#rows;
-    if (!this.#isActive || oldest === undefined || this.#folding !== undefined) return;
+    if (!this.#isActive || oldest === undefined || this.#checkpointing !== undefined) return;
     const { foldAboveBytes, foldBytes } = this.#limits;
     const isUrgent =
       this.#isFull || this.#load > foldAboveBytes || this.#weight > WEIGHT_FACTOR * (this.#index.weight + foldBytes);
     const at = Math.max(this.#pausedUntil, isUrgent ? 0 : Math.max(oldest.dueAt, this.#restsUntil));
     const delayMs = at - this.#clock.now();
-    if (delayMs <= 0) this.#fold().catch(() => undefined);
+    if (delayMs <= 0) this.#checkpoint().catch(() => undefined);
     else if (at < this.#armedFor) {
       this.#cancelTimer?.();
       this.#armedFor = at;
@@ -267,25 +286,25 @@ export class Journal implements Storage {
     }
   }
 
-  /** One fold at a time. Each is a slice of the node's background work. */
-  #fold(): Promise<void> {
+  /** Runs one checkpoint at a time. Each checkpoint counts as one slice of the node's background work. */
+  #checkpoint(): Promise<void> {
     const ended = (pauseMs: number): void => {
-      this.#folding = undefined;
+      this.#checkpointing = undefined;
       this.#pausedUntil = this.#clock.now() + pauseMs;
-      this.#restsUntil = pauseMs > 0 ? this.#clock.now() + FOLD_AGAIN_MS : 0;
+      this.#restsUntil = pauseMs > 0 ? this.#clock.now() + CHECKPOINT_AGAIN_MS : 0;
       this.#schedule();
     };
-    return (this.#folding ??= this.#foldOldest().then(
+    return (this.#checkpointing ??= this.#checkpointOldest().then(
       () => ended(1_000 / this.#slicesPerSecond()),
       (error: unknown) => {
         this.#onFailed(error);
-        ended(FOLD_AGAIN_MS);
+        ended(CHECKPOINT_AGAIN_MS);
         throw error;
       },
     ));
   }
 
-  async #foldOldest(): Promise<void> {
+  async #checkpointOldest(): Promise<void> {
     if (this.#isFull) await this.#storage.removeRows(RESERVE, RESERVE);
     const rows = this.#rows;
     const found = new Set<Entry>();
@@ -302,12 +321,14 @@ export class Journal implements Storage {
     const latest = [...found];
     for (const entry of latest) entry.isNew = false;
     const values = await this.#index.valuesOf(latest);
-    // Strict even without writes: the rows may be flushed, so whatever replaces them must be flushed before they go.
+    // Commit strictly even if there are no writes. The old entries may already be flushed, so the later entries that
+    // replace them must be flushed before the old entries are removed.
     await this.#storage.commit(
       latest.map(({ store, key }, i) => ({ store, key, value: values[i] ?? null })),
       "strict",
     );
-    // The entries answer reads until the rows are known to be removed, and by then their bodies are gone.
+    // The index serves these writes until the removal is confirmed, but their payloads may be gone from disk before
+    // then. Keep the values in memory.
     for (const [i, entry] of latest.entries()) {
       entry.part = { number: entry.part.number, bytes: values[i] ?? entry.part.bytes };
       entry.at = 0;
@@ -317,7 +338,7 @@ export class Journal implements Storage {
     await this.#storage.removeRows(isLast ? RESERVE : rows[0]!.body.number, last);
     for (const entry of latest) this.#index.drop(entry);
     for (const { bodyBytes } of rows.splice(0, count)) this.#bodyBytes -= bodyBytes;
-    while ((this.#bodies[0]?.number ?? Infinity) <= last) this.#forgetOldestBody();
+    while ((this.#bodies[0]?.number ?? Infinity) <= last) this.#evictOldestBody();
     this.#weight -= weight;
     if (isLast) this.#hasReserve = false;
   }

@@ -1,6 +1,6 @@
 /**
- * Lists the keys of a node's records in order. A storage with an index answers by itself. For one that has none, or
- * whose index is still being built, the records are scanned once and their keys are kept in memory from then on.
+ * Lists the keys of a node's records in order. A storage with a key index answers directly. If there is no index, or it
+ * is still being built, the records are scanned once and their keys are kept in memory from then on.
  */
 
 import { keyOfRecord } from "../core/ring/address.ts";
@@ -15,13 +15,13 @@ export class KeyListing {
   readonly #committed: () => Promise<void>;
   #fallback: { readonly keys: SortedKeys; readonly scanned: Promise<void> } | undefined;
 
-  /** `committed` resolves when the commits that were called so far have ended. */
+  /** `committed` resolves when all commits submitted so far have completed. */
   constructor(storage: Pick<Storage, "scan" | "listKeys">, committed: () => Promise<void>) {
     this.#storage = storage;
     this.#committed = committed;
   }
 
-  /** Must be called when a commit has ended. One that has failed may have been applied or not. */
+  /** Must be called after every commit. A failed commit may or may not have been applied. */
   onCommitted(writes: readonly StorageWrite[], hasSucceeded: boolean): void {
     if (this.#fallback === undefined) return;
     for (const { store, key, value } of writes) {
@@ -31,12 +31,12 @@ export class KeyListing {
     }
   }
 
-  /** Like `Storage.listKeys`, and sees all commits that were called before. */
+  /** Like `Storage.listKeys`, but also sees all commits submitted before the call. */
   async list(range: KeyRange): Promise<readonly string[]> {
     await this.#committed();
     const indexed = await this.#storage.listKeys?.(range);
     if (indexed !== undefined) {
-      // Lists that wait for the scan still hold its keys.
+      // Safe to drop: lists that are still waiting for the scan hold their own reference to the keys.
       this.#fallback = undefined;
       return indexed;
     }

@@ -1,4 +1,4 @@
-/** Compares the stored sums of leaves with a plain table through commits, failures, folds, damage and restarts. */
+/** Compares the stored leaf sums with a simple model across commits, failures, checkpoints, corruption and restarts. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -34,24 +34,24 @@ const byLeaf = ([a]: readonly [Leaf, Digest], [b]: readonly [Leaf, Digest]): num
 
 type Fate = "stored" | "lost" | "kept";
 
-/** A disk whose commits and scans fail as the test asks. */
+/** A disk whose commits and scans fail on demand. */
 class Fixture {
   readonly disk = new MemoryDisk();
   readonly #memory = new MemoryStorage({ disk: this.disk });
-  readonly #foldAfter: number;
+  readonly #checkpointAfter: number;
   /** What happens to the next commits. */
   readonly fates: Fate[] = [];
   scansToFail = 0;
   scans = 0;
   journal: LeafJournal;
 
-  constructor(foldAfter: number) {
-    this.#foldAfter = foldAfter;
+  constructor(checkpointAfter: number) {
+    this.#checkpointAfter = checkpointAfter;
     this.journal = this.#make();
   }
 
   #make(): LeafJournal {
-    return new LeafJournal(this.#storage, this.#foldAfter);
+    return new LeafJournal(this.#storage, this.#checkpointAfter);
   }
 
   get #storage(): Pick<Storage, "scan" | "commit"> {
@@ -75,11 +75,11 @@ class Fixture {
     if (fate !== "stored") throw new StorageError("asked for");
   }
 
-  /** Writes a row as group commit does. */
+  /** Writes a journal entry in the same way as group commit. */
   async write(row: readonly LeafChange[]): Promise<void> {
     try {
       await this.commit([this.journal.row(row)]);
-      this.journal.tidy();
+      this.journal.checkpointIfDue();
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
     }
@@ -115,23 +115,23 @@ describe("LeafJournal", () => {
   });
 
   // Paper: D29.
-  test("the sums match the committed changes after any failures, folds and restarts", async () => {
+  test("the sums match the committed changes after any failures, checkpoints and restarts", async () => {
     type Step =
       | { readonly kind: "write"; readonly row: readonly LeafChange[]; readonly fate: Fate; readonly waits: boolean }
-      | { readonly kind: "fold fails"; readonly fate: Fate }
+      | { readonly kind: "checkpoint fails"; readonly fate: Fate }
       | { readonly kind: "restart" | "scan fails" | "wait" };
     const fate = fc.constantFrom<Fate>("stored", "stored", "stored", "lost", "kept");
     const step: fc.Arbitrary<Step> = fc.oneof(
       { weight: 8, arbitrary: fc.record({ kind: fc.constant("write"), row: changes, fate, waits: fc.boolean() }) },
-      { weight: 1, arbitrary: fc.record({ kind: fc.constant("fold fails"), fate }) },
+      { weight: 1, arbitrary: fc.record({ kind: fc.constant("checkpoint fails"), fate }) },
       { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom("restart", "scan fails", "wait") }) },
     );
     await fc.assert(
       fc.asyncProperty(
         fc.array(step, { maxLength: 50, size: "max" }),
         fc.integer({ min: 1, max: 6 }),
-        async (steps, foldAfter) => {
-          const fixture = await new Fixture(foldAfter).open();
+        async (steps, checkpointAfter) => {
+          const fixture = await new Fixture(checkpointAfter).open();
           const applied: (readonly LeafChange[])[] = [];
           let written: Promise<unknown> = Promise.resolve();
           const settled = async (): Promise<void> => {
@@ -141,18 +141,18 @@ describe("LeafJournal", () => {
           for (const todo of steps)
             switch (todo.kind) {
               case "write": {
-                // Commits take effect in the order of the calls, so the fate of a row is set when it is written.
+                // Commits take effect in call order, so an entry's outcome can be fixed when it is written.
                 fixture.fates.push(todo.fate);
                 if (todo.fate !== "lost") applied.push(todo.row);
                 const write = fixture.write(todo.row);
                 written = Promise.all([written, write]);
                 if (todo.waits) await write;
                 else break;
-                // A fold may be running. Its progress must not be visible.
+                // A checkpoint may be running. Its progress must not be visible.
                 expect(await fixture.read()).toEqual(sumsOf(applied));
                 break;
               }
-              case "fold fails":
+              case "checkpoint fails":
                 await settled();
                 fixture.fates.push("stored", todo.fate);
                 applied.push([]);
@@ -164,7 +164,7 @@ describe("LeafJournal", () => {
               case "scan fails":
                 await settled();
                 fixture.scansToFail = 1;
-                fixture.journal.tidy();
+                fixture.journal.checkpointIfDue();
                 await settled();
                 fixture.scansToFail = 0;
                 break;
@@ -186,7 +186,7 @@ describe("LeafJournal", () => {
     );
   });
 
-  test("each transaction has one row, however many changes it has, and no row replaces another", async () => {
+  test("each transaction writes one entry, however many changes it has, and overwrites no other", async () => {
     const fixture = await new Fixture(1_000).open();
     const row = (n: number): LeafChange[] =>
       Array.from({ length: n }, (_, leaf) => ({ leaf, change: "add", digest: n }) as const);
@@ -198,7 +198,7 @@ describe("LeafJournal", () => {
     expect(await fixture.read()).toEqual(sumsOf(Array.from({ length: 20 }, (_, i) => row(i + 1))));
   });
 
-  test("many rows are read page by page, in the order of their numbers", async () => {
+  test("many entries are read page by page, in numerical order", async () => {
     const fixture = await new Fixture(100_000).open();
     const rows = Array.from({ length: 1_300 }, (_, i): LeafChange[] => [
       { leaf: i % 7, change: i % 100 === 99 ? "set" : "add", digest: i },
@@ -208,7 +208,7 @@ describe("LeafJournal", () => {
     expect(await fixture.read()).toEqual(sumsOf(rows));
   });
 
-  test("a fold starts after the given number of rows and leaves one row for each stretch", async () => {
+  test("a checkpoint starts after the given number of entries and leaves one row per stretch", async () => {
     const fixture = await new Fixture(5).open();
     const rows = Array.from({ length: 23 }, (_, i): LeafChange[] => [
       { leaf: LEAVES[i % LEAVES.length]!, change: "add", digest: i + 1 },
@@ -236,19 +236,19 @@ describe("LeafJournal", () => {
     expect(await fixture.read()).toEqual([]);
   });
 
-  test("no second fold starts during a fold, because it would count rows twice", async () => {
+  test("checkpoints never overlap, because they would count entries twice", async () => {
     const fixture = await new Fixture(2).open();
     const rows = [1, 2, 3, 4].map((digest): LeafChange[] => [{ leaf: 1, change: "add", digest }]);
     for (const row of rows) await fixture.commit([fixture.journal.row(row)]);
-    fixture.journal.tidy();
+    fixture.journal.checkpointIfDue();
     for (const row of rows) fixture.journal.row(row);
-    fixture.journal.tidy();
+    fixture.journal.checkpointIfDue();
     await fixture.journal.idle();
     expect(fixture.scans).toBe(1);
     expect(await fixture.read()).toEqual([[1, 10]]);
   });
 
-  test("a failed fold is retried after as many further rows", async () => {
+  test("a failed checkpoint is retried after the same number of further entries", async () => {
     const fixture = await new Fixture(3).open();
     const row: LeafChange[] = [{ leaf: 1, change: "add", digest: 1 }];
     fixture.fates.push("stored", "stored", "stored", "lost");
@@ -265,7 +265,7 @@ describe("LeafJournal", () => {
     expect(await fixture.read()).toEqual([[1, 6]]);
   });
 
-  test("rows from before a restart are folded with the later ones", async () => {
+  test("entries from before a restart are checkpointed together with later entries", async () => {
     const fixture = await new Fixture(4).open();
     for (let i = 0; i < 3; i++) await fixture.write([{ leaf: 1, change: "add", digest: 1 }]);
     await fixture.restart();
@@ -283,8 +283,8 @@ describe("LeafJournal", () => {
   });
 });
 
-describe("damage", () => {
-  test("any damaged byte costs only the rows that it is in", async () => {
+describe("corruption", () => {
+  test("a corrupt byte loses only the entry that contains it", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.record({ row: changes, damaged: fc.boolean(), at: fc.nat(), bit: fc.nat(7), cut: fc.boolean() }), {
@@ -308,7 +308,7 @@ describe("damage", () => {
     );
   });
 
-  test("a damaged stretch loses only its own leaves, and the next fold replaces it", async () => {
+  test("a corrupt stretch loses only its own leaves, and the next checkpoint replaces it", async () => {
     const fixture = await new Fixture(2).open();
     for (const leaf of [0, 4_096]) await fixture.write([{ leaf, change: "add", digest: 5 }]);
     await fixture.journal.idle();
@@ -325,7 +325,7 @@ describe("damage", () => {
     ]);
   });
 
-  test("a damaged row is removed by the next fold", async () => {
+  test("a corrupt entry is removed by the next checkpoint", async () => {
     const fixture = await new Fixture(3).open();
     for (let i = 0; i < 2; i++) await fixture.write([{ leaf: 0, change: "add", digest: 5 }]);
     fixture.damage(fixture.keys("row")[0]!);
@@ -335,7 +335,7 @@ describe("damage", () => {
     expect(await fixture.read()).toEqual([[0, 12]]);
   });
 
-  test("bytes that are not a row are ignored", async () => {
+  test("bytes that are not a valid entry are ignored", async () => {
     const fixture = await new Fixture(100).open();
     await fixture.write([{ leaf: 2, change: "set", digest: 9 }]);
     const sound = encodeLeafRow([{ leaf: 3, change: "set", digest: 9 }]);

@@ -1,14 +1,15 @@
 /**
- * Stores the sums of a node's Merkle leaves (see `core/repair/merkle-forest.ts`), so that a restart need not read
- * all records.
+ * Persists the sums of a node's Merkle leaves (see `core/repair/merkle-forest.ts`), so that a restart need not read all
+ * records.
  *
- * Each transaction that changes records also writes one row with its changes to the sums. So the sums change with
- * the records or not at all. After FOLD_AFTER rows or CHANGES_MAX changes, a fold applies them to the stored sums
- * and removes them, in one commit. A stretch is a row that holds the sums of STRETCH neighbouring leaves.
+ * Each transaction that changes records also writes one journal entry with its changes to the sums, so records and sums
+ * change atomically. After CHECKPOINT_AFTER entries or CHANGES_MAX changes, a checkpoint applies the entries to the
+ * stored sums and removes them, in one commit. The sums are stored in "stretches" of STRETCH adjacent leaves.
  *
- * A damaged row is ignored. Its sums are wrong until the scrub has read the records.
+ * A corrupt entry or stretch is ignored. The affected sums stay wrong until the scrub has read the records.
  *
- * Limits: FOLD_AFTER rows, and those written during a fold. A failed fold is retried after as many further rows.
+ * Limits: CHECKPOINT_AFTER entries, plus those written during a checkpoint. A failed checkpoint is retried after
+ * another CHECKPOINT_AFTER entries.
  */
 
 import { addDigests, type Digest, type Leaf } from "../core/repair/merkle-forest.ts";
@@ -16,8 +17,8 @@ import { TabringError } from "../base/errors.ts";
 import { type LeafChange, decodeLeafRow, encodeLeafRow } from "../wire/leaf-row.ts";
 import type { Storage, StorageWrite } from "./ports.ts";
 
-const FOLD_AFTER = 1_024;
-/** A start reads them beside the sums, of which a ring of 256 partitions has twice as many. */
+const CHECKPOINT_AFTER = 1_024;
+/** Startup reads these changes in addition to the sums. A ring of 256 partitions has twice this many sums. */
 const CHANGES_MAX = 65_536;
 /** The leaves of eight partitions. */
 const STRETCH = 4_096;
@@ -27,15 +28,15 @@ const NUMBER_DIGITS = 14;
 
 export class LeafJournal {
   readonly #storage: Pick<Storage, "scan" | "commit">;
-  readonly #foldAfter: number;
+  readonly #checkpointAfter: number;
   #next = 1;
   #rows = 0;
   #changes = 0;
-  #folding: Promise<void> | undefined;
+  #checkpointing: Promise<void> | undefined;
 
-  constructor(storage: Pick<Storage, "scan" | "commit">, foldAfter = FOLD_AFTER) {
+  constructor(storage: Pick<Storage, "scan" | "commit">, checkpointAfter = CHECKPOINT_AFTER) {
     this.#storage = storage;
-    this.#foldAfter = foldAfter;
+    this.#checkpointAfter = checkpointAfter;
   }
 
   /** Returns all sums that are not 0. Rejects if the storage does. */
@@ -56,31 +57,32 @@ export class LeafJournal {
     return leaves;
   }
 
-  /** Returns the row for a transaction that makes these changes. */
+  /** Returns the journal entry to add to a transaction that makes these changes. */
   row(changes: readonly LeafChange[]): StorageWrite {
     this.#rows++;
     this.#changes += changes.length;
     return { store: "leaves", key: keyOf("row", this.#next++), value: encodeLeafRow(changes), isNew: true };
   }
 
-  /** Starts a fold if one is due. Call it after each transaction. */
-  tidy(): void {
-    if (this.#folding !== undefined || (this.#rows < this.#foldAfter && this.#changes < CHANGES_MAX)) return;
+  /** Starts a checkpoint if one is due. Call this after each transaction. */
+  checkpointIfDue(): void {
+    if (this.#checkpointing !== undefined || (this.#rows < this.#checkpointAfter && this.#changes < CHANGES_MAX))
+      return;
     this.#rows = this.#changes = 0;
-    this.#folding = this.#fold()
+    this.#checkpointing = this.#checkpoint()
       .catch(() => undefined)
       .finally(() => {
-        this.#folding = undefined;
+        this.#checkpointing = undefined;
       });
   }
 
-  /** Resolves when no fold is running. */
+  /** Resolves when no checkpoint is running. */
   async idle(): Promise<void> {
-    await this.#folding;
+    await this.#checkpointing;
   }
 
-  async #fold(): Promise<void> {
-    // A scan may see some of the rows that are written meanwhile and miss others, so they are left for the next fold.
+  async #checkpoint(): Promise<void> {
+    // A scan may see only some of the entries written while it runs, so leave all of those for the next checkpoint.
     const end = keyOf("row", this.#next);
     const { rows: found, stretches } = await this.#read();
     const rows = found.filter(({ key }) => key < end);
@@ -103,7 +105,7 @@ export class LeafJournal {
     await this.#storage.commit(writes, "relaxed");
   }
 
-  /** Reads the rows, in the order of their numbers, and the stretches. */
+  /** Reads the journal entries, in numerical order, and the stretches. */
   async #read(): Promise<{ rows: Row[]; stretches: Row[] }> {
     const rows: Row[] = [];
     const stretches: Row[] = [];
@@ -127,7 +129,7 @@ interface Row {
   readonly bytes: Uint8Array;
 }
 
-/** By stretch. A map by leaf would take most of the time that a large store needs to open. */
+/** Keyed by stretch. With a map keyed by leaf, building the map would dominate the startup time of a large store. */
 type Sums = Map<number, Float64Array>;
 
 function decoded(bytes: Uint8Array): readonly LeafChange[] {

@@ -1,4 +1,4 @@
-/** For tests: a clock that jumps to the next alarm as soon as nothing else is left to do. */
+/** A virtual clock for tests. It jumps to the next timer as soon as no other work is pending. */
 
 import { codeLoading } from "./on-demand.ts";
 import type { Clock } from "./ports.ts";
@@ -7,29 +7,29 @@ const WALL_START = 1_700_000_000_000;
 
 export class LeapingClock implements Clock {
   time = 1_000;
-  readonly #alarms: { at: number; callback: () => void }[] = [];
+  readonly #timers: { at: number; callback: () => void }[] = [];
   now = () => this.time;
   wall = () => WALL_START + this.time;
   after = (delayMs: number, callback: () => void) => {
-    const alarm = { at: this.time + delayMs, callback };
-    this.#alarms.push(alarm);
+    const timer = { at: this.time + delayMs, callback };
+    this.#timers.push(timer);
     return () => {
-      const i = this.#alarms.indexOf(alarm);
-      if (i >= 0) this.#alarms.splice(i, 1);
+      const i = this.#timers.indexOf(timer);
+      if (i >= 0) this.#timers.splice(i, 1);
     };
   };
   get pending(): number {
-    return this.#alarms.length;
+    return this.#timers.length;
   }
   async pass(ms: number): Promise<void> {
     const until = this.time + ms;
     for (;;) {
       for (let i = 0; i < 3; i++) await new Promise<void>((resolve) => setImmediate(resolve));
       if ((await codeLoading()) !== undefined) continue;
-      this.#alarms.sort((a, b) => a.at - b.at);
-      const next = this.#alarms[0];
+      this.#timers.sort((a, b) => a.at - b.at);
+      const next = this.#timers[0];
       if (next === undefined || next.at > until) break;
-      this.#alarms.shift();
+      this.#timers.shift();
       this.time = Math.max(this.time, next.at);
       next.callback();
     }

@@ -102,7 +102,7 @@ class Pair {
   }
 }
 
-test("the handshake needs no help, and then messages pass", () => {
+test("the handshake completes automatically, and then messages are delivered", () => {
   const pair = new Pair();
   expect(pair.story).toEqual(["a up with b", "b up with a"]);
   expect(pair.say("hello")).toBe(true);
@@ -121,14 +121,14 @@ test("all messages of one turn are sent as one frame at its end", () => {
   expect(pair.story.at(-1)).toBe("b got message 99");
 });
 
-test("frames do not each set a new timer", () => {
+test("sending frames does not set a new timer for each frame", () => {
   const pair = new Pair();
   const before = pair.timersSet;
   for (let i = 0; i < 200; i++) {
     pair.say("again");
     pair.run(10);
   }
-  // About one look a second at each of two ends, for two seconds, and not 200.
+  // Expect about one timer per second at each end for two seconds, not one for each of the 200 frames.
   expect(pair.timersSet - before).toBeLessThan(12);
 });
 
@@ -145,7 +145,7 @@ test("a full channel holds frames back until it has drained", () => {
   expect(pair.story.at(-1)).toBe("b got later");
 });
 
-test("a link that is ended while it reads a frame delivers nothing more of that frame", () => {
+test("a link that is closed while it processes a frame delivers no more messages from that frame", () => {
   const pair = new Pair();
   pair.story.length = 0;
   pair.onMessage = () => pair.b.close("enough");
@@ -160,7 +160,7 @@ test("a link that is ended while it reads a frame delivers nothing more of that 
   expect(pair.say("more")).toBe(false);
 });
 
-test("an abandoned link sends no goodbye, and the other side notices the silence", () => {
+test("an abandoned link sends no goodbye, and the other side times out", () => {
   const pair = new Pair();
   pair.story.length = 0;
   pair.a.abandon();

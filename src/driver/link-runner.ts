@@ -1,9 +1,10 @@
 /**
- * Runs one {@link Link} on a channel and the host's clock: passes frames in both directions and sets one timer.
+ * Runs one {@link Link} over a channel, on the host's clock: passes frames in both directions and sets one timer.
  *
- * States: those of the link, then `ended`. After the `closed` callback, `close` or `abandon`, no handler is
- * called; `close` and `abandon` do not call `closed`. Messages of one turn of the host are sent together at its
- * end, without a timer ({@link TurnFlusher}). If the channel is full, they wait until its owner calls `drained`.
+ * States: the link's states, then `ended`. No handler is called after the `closed` callback, `close` or `abandon`;
+ * `close` and `abandon` do not call `closed`. Messages sent during one event loop turn are flushed together at the end
+ * of the turn, without a timer ({@link TurnFlusher}). If the channel is full, they wait until its owner calls
+ * `drained`.
  */
 
 import { unreachable } from "../base/assert.ts";
@@ -14,10 +15,10 @@ import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import { Link, type LinkEvent, type LinkOptions } from "../wire/link.ts";
 import type { Clock } from "./ports.ts";
 
-/** Moves frames in order. Its methods never throw; a broken channel tells its owner. */
+/** Carries frames in order. The methods never throw; a broken channel notifies its owner instead. */
 export interface FrameChannel {
   put(frame: Uint8Array): void;
-  /** Bytes that were put and have not been sent yet. */
+  /** The number of bytes passed to `put` that have not been sent yet. */
   readonly bufferedBytes: number;
   /** Idempotent. Calls no handler on this side. */
   close(): void;
@@ -40,7 +41,7 @@ export class TurnFlusher {
   #scheduled = false;
 
   constructor(schedule: TurnScheduler) {
-    // Functions of the browser must not be called as methods of another object.
+    // Wrap the function, because browser built-ins throw if they are called as methods of another object.
     this.#schedule = (callback) => schedule(callback);
   }
 
@@ -92,8 +93,8 @@ export class LinkRunner {
   }
 
   /**
-   * Returns false if the link cannot take the message. Then its owner closes it, because a link loses no single
-   * message.
+   * Returns false if the link cannot accept the message. The owner must then close the link, because a link must never
+   * silently skip a message.
    */
   send(bytes: Uint8Array, lane: Lane): boolean {
     if (this.#ended || !this.#link.send(bytes, lane)) return false;
@@ -101,19 +102,19 @@ export class LinkRunner {
     return true;
   }
 
-  /** The channel has room again for frames that were held back. */
+  /** Call this when the channel has room again for frames that were held back. */
   drained(): void {
     if (!this.#ended && this.#link.heldBack) this.flush();
   }
 
-  /** Ends the link with a goodbye, at once, so that it works for a page that is about to close. */
+  /** Sends a goodbye frame and ends the link synchronously, so that this works in a page that is about to close. */
   close(reason: string): void {
     if (this.#ended) return;
     for (const frame of this.#link.close(reason)) this.#channel.put(frame);
     this.#end();
   }
 
-  /** Ends the link without a goodbye, because its channel is dead or has lost frames. */
+  /** Ends the link without a goodbye frame, because its channel is dead or has lost frames. */
   abandon(): void {
     if (this.#ended) return;
     this.#link.close("abandoned");
@@ -160,8 +161,8 @@ export class LinkRunner {
   }
 
   /**
-   * The deadline usually moves later. So a timer may fire early and is then set again, which is cheaper than a new
-   * timer for every frame.
+   * The deadline usually moves later. The timer is then left to fire early and is set again, which is cheaper than
+   * creating a new timer for every frame.
    */
   #arm(): void {
     const at = this.#link.wakeAt();

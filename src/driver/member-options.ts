@@ -1,4 +1,4 @@
-/** The checks of the options that all members of a cluster share, so that tabs and servers accept the same values. */
+/** Validates the options that all members of a cluster share, so that tabs and servers accept the same values. */
 
 import type { ClusterParameters, Config } from "../core/protocol/config.ts";
 import { ANY, type Kind, type Kinds, NUMBER, TEXT, isPlain, kind, parseArgument, parseOptions } from "./arguments.ts";
@@ -15,7 +15,7 @@ const QUORUM: Kinds<ClusterParameters> = {
 /** Infinity means never. */
 const SPAN = kind("a number of milliseconds, 0 or more", (given) => typeof given === "number" && given >= 0);
 
-/** By bucket. */
+/** The `history` option: a retention policy for each bucket. */
 const history = (nothing: string): Kind => ({
   wanted: "an object such as { carts: { keepMs: 86400000 } }",
   own: (given) => {
@@ -34,7 +34,7 @@ const MERGES: Kind = {
     isPlain(given) && Object.values(given).every((merge) => typeof merge === "function") ? { ...given } : undefined,
 };
 
-/** `nothing` tells the caller what was not done. Ranges are checked where the options are used. */
+/** `nothing` is the error's sentence about what was not done. Ranges are validated where the options are used. */
 export function memberOptions(nothing: string) {
   return {
     quorum: {

@@ -11,7 +11,7 @@ describeStorageContract("memory", {
   },
 });
 
-test("a full disk refuses commits that would make it grow, and accepts them once there is room", async () => {
+test("a full disk rejects commits that add data, and accepts them once there is space", async () => {
   const storage = new MemoryStorage({ bytesMax: 100 });
   await storage.open();
   const put = (key: string, length: number) =>

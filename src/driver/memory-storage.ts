@@ -1,12 +1,12 @@
 /**
- * A disk in memory: for nodes without a disk, for tests, and as the index of the server's log file.
+ * An in-memory disk, used by nodes without persistent storage, by tests, and as the index of the server's log file.
  *
- * `MemoryDisk` holds the data, `MemoryStorage` is one opening of it. A test restarts a node with a second storage
- * over the same disk. Commits are applied in the order of the calls, in a later microtask: as on a real disk, no
- * write is visible at once.
+ * `MemoryDisk` holds the data, and `MemoryStorage` is one open handle to it. A test restarts a node by opening a second
+ * storage over the same disk. Commits are applied in call order, in a later microtask, so that no write is visible
+ * immediately, as on a real disk.
  *
- * Limits: `bytesMax` for all keys and values, 256 MiB by default; 65,536 commits at a time. More is refused with a
- * `StorageError`.
+ * Limits: `bytesMax` for all keys and values (256 MiB by default), and 65,536 pending commits. Commits beyond either
+ * limit are rejected with a `StorageError`.
  */
 
 import { StorageError } from "../base/errors.ts";
@@ -72,7 +72,7 @@ export function storedBytes(key: string, value: Uint8Array | undefined): number 
   return value === undefined ? 0 : 2 * key.length + value.length;
 }
 
-/** The contents of a disk. They outlive the storages that are opened over it. */
+/** The contents of a disk, which outlive the storages opened over it. */
 export class MemoryDisk {
   readonly stores: Readonly<Record<StoreName, SortedBytes>> = {
     records: new SortedBytes(),
@@ -98,7 +98,7 @@ export class MemoryDisk {
     }
   }
 
-  /** The largest size that the disk can reach during `writes`. Replaced values count until they are gone. */
+  /** An upper bound on the disk's size while `writes` are applied. Values that will be replaced still count. */
   bytesAfter(writes: readonly StorageWrite[]): number {
     let bytes = this.bytes;
     for (const { key, value } of writes) bytes += storedBytes(key, value ?? undefined);
@@ -135,7 +135,7 @@ export class MemoryStorage implements Storage {
     if (this.#state !== "open") throw closedError();
     if (this.#pendingCommits >= PENDING_COMMITS_MAX)
       throw new StorageError(
-        `${PENDING_COMMITS_MAX} commits already wait. This one was not written. Wait for some of them to end.`,
+        `${PENDING_COMMITS_MAX} commits are already pending. This commit was not written. Retry when some finish.`,
       );
     const copies = writes.map((write) => ({
       ...write,
@@ -147,7 +147,7 @@ export class MemoryStorage implements Storage {
     if (this.disk.bytesAfter(copies) > this.#bytesMax)
       throw new StorageError(
         `The memory store is full: the limit is ${this.#bytesMax} bytes. This commit was not written; ` +
-          "what was acknowledged before is safe. Remove something, or give the store more room.",
+          "acknowledged writes are safe. Delete data, or raise `bytesMax`.",
       );
     this.disk.apply(copies);
     this.counts.commits++;
@@ -168,7 +168,7 @@ export class MemoryStorage implements Storage {
 
   async close(): Promise<void> {
     this.#state = "closed";
-    // Earlier commits are applied first.
+    // Wait until pending commits have been applied.
     await Promise.resolve();
   }
 }

@@ -41,7 +41,7 @@ describeTransportContract("memory, each delivery 1 ms later", async () => {
   const hub = new MemoryHub((task) => void realClock.after(1, task));
   const make = (self: NodeId, secret: Uint8Array) =>
     new MemoryTransport(hub, { self, cluster: "shop", secret, clock: realClock, random });
-  // Here the node with the lower id answers; above it dialled.
+  // Here the node with the lower id accepts the connection; in the suite above, it dials.
   return {
     a: make(bob, filled(1)),
     b: make(ada, filled(1)),
@@ -52,7 +52,7 @@ describeTransportContract("memory, each delivery 1 ms later", async () => {
   };
 });
 
-/** A hub and a clock that the test moves. */
+/** A hub and a clock that advance only when the test says so. */
 class HandCranked {
   nowMs = 0;
   readonly #tasks: (() => void)[] = [];
@@ -78,7 +78,7 @@ class HandCranked {
     for (let task = this.#tasks.shift(); task !== undefined; task = this.#tasks.shift()) task();
   }
 
-  /** Deliveries take no time. Alarms ring in order. */
+  /** Deliveries take no time. Timers fire in order. */
   pass(ms: number): void {
     const until = this.nowMs + ms;
     this.run();
@@ -135,7 +135,7 @@ describe("step by step", () => {
     expect(b.log.slice(2)).toEqual(["lost a: goodbye: disconnected", "connected a memory"]);
   });
 
-  test("an idle link stays up, and a closed one leaves no alarm behind", async () => {
+  test("an idle link stays up, and a closed link leaves no timer behind", async () => {
     const world = new HandCranked();
     const [a, b] = [await world.join(ada), await world.join(bob)];
     a.transport.connect(bob);
@@ -147,7 +147,7 @@ describe("step by step", () => {
     expect(world.alarms).toBe(0);
   });
 
-  test("a short cut delays messages, a long one ends the link, and a new link works after it", async () => {
+  test("a short partition delays messages, a long one closes the link, and a new link then works", async () => {
     const world = new HandCranked();
     const [a, b] = [await world.join(ada), await world.join(bob)];
     a.transport.connect(bob);
@@ -174,7 +174,7 @@ describe("step by step", () => {
     expect(b.log.slice(1)).toEqual(["received a: 1", "lost a: silent", "connected a memory"]);
   });
 
-  test("a cut between two nodes does not affect a third", async () => {
+  test("a network partition between two nodes does not affect a third", async () => {
     const world = new HandCranked();
     const [a, b, c] = [await world.join(ada), await world.join(bob), await world.join(cat)];
     world.hub.cut(ada, bob);
@@ -186,7 +186,7 @@ describe("step by step", () => {
     expect(c.log.toSorted()).toEqual(["connected a memory", "connected b memory"]);
   });
 
-  test("a dial to an absent node or to itself fails at once and can be repeated", async () => {
+  test("dialling an absent node or oneself fails immediately and can be repeated", async () => {
     const world = new HandCranked();
     const a = await world.join(ada);
     a.transport.connect(ada);
@@ -199,7 +199,7 @@ describe("step by step", () => {
     expect(a.log).toEqual(["connected b memory"]);
   });
 
-  test("a message over the limit is refused with an OversizedError, and the link stays", async () => {
+  test("an oversized message is rejected with an OversizedError, and the link stays up", async () => {
     const world = new HandCranked();
     const [a, b] = [await world.join(ada), await world.join(bob)];
     a.transport.connect(bob);
@@ -222,7 +222,7 @@ describe("step by step", () => {
     expect(b.log.at(-1)).toBe("received a: 5");
   });
 
-  test("a link whose peer leaves a full queue unread is lost", async () => {
+  test("a link is closed when its send queue overflows because the peer does not read", async () => {
     const world = new HandCranked();
     const [a] = [await world.join(ada), await world.join(bob)];
     a.transport.connect(bob);
@@ -235,12 +235,12 @@ describe("step by step", () => {
     expect(a.log).toEqual(["connected b memory", "lost b: the background queue is full"]);
   });
 
-  test("a node that restarts after it vanished without a goodbye is linked again at once", async () => {
+  test("a node that vanishes and restarts is reconnected immediately", async () => {
     const world = new HandCranked();
     const [a, b] = [await world.join(ada), await world.join(bob)];
     b.transport.connect(ada);
     world.run();
-    // Its goodbye never arrives.
+    // The partition holds back its goodbye until the node has restarted.
     world.hub.cut(ada, bob);
     await b.transport.close();
     world.run();

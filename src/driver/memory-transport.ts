@@ -1,9 +1,10 @@
 /**
- * A transport within one process, for tests and for clusters within one page. Both ends run a real link, with frames,
- * encryption, handshake, lanes and heartbeats. Only the channel between them is a queue in memory.
+ * An in-process transport, for tests and for clusters within one page. Both ends run a real link, with frames,
+ * encryption, handshake, lanes and heartbeats. Only the channel between them is replaced by an in-memory queue.
  *
- * A new dial from a peer replaces the present link, because the peer would not dial if it had one. If both dial at
- * once, the dial that arrives first wins. Limits: MEMBERS_MAX links; further ones are neither dialled nor accepted.
+ * An incoming dial replaces the existing link to that peer, because the peer would not dial if it still had a link. If
+ * both sides dial simultaneously, the dial that arrives first wins. Limits: MEMBERS_MAX links; further links are
+ * neither dialled nor accepted.
  */
 
 import { assert } from "../base/assert.ts";
@@ -16,12 +17,12 @@ import type { LinkOptions } from "../wire/link.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "./link-runner.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 
-/** One end of an ordered channel. Frames that were put before it closed still arrive. */
+/** One end of an ordered channel. Frames sent before it closed are still delivered. */
 class ChannelEnd implements FrameChannel {
   readonly #hub: MemoryHub;
   readonly from: NodeId;
   readonly to: NodeId;
-  /** What is on its way to the other end, in order. Each function delivers one thing. */
+  /** The deliveries in flight to the other end, in order. Each function delivers one frame or dial. */
   readonly deliveries: (() => void)[] = [];
   other: ChannelEnd | undefined;
   runner: LinkRunner | undefined;
@@ -54,7 +55,7 @@ class ChannelEnd implements FrameChannel {
 }
 
 /**
- * Connects memory transports. Node ids are unique on a hub. Several clusters can share it, because the handshake
+ * Connects memory transports. Node ids are unique within a hub. Several clusters can share a hub, because the handshake
  * keeps them apart.
  */
 export class MemoryHub {
@@ -62,7 +63,7 @@ export class MemoryHub {
   readonly schedule: (task: () => void) => void;
   readonly transports = new Map<NodeId, MemoryTransport>();
   readonly #cuts = new Set<string>();
-  /** The ends whose deliveries wait behind a cut, once for each delivery. */
+  /** The channel ends blocked by a network partition, listed once per blocked delivery. */
   readonly #stuck: ChannelEnd[] = [];
 
   /**
@@ -73,12 +74,12 @@ export class MemoryHub {
     this.schedule = schedule;
   }
 
-  /** Stops all traffic between the two nodes, in both directions. Neither is told; frames wait. */
+  /** Partitions the two nodes from each other, in both directions. Neither node is notified, and frames are queued. */
   cut(a: NodeId, b: NodeId): void {
     this.#cuts.add(`${a} ${b}`).add(`${b} ${a}`);
   }
 
-  /** Ends all cuts. Frames that waited arrive if their link still exists. */
+  /** Heals all network partitions. Queued frames are delivered if their link still exists. */
   heal(): void {
     this.#cuts.clear();
     for (const end of this.#stuck.splice(0)) this.carry(end);
@@ -90,13 +91,13 @@ export class MemoryHub {
     const far = new ChannelEnd(this, to, from);
     [near.other, far.other] = [far, near];
     near.send(() => {
-      // The dial may have been given up while it waited behind a cut.
+      // The dial may have been abandoned while a network partition blocked it.
       if (!near.isClosed) this.transports.get(to)?.accept(far);
     });
     return near;
   }
 
-  /** For channels: this end has one more delivery. */
+  /** For channels: schedules one more delivery from this end. */
   carry(end: ChannelEnd): void {
     this.schedule(() => {
       if (this.#cuts.has(`${end.from} ${end.to}`)) this.#stuck.push(end);
@@ -157,7 +158,7 @@ export class MemoryTransport implements Transport {
           "the link and the stored data are unchanged. Reconcile siblings, or split the value.",
       );
       this.#hub.schedule(() => this.#handlers?.refused(error, peer));
-      // A link loses no single message. So it ends if the peer leaves too much unread.
+      // A link must never silently skip a message, so close it if the peer has left too much unread.
     } else if (!session.runner.send(bytes, lane)) this.#drop(peer, `the ${lane} queue is full`);
   }
 
@@ -197,12 +198,12 @@ export class MemoryTransport implements Transport {
     this.#sessions.set(peer, session);
   }
 
-  /** Ends a link, and reports it later, because the host may be in the middle of a step. */
+  /** Ends a link and reports the loss asynchronously, because the host may be in the middle of a step. */
   #drop(peer: NodeId, reason: string): void {
     if (this.#end(peer, reason)) this.#hub.schedule(() => this.#handlers?.lost(peer, reason));
   }
 
-  /** Ends a link with a goodbye. Returns true if the host must be told `lost`. */
+  /** Ends a link with a goodbye frame. Returns true if the caller must report `lost` to the host. */
   #end(peer: NodeId, reason: string): boolean {
     const session = this.#sessions.get(peer);
     this.#sessions.delete(peer);

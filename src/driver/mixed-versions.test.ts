@@ -1,6 +1,6 @@
 /**
- * Nodes of different builds on memory links. A link's greeting tells which protocol versions the peer reads; that
- * decides what is sent, and builds without a common version refuse each other.
+ * Nodes of different builds on in-memory links. The handshake states which protocol versions a peer can read, which
+ * determines what is sent to it. Builds without a common version reject each other.
  */
 
 import { afterEach, expect, test } from "vitest";
@@ -36,7 +36,7 @@ afterEach(async () => {
   hub = new MemoryHub();
 });
 
-/** Node 1 founds the cluster, all others join it. */
+/** Node 1 bootstraps the cluster, and all other nodes join it. */
 async function open(n: number, protocol: ProtocolRange, config: Partial<Config> = {}, disk = new MemoryDisk()) {
   const prng = Prng.fromNumber(n);
   const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
@@ -76,7 +76,7 @@ const write = (n: number) => ({
 });
 
 // Paper: E18.
-test("an older build gets only messages that it reads, and the others get the newest form", async () => {
+test("an older build gets only messages that it can read, and other nodes get the newest format", async () => {
   const first = await open(1, PROTOCOL);
   const second = await open(2, PROTOCOL);
   const older = await open(3, { min: 1, max: 1 });
@@ -98,7 +98,7 @@ test("an older build gets only messages that it reads, and the others get the ne
 });
 
 // Paper: E18.
-test("builds without a common version refuse each other, and each error names both ranges", async () => {
+test("builds without a common version reject each other, and each error names both ranges", async () => {
   const first = await open(1, PROTOCOL);
   const later = await open(2, { min: 8, max: 9 });
   expect(first.driver.view?.members).toHaveLength(1);
@@ -111,14 +111,14 @@ test("builds without a common version refuse each other, and each error names bo
   );
 });
 
-test("a version that an operator holds back is not used, even if all nodes read it", async () => {
+test("a version disabled with writesProtocol is not used, even if all nodes can read it", async () => {
   const first = await open(1, PROTOCOL, { writesProtocol: 1 });
   const second = await open(2, PROTOCOL);
   expect(first.driver.inspect()?.protocol).toBe(1);
   expect(second.driver.inspect()?.protocol).toBe(PROTOCOL_VERSION);
 });
 
-test("state from a newer build is refused with a NewerFormatError, and the disk is not changed", async () => {
+test("state from a newer build is rejected with a NewerFormatError, and the disk is unchanged", async () => {
   const disk = new MemoryDisk();
   const value = encodeMeta({ incarnation: 7, view: undefined, unopened: [] });
   value[0] = 99;

@@ -1,7 +1,7 @@
 /**
- * The disk of one node: performs the node's storage effects through group commit, translates between records and
- * bytes, and reports each result as an event. A scan waits for the stores that were emitted before it, because the
- * node relies on seeing them.
+ * The disk of one node. Performs the node's storage effects through group commit, converts between records and bytes,
+ * and reports each result as an event. A scan waits for all earlier `store` effects, because the node relies on seeing
+ * their writes.
  */
 
 import { TabringError } from "../base/errors.ts";
@@ -29,7 +29,7 @@ type EffectOf<Kind extends Effect["kind"]> = Extract<Effect, { kind: Kind }>;
 type Writes = EffectOf<"store">["writes"];
 
 export interface NodeDiskHandlers {
-  /** A storage effect has ended. */
+  /** A storage effect has completed or failed. */
   ended(result: Happening): void;
   /** These writes are durable. */
   stored(writes: Writes): void;
@@ -41,10 +41,10 @@ export class NodeDisk {
   readonly #keys: KeyListing;
   readonly #handlers: NodeDiskHandlers;
   readonly #slab: Slab | undefined;
-  #storesUnderWay = 0;
-  /** Why the disk refused the last records or hints; undefined if it stored them. */
+  #storesInFlight = 0;
+  /** Why the disk rejected the latest write of records or hints; undefined if that write succeeded. */
   refusal: string | undefined;
-  /** Comes with the code of tables, before the node writes a row of them. */
+  /** Set when the table code is loaded, which happens before the node writes any table row. */
   encodeTableRow!: (text: string) => Uint8Array;
 
   constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
@@ -54,14 +54,17 @@ export class NodeDisk {
     this.#slab = storage.takesViews === true ? new Slab() : undefined;
   }
 
-  /** Resolves with the node's own state, undefined at its first start. Rejects if the state is damaged. */
+  /** Resolves with the node's persisted state, or undefined at its first start. Rejects if the state is corrupt. */
   async open(slicesPerSecond: () => number): Promise<NodeMeta | undefined> {
     await this.#storage.open(slicesPerSecond);
     const [bytes] = await this.#storage.read([{ store: "meta", key: META_KEY }]);
     return bytes === undefined ? undefined : decodeMeta(bytes);
   }
 
-  /** A page of the rows of tables. They lie in `meta`, where older builds do not look. "0" follows "/". */
+  /**
+   * Returns a page of table rows. They are stored in `meta`, where older builds do not look. The upper bound works
+   * because "0" is the character after "/".
+   */
   tableRows(countMax: number, after = "table/"): Promise<ScanPage> {
     return this.#storage.scan("meta", { after, before: "table0", countMax, bytesMax: TABLE_PAGE_BYTES });
   }
@@ -78,7 +81,7 @@ export class NodeDisk {
   store({ ticket, writes, durability }: EffectOf<"store">): void {
     const leaves: LeafChange[] = [];
     const encoded: StorageWrite[] = [];
-    // A full disk still takes removals and the node's own small state: they say nothing about its room.
+    // Deletes and the node's small metadata succeed even on a full disk, so their success does not clear `refusal`.
     let needsRoom = false;
     for (const write of writes) {
       if (write.store === "leaves") leaves.push(write);
@@ -97,9 +100,9 @@ export class NodeDisk {
         needsRoom ||= write.record !== null;
       }
     }
-    this.#storesUnderWay++;
+    this.#storesInFlight++;
     this.#storage.addCommit(encoded, durability, leaves, (error) => {
-      if (--this.#storesUnderWay === 0) this.#slab?.reuse();
+      if (--this.#storesInFlight === 0) this.#slab?.reuse();
       this.#keys.onCommitted(encoded, error === undefined);
       if (needsRoom) this.#setRefusal(error?.message);
       if (error !== undefined) return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message });

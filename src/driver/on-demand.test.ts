@@ -1,4 +1,4 @@
-/** Code on demand, when it fails to arrive. */
+/** Tests lazy chunks that fail to load. */
 
 import { afterEach, expect, test, vi } from "vitest";
 import { NotReadyError } from "../base/errors.ts";
@@ -6,7 +6,7 @@ import { codeLoading, onDemand } from "./on-demand.ts";
 
 afterEach(() => void vi.useRealTimers());
 
-test("code that fails to load or never arrives gives a named error, and is loaded once when it can be", async () => {
+test("a chunk that fails or hangs gives a named error, and is cached once it loads", async () => {
   vi.useFakeTimers();
   const load = vi
     .fn<() => Promise<string>>()

@@ -1,9 +1,9 @@
-/** Loads code that most pages never need, or need late. */
+/** Loads lazy chunks: code that most pages need late or never. */
 
 import { NotReadyError } from "../base/errors.ts";
 
 const LOADING_MS = 30_000;
-const underWay = new Set<Promise<unknown>>();
+const inFlight = new Set<Promise<unknown>>();
 
 /** Returns a function that loads the module once. After a failure, the next call tries again. */
 export function onDemand<Module>(what: string, load: () => Promise<Module>): () => Promise<Module> {
@@ -11,12 +11,12 @@ export function onDemand<Module>(what: string, load: () => Promise<Module>): () 
   return async () => {
     if (loaded !== undefined) return loaded;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    // Older versions of Rollup make chunks that wait for a top-level await, which may be waiting for them.
-    const late = new Promise<never>((_, reject) => {
+    // Time out, because older Rollup versions can deadlock: a chunk waits for a top-level await that waits for it.
+    const timeout = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new Error("the network is slow, or a top-level await blocks it")), LOADING_MS);
     });
-    const loading = Promise.race([load(), late]);
-    underWay.add(loading);
+    const loading = Promise.race([load(), timeout]);
+    inFlight.add(loading);
     try {
       return (loaded = await loading);
     } catch (error) {
@@ -26,12 +26,15 @@ export function onDemand<Module>(what: string, load: () => Promise<Module>): () 
       );
     } finally {
       clearTimeout(timer);
-      underWay.delete(loading);
+      inFlight.delete(loading);
     }
   };
 }
 
-/** For clocks of tests, which must not leap while code loads in real time. Undefined if none does. */
+/**
+ * Resolves when the current loads finish; undefined if there are none. Virtual test clocks use this, because they must
+ * not advance while code loads in real time.
+ */
 export function codeLoading(): Promise<unknown> | undefined {
-  return underWay.size === 0 ? undefined : Promise.allSettled(underWay);
+  return inFlight.size === 0 ? undefined : Promise.allSettled(inFlight);
 }

@@ -16,7 +16,7 @@ export interface StorageWrite {
   readonly key: string;
   /** null removes the key. It is no error if the key does not exist. */
   readonly value: Uint8Array | null;
-  /** The writer knows that the key does not exist. A storage may use that to save work. */
+  /** The writer knows that the key does not exist yet. A storage may use this to save work. */
   readonly isNew?: boolean;
 }
 
@@ -45,11 +45,15 @@ export type Durability = "relaxed" | "strict";
 
 /** Ordered byte storage of one node. Keys sort by UTF-16 code units. */
 export interface Storage {
-  /** It copies what it keeps, so written values may be views into a shared buffer. Otherwise each has its own. */
+  /**
+   * True if the storage copies the values that it keeps, so they may be views into a shared buffer. Otherwise each
+   * value is passed in its own buffer.
+   */
   readonly takesViews?: boolean | undefined;
   /**
-   * Must resolve before any other call. Rejects with a `StorageError` that says what to do. Never waits forever
-   * for another tab. A storage with background work asks `slicesPerSecond` how much of it the node admits now.
+   * Must resolve before any other call. Rejects with a `StorageError` that says what to do. Never waits indefinitely
+   * for another tab. A storage with background work calls `slicesPerSecond` to learn how much of that work the node
+   * currently allows.
    */
   open(slicesPerSecond?: () => number): Promise<void>;
   /**
@@ -58,15 +62,16 @@ export interface Storage {
    */
   read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]>;
   /**
-   * Applies all writes in order, or none. Resolves only when they are as durable as asked: after a transaction's
-   * `complete`, not after a request's `success`. Commits take effect in the order of the calls. After a rejection
-   * with a `StorageError`, it is unknown whether the writes were applied. A strict commit also flushes all earlier
-   * ones, even if it has no writes.
+   * Applies all writes in order, or none. Resolves only when they have the requested durability: in IndexedDB, after
+   * the transaction's `complete` event, not after a request's `success`. Commits take effect in call order. After a
+   * rejection with a `StorageError`, it is unknown whether the writes were applied. A strict commit also flushes all
+   * earlier commits, even if it has no writes.
    */
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void>;
   /**
-   * For a storage with a size limit: why it would refuse each of these commits, made in this order; undefined for one
-   * that fits. A caller that merges commits asks first, so that a delete does not fail together with a put.
+   * For a storage with a size limit: returns the error that each commit would get if they were made in this order, or
+   * undefined for a commit that fits. A caller that batches commits checks first, so that a delete does not fail just
+   * because a put in the same batch does not fit.
    */
   refusals?(commits: readonly (readonly StorageWrite[])[]): readonly (Error | undefined)[] | undefined;
   /**
@@ -75,37 +80,38 @@ export interface Storage {
    */
   scan(store: StoreName, range: ScanRange): Promise<ScanPage>;
   /**
-   * Lists `records` by an index. The key of a record is its address without the ring position (`keyOfRecord`). The
-   * list has the keys of all commits that had resolved before the call, and may still have keys of removed records.
-   * A storage without an index omits the method or resolves with undefined; the node then keeps one in memory.
+   * Lists the keys in `records` using an index. A record's key is its address without the ring position
+   * (`keyOfRecord`). The result reflects all commits that resolved before the call, but may still include keys of
+   * removed records. A storage without an index omits this method or resolves with undefined; the node then keeps an
+   * index in memory.
    */
   listKeys?(range: KeyRange): Promise<readonly string[] | undefined>;
   /** Idempotent. Committed data stays. */
   close(): Promise<void>;
 }
 
-/** A journal gives its rows higher numbers than this one, which the storage may use for itself (`key-index.ts`). */
+/** Journal entries have numbers above this one, which is reserved for the storage's own use (`key-index.ts`). */
 export const STORAGE_ROW = 1;
 
-/** A row of a journal (`journal-row.ts`). */
+/** A journal entry: its number, header and payload (`journal-row.ts`). */
 export type NumberedRow = readonly [number: number, head: Uint8Array, body?: Uint8Array | undefined];
 
-/** Bytes of the body of a row. */
+/** A byte range within the payload of a journal entry. */
 export interface BodySpan {
   readonly number: number;
   readonly at: number;
   readonly length: number;
 }
 
-/** A storage with a place for numbered rows. Calls that touch the same data take effect in their order. */
+/** A storage that can also hold journal entries ("rows"). Calls that touch the same data take effect in call order. */
 export interface RowStorage extends Storage {
-  /** Known after `open`. If false, the journal passes all calls on. */
+  /** Valid after `open`. If false, the journal forwards all calls directly to this storage. */
   readonly hasRows: boolean;
-  /** Like `commit`, with a row in the same transaction. Appends take effect in the order of the calls. */
+  /** Like `commit`, but also adds a journal entry in the same transaction. Appends take effect in call order. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void>;
-  /** In order, without their bodies. Both bounds are included, here and below. */
+  /** Returns the entries in order, without payloads. Both bounds are inclusive, here and in `removeRows`. */
   readRows(first: number, last: number): Promise<NumberedRow[]>;
-  /** Bytes that the disk has lost are zeros, so that their record is damaged and not missing. */
+  /** Bytes that the disk has lost are returned as zeros, so that their record appears corrupt rather than absent. */
   readBodies(spans: readonly BodySpan[]): Promise<Uint8Array[]>;
   removeRows(first: number, last: number): Promise<void>;
 }
@@ -123,8 +129,8 @@ export interface TransportHandlers {
    */
   received(peer: NodeId, bytes: Uint8Array): void;
   /**
-   * Something was refused that a person should know of: a wrong secret, a wrong version or malformed frames.
-   * Nothing was stored.
+   * Reports a rejection that a person should know about: a wrong secret, a wrong version or malformed frames. Nothing
+   * was stored.
    */
   refused(error: Error, peer: NodeId | undefined): void;
   /** The connection to the servers was made or lost. */
@@ -145,8 +151,8 @@ export interface LinkInfo {
 export interface Transport {
   open(handlers: TransportHandlers): Promise<void>;
   /**
-   * Makes a link unless there is one or one is being made. The handlers report success; a failure may stay unreported.
-   * With `ifPresent`, a transport that knows the peer to be absent does nothing, now or later.
+   * Opens a link unless one exists or is being opened. Success is reported through the handlers; a failure may go
+   * unreported. With `ifPresent`, a transport that knows that the peer is absent does nothing, now or later.
    */
   connect(peer: NodeId, ifPresent?: boolean): void;
   /** Closes the link; `lost` follows if it was up. Messages in transit are not delivered afterwards. */
@@ -156,7 +162,7 @@ export interface Transport {
    * if there is no link.
    */
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void;
-  /** True if `send` is done with the bytes when it returns. Otherwise it gets each message in a buffer of its own. */
+  /** True if `send` no longer needs the bytes after it returns. Otherwise each message is passed in its own buffer. */
   readonly borrowsBytes?: boolean;
   /** Idempotent. Peers soon see `lost`. */
   close(): Promise<void>;
@@ -169,6 +175,6 @@ export interface Clock {
   wall(): number;
   /** Calls back once, after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
-  /** Resolves behind the tasks that are queued now. Unlike a timer, it is not late in a hidden tab. */
+  /** Resolves after the tasks that are currently queued. Unlike a timer, it is not throttled in a hidden tab. */
   nextTask?(): Promise<void>;
 }

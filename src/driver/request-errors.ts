@@ -1,4 +1,4 @@
-/** The errors that callers get when a node refuses or fails their request. */
+/** Builds the errors that callers get when a node rejects or fails their request. */
 
 import { unreachable } from "../base/assert.ts";
 import {
@@ -19,22 +19,22 @@ import type { NodeView } from "../core/node.ts";
 import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
 import { getQuorum, putQuorum, unansweredReport } from "../core/requests/request-quorum.ts";
 
-const NOT_MET = "This node has not met its cluster yet. Nothing was sent. Wait until it is a member (`ready()`).";
-const STARTING = "This node is still opening its storage. Nothing was sent. Wait for it (`ready()`).";
+const NOT_JOINED = "This node has not joined its cluster yet. Nothing was sent. Wait for `ready()`.";
+const STARTING = "This node is still opening its storage. Nothing was sent. Wait for `ready()`.";
 const MOVING =
-  "The key is moving to other nodes, and none of the nodes that were asked may answer for it yet. " +
+  "The key is moving to other nodes, and none of the contacted nodes can serve it yet. " +
   "Nothing was changed. Retry in a moment.";
 const NOT_READ =
-  "The disk of this node did not answer, and no other node could be asked. Nothing was changed. " +
-  "Retry; if it lasts, reload the page.";
-const NOT_TAKEN =
-  "This node could not store the write: its disk did not answer, or it has reached its limit of hints. " +
-  "No other node took it over. What was acknowledged before is safe. " +
-  "Retry with the same operation id; if it lasts, reload the page.";
+  "This node's disk did not respond, and no other node was available. Nothing was changed. " +
+  "Retry; if the error persists, reload the page.";
+const NOT_STORED =
+  "This node could not store the write: its disk did not respond, or it has reached its hint limit. " +
+  "No other node accepted the write. Acknowledged writes are safe. " +
+  "Retry with the same operation id; if the error persists, reload the page.";
 
 type Failed = Extract<AnswerOf<"reply">["result"], { outcome: "failed" }>;
 
-/** What the error tells about the node that the caller asked. */
+/** The node that received the caller's request, as far as error messages need it. */
 interface AskedNode {
   readonly id: NodeId;
   readonly view: View | undefined;
@@ -56,14 +56,14 @@ export function requestError(
     case "too-many-siblings":
       return new TooManySiblingsError(failure.siblings);
     case "not-ready":
-      if (view === undefined) return new NotReadyError(NOT_MET);
+      if (view === undefined) return new NotReadyError(NOT_JOINED);
       return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);
     case "overloaded":
       return new OverloadedError();
     case "operation-reused":
       return new OperationReusedError(what.kind === "put" ? what.write.operation : "");
     case "storage":
-      return new StorageError(what.kind === "get" ? NOT_READ : NOT_TAKEN);
+      return new StorageError(what.kind === "get" ? NOT_READ : NOT_STORED);
     default:
       return unreachable(failure);
   }
@@ -80,10 +80,11 @@ function quorumError(
   const { replicas } =
     what.kind === "get" ? getQuorum(view, what.key, what.r, what.pr) : putQuorum(view, what.key, what.write);
   const up = new Set(node.inspect()?.peers.flatMap((peer) => (peer.reachability === "up" ? [peer.node] : [])));
-  // A silent coordinator is not unreachable: its own disk had not answered yet.
+  // A coordinator that did not reply is not unreachable: only its own disk had not responded yet.
   const others = silent.filter((each) => each !== coordinator && !refused.includes(each));
   const away = others.filter((each) => !up.has(each) && each !== node.id);
-  // A request that is sure to fail ends at once. Then the reachable nodes had no time to answer, and are not late.
+  // A request that cannot succeed fails immediately. The reachable nodes then had no time to reply, so they must not be
+  // reported as late.
   const isOver = elapsedMs >= timeoutMs || away.length + refused.length === 0;
   return new QuorumError(
     what.kind,
@@ -113,7 +114,7 @@ function quorumError(
 export function bucketError(refusal: BucketRefusal): TabringError {
   switch (refusal.code) {
     case "not-ready":
-      return new NotReadyError(NOT_MET);
+      return new NotReadyError(NOT_JOINED);
     case "overloaded":
       return new OverloadedError();
     case "invalid":
@@ -131,7 +132,7 @@ export function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** Calls a function of the caller during work that must go on. The platform reports its errors. */
+/** Calls a user callback without letting it interrupt the current work. Its error is rethrown as an uncaught error. */
 export function callAside(call: () => void): void {
   try {
     call();

@@ -1,6 +1,6 @@
 /**
- * Checks the keys, values, quorums and operation ids of callers before anything is sent. Each mistake has a named
- * error that says what to do.
+ * Validates callers' keys, values, quorums and operation ids before anything is sent. Each mistake has a named error
+ * that says what to do.
  */
 
 import { LoneSurrogateError, utf8Decode, utf8Length } from "../base/bytes.ts";
@@ -14,26 +14,26 @@ import {
 } from "../core/protocol/identifiers.ts";
 import { InvalidArgumentError, describeValue } from "./arguments.ts";
 
-/** Returns the key as text. Throws {@link InvalidKeyError} unless it has 1 to 1,024 bytes of UTF-8. */
+/** Returns the key as a string. Throws {@link InvalidKeyError} unless it has 1 to 1,024 bytes of UTF-8. */
 export function parseKey(key: unknown): Key {
   const nothing = "Nothing was sent.";
   if (typeof key !== "string" && !(key instanceof Uint8Array))
     throw new InvalidKeyError(
-      `A key is a string or bytes, but this is ${key === null ? "null" : typeof key}. ${nothing}`,
+      `A key must be a string or a Uint8Array, but this is ${key === null ? "null" : typeof key}. ${nothing}`,
     );
   if (typeof key !== "string" && key.length > KEY_BYTES_MAX) throw tooLong(key.length);
   const text = typeof key === "string" ? key : utf8Decode(key);
   if (text === undefined)
-    throw new InvalidKeyError(`The key's bytes are not UTF-8. ${nothing} Encode it as text, for example in base64.`);
+    throw new InvalidKeyError(`The key's bytes are not UTF-8. ${nothing} Encode them first, for example as base64.`);
   if (text === "")
-    throw new InvalidKeyError(`The key is empty. ${nothing} Give it 1 to ${KEY_BYTES_MAX} bytes of UTF-8.`);
+    throw new InvalidKeyError(`The key is empty. ${nothing} A key must have 1 to ${KEY_BYTES_MAX} bytes of UTF-8.`);
   let bytes: number;
   try {
     bytes = utf8Length(text);
   } catch (error) {
     if (!(error instanceof LoneSurrogateError)) throw error;
     throw new InvalidKeyError(
-      `The key has half a surrogate pair, which UTF-8 cannot encode. ${nothing} Cut strings at whole characters.`,
+      `The key has a lone surrogate, which UTF-8 cannot encode. ${nothing} Split strings only between code points.`,
     );
   }
   if (bytes > KEY_BYTES_MAX) throw tooLong(bytes);
@@ -47,7 +47,7 @@ function tooLong(bytes: number): InvalidKeyError {
   );
 }
 
-/** Whether this is an array of bytes. Those of another window count too, which `instanceof` would not recognize. */
+/** Whether this is a byte array. Unlike `instanceof`, this also recognizes arrays from another window. */
 export function isBytes(given: unknown): given is Uint8Array {
   return ArrayBuffer.isView(given) && "BYTES_PER_ELEMENT" in given && given.BYTES_PER_ELEMENT === 1;
 }
@@ -60,8 +60,8 @@ export function isBytes(given: unknown): given is Uint8Array {
 export function parseValue(value: unknown): Uint8Array {
   if (!isBytes(value))
     throw new InvalidArgumentError(
-      `The value is ${describeValue(value)}, but must be bytes in a Uint8Array. Nothing was sent. ` +
-        "Encode it first, or put it through a bucket with a codec, such as `json()`.",
+      `The value is ${describeValue(value)}, but must be a Uint8Array. Nothing was sent. ` +
+        "Encode it first, or use a bucket with a codec, such as `json()`.",
     );
   if (value.length > VALUE_BYTES_MAX) throw new ValueTooLargeError(value.length, VALUE_BYTES_MAX);
   return new Uint8Array(value);

@@ -2,18 +2,18 @@
 
 import type { KeyRange } from "../core/ring/key-range.ts";
 
-/** A run of keys is halved above this length, so that a write moves few keys. */
+/** A run that grows beyond this length is split in half, so that an insert or delete moves few keys. */
 const RUN_KEYS_MAX = 512;
 
 export class SortedKeys {
-  /** All keys, in order. Those of run i are below `#bounds[i]`, and those of later runs are not. */
+  /** All keys, in order. Keys in run i are less than `#bounds[i]`; keys in later runs are greater or equal. */
   readonly #runs: string[][] = [[]];
   readonly #bounds: string[] = [];
 
   add(key: string): void {
-    const i = firstBehind(this.#bounds, key);
+    const i = upperBound(this.#bounds, key);
     const run = this.#runs[i]!;
-    const at = firstBehind(run, key);
+    const at = upperBound(run, key);
     if (at > 0 && run[at - 1] === key) return;
     run.splice(at, 0, key);
     if (run.length <= RUN_KEYS_MAX) return;
@@ -23,9 +23,9 @@ export class SortedKeys {
   }
 
   delete(key: string): void {
-    const i = firstBehind(this.#bounds, key);
+    const i = upperBound(this.#bounds, key);
     const run = this.#runs[i]!;
-    const at = firstBehind(run, key) - 1;
+    const at = upperBound(run, key) - 1;
     if (run[at] !== key) return;
     run.splice(at, 1);
     if (run.length > 0 || i === 0) return;
@@ -39,9 +39,9 @@ export class SortedKeys {
 
   /** The keys that are greater than `key`, ascending. */
   *after(key: string): Generator<string> {
-    for (let i = firstBehind(this.#bounds, key); i < this.#runs.length; i++) {
+    for (let i = upperBound(this.#bounds, key); i < this.#runs.length; i++) {
       const run = this.#runs[i]!;
-      for (let at = firstBehind(run, key); at < run.length; at++) yield run[at]!;
+      for (let at = upperBound(run, key); at < run.length; at++) yield run[at]!;
     }
   }
 
@@ -49,10 +49,10 @@ export class SortedKeys {
   list({ from, before, reverse, countMax }: KeyRange): string[] {
     const keys: string[] = [];
     const [start, step] = reverse ? [before, -1] : [from, 1];
-    for (let i = firstBehind(this.#bounds, start); i >= 0 && i < this.#runs.length; i += step) {
+    for (let i = upperBound(this.#bounds, start); i >= 0 && i < this.#runs.length; i += step) {
       const run = this.#runs[i]!;
-      // The walk begins at the last key up to `start`, which may itself be outside the range.
-      const first = firstBehind(run, start) - 1;
+      // Start at the last key that is not greater than `start`. That key may itself be outside the range.
+      const first = upperBound(run, start) - 1;
       for (let at = reverse ? first : Math.max(0, first); at >= 0 && at < run.length; at += step) {
         const key = run[at]!;
         if (keys.length >= countMax || (reverse ? key < from : key >= before)) return keys;
@@ -64,7 +64,7 @@ export class SortedKeys {
 }
 
 /** The index of the first key after `after` in the sorted `keys`. */
-function firstBehind(keys: readonly string[], after: string): number {
+function upperBound(keys: readonly string[], after: string): number {
   let low = 0;
   let high = keys.length;
   while (low < high) {

@@ -1,12 +1,12 @@
 /**
- * Gives a node the code of tables, with its rows from the disk. A driver loads this file at the first call to a table,
- * at the first message about one, or at its start if the disk has such rows.
+ * Adds the table code to a node, together with the table rows from its disk. A driver loads this file at the first
+ * table call, at the first table message, or at startup if the disk has table rows.
  */
 
 import type { LightClient } from "../core/light-client.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import type { MemberNode } from "../core/node.ts";
-import { isEnough } from "../core/tables/seats.ts";
+import { isEnough } from "../core/tables/quorum.ts";
 import { Tables } from "../core/tables/tables.ts";
 import { decodeTableRow, encodeTableRow } from "../wire/table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
@@ -14,8 +14,8 @@ import type { NodeDisk } from "./node-disk.ts";
 const PAGE_ROWS = 4_096;
 
 /**
- * Rejects, and leaves the node without tables, if a page of rows cannot be read: a node that took this for an empty
- * disk would forget its votes. Nothing writes such rows meanwhile.
+ * If a page of rows cannot be read, this rejects and leaves the node without tables, because a node that mistook the
+ * failure for an empty disk would forget its votes. Nothing writes table rows while this runs.
  */
 export async function startTables(node: MemberNode | LightClient, disk: NodeDisk): Promise<TablesWatch> {
   const saved = new Map<string, string | undefined>();
@@ -29,7 +29,7 @@ export async function startTables(node: MemberNode | LightClient, disk: NodeDisk
   return new TablesWatch(node);
 }
 
-/** The status of a node's tables. `api/tables.ts` explains it. */
+/** Tracks the status of a node's tables. The fields are documented in `api/tables.ts`. */
 export class TablesWatch {
   readonly #node: MemberNode | LightClient;
   #before: string | undefined;
@@ -49,11 +49,14 @@ export class TablesWatch {
     return { era, leader, needed, reached, missing, available, oneZone: zones.size === 1, doubtful, tableVotes };
   }
 
-  /** Since the last call. A follower learns of a leader or of new seats without a note. */
+  /**
+   * Whether the status changed since the last call. This is polled, because a follower learns of a new leader or new
+   * voters without emitting a trace event.
+   */
   hasChanged(): boolean {
     const { tables } = this.#node;
     const { era, leader, knownSeats, isDoubtful, suspended, rule } = tables?.group?.replica ?? {};
-    // It is called after each step, so it first compares what the status is made of.
+    // This runs after every step, so compare the inputs cheaply before building the status.
     const sources = [era, leader, knownSeats, isDoubtful, suspended?.size, rule, tables?.peerChanges];
     if (sources.every((source, i) => source === this.#sources[i])) return false;
     this.#sources = sources;

@@ -1,17 +1,17 @@
-/** Ends the waits of a call that are no request, such as loading code, when the caller's `timeoutMs` is over. */
+/** Applies the caller's `timeoutMs` to the waits in a call that are not node requests, such as loading code. */
 
 import { TimedOutError } from "../base/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Clock } from "./ports.ts";
 
-/** The time until `endsAt` as the time limit of a request: a whole number, and at least 1. */
+/** The time remaining until `endsAt`, in the form of a request timeout: an integer of at least 1. */
 export function timeLeft(clock: Pick<Clock, "now">, endsAt: Millis): Millis {
   return Math.max(1, Math.floor(endsAt - clock.now()));
 }
 
 /**
- * Settles like `waiting`, or rejects with a `TimedOutError` at `endsAt`. `what` completes "while the call waited for".
- * Whatever `waiting` stands for continues.
+ * Settles like `waiting`, or rejects with a `TimedOutError` at `endsAt`. `what` names the awaited thing in the error
+ * message. The underlying work is not cancelled.
  */
 export function within<Result>(
   clock: Pick<Clock, "now" | "after">,
@@ -20,7 +20,7 @@ export function within<Result>(
   what: string,
   mayTakeEffect = false,
 ): Promise<Result> {
-  // With or without a limit it takes the same number of microtasks, so that calls which wait together keep their order.
+  // This takes the same number of microtasks with or without a timeout, so that concurrent calls keep their order.
   return new Promise((resolve, reject) => {
     const expire = (): void => reject(new TimedOutError(what, mayTakeEffect));
     const cancel = endsAt === undefined ? undefined : clock.after(timeLeft(clock, endsAt), expire);
@@ -28,7 +28,7 @@ export function within<Result>(
   });
 }
 
-/** Waits for code that is loaded on demand. Returns it with what is left of `timeoutMs`, if there is a limit. */
+/** Waits for a lazy chunk. Returns it together with the remainder of `timeoutMs`, if there is a timeout. */
 export async function loadedWithin<Code, Limit extends Millis | undefined>(
   clock: Pick<Clock, "now" | "after">,
   timeoutMs: Limit,

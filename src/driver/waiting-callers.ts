@@ -1,6 +1,6 @@
 /**
- * The callers whose requests are in progress, by request number. The promise of each settles once: with the node's
- * answer, with the reason of the caller's `AbortSignal`, or when the node is closed.
+ * The callers that have requests in flight, by request id. Each caller's promise settles once: with the node's answer,
+ * with the reason of the caller's `AbortSignal`, or with an error when the node closes.
  */
 
 import type { Answer } from "../core/protocol/answer.ts";
@@ -11,8 +11,8 @@ import { asError } from "./request-errors.ts";
 interface Caller {
   readonly answer: (what: Answer) => void;
   readonly reject: (error: Error) => void;
-  /** The error text if the node is closed first. */
-  readonly closedText: string;
+  /** The error message to use if the node closes first. */
+  readonly closedMessage: string;
 }
 
 export class WaitingCallers {
@@ -24,14 +24,14 @@ export class WaitingCallers {
   }
 
   /**
-   * Resolves with what `read` returns for the node's answer, or rejects with the error that it returns or throws.
-   * `read` runs at once, while the node's view is still the one that led to the answer. `abandoned` is called if
-   * the signal aborts.
+   * Resolves with what `read` returns for the node's answer, or rejects with the error that `read` returns or throws.
+   * `read` runs synchronously, while the node's view is still the view that produced the answer. `abandoned` is called
+   * if the signal aborts.
    */
   wait<Result>(
     request: RequestId,
     read: (what: Answer) => Result | Error,
-    closedText: string,
+    closedMessage: string,
     signal: AbortSignal | undefined,
     abandoned: () => void,
   ): Promise<Result> {
@@ -48,7 +48,8 @@ export class WaitingCallers {
           stopListening();
           try {
             const result = read(what);
-            // An answer may come before the caller has the promise. Browsers are slow to reject one without a handler.
+            // Reject in a later microtask: the caller may not have attached a handler yet, and browsers are slow to
+            // reject a promise that has none.
             if (result instanceof Error) void Promise.resolve(result).then(reject);
             else resolve(result);
           } catch (error) {
@@ -59,7 +60,7 @@ export class WaitingCallers {
           stopListening();
           reject(error);
         },
-        closedText,
+        closedMessage,
       });
     });
   }
@@ -75,6 +76,6 @@ export class WaitingCallers {
   rejectAll(): void {
     const callers = [...this.#callers.values()];
     this.#callers.clear();
-    for (const { reject, closedText } of callers) reject(new NotReadyError(closedText));
+    for (const { reject, closedMessage } of callers) reject(new NotReadyError(closedMessage));
   }
 }

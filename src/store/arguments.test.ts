@@ -1,4 +1,4 @@
-/** Wrong arguments are refused at once with a named error, and the store works as before. */
+/** Invalid arguments are rejected immediately with a named error, and the store keeps working. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
@@ -13,7 +13,7 @@ import type { TabringStore } from "../store.ts";
 type Loose = Record<string, (...args: unknown[]) => unknown>;
 const loosely = (typed: object) => typed as Loose;
 
-/** Hooks have less time than tests, and machines may be busy. */
+/** Hooks have a shorter default timeout than tests, and the machine may be busy. */
 const SLOW_MS = 120_000;
 let cluster: MemoryCluster;
 let store: TabringStore;
@@ -37,9 +37,9 @@ async function refusalOf(call: () => unknown): Promise<unknown> {
   }
 }
 
-describe("a value that is not bytes is refused with a TypeError before anything is sent", () => {
+describe("a value that is not bytes is rejected with a TypeError before anything is sent", () => {
   test.each([
-    ["text", "one"],
+    ["a string", "one"],
     ["of type Object", { a: 1 }],
     ["of type Array", [1, 2]],
     ["of type ArrayBuffer", new ArrayBuffer(4)],
@@ -56,14 +56,14 @@ describe("a value that is not bytes is refused with a TypeError before anything 
     off();
     expect(refusal).toBeInstanceOf(TypeError);
     expect(refusal).toMatchObject({ name: "InvalidArgumentError", code: "invalid-argument" });
-    expect(String(refusal)).toContain(`The value is ${what}, but must be bytes in a Uint8Array. Nothing was sent.`);
+    expect(String(refusal)).toContain(`The value is ${what}, but must be a Uint8Array. Nothing was sent.`);
     expect(heard).toEqual([]);
     await during(store.put("carts/ada", value, { context: (await during(store.get("carts/ada"))).context }));
     expect((await during(store.get("carts/ada"))).values).toEqual([value]);
   });
 });
 
-test("every view of single bytes is accepted", async () => {
+test("every typed array with one-byte elements is accepted", async () => {
   for (const bytes of [Buffer.from(value), new Uint8ClampedArray(value), new Int8Array(value)])
     await during(loose["put"]!("carts/views", bytes, { policy: "last-write-wins" }) as Promise<void>);
   expect((await during(store.get("carts/views"))).values).toEqual([value]);
@@ -77,46 +77,50 @@ const codec = json<string[]>();
 const plan = { change: { kind: "resign" }, planned: 0, swaps: [] };
 
 test.each<[string, () => unknown, RegExp]>([
-  ["text for a time", () => loose["get"]!("k", { timeoutMs: "5 s" }), /`timeoutMs` of get is "5 s", but must be a num/],
-  ["no number for a time", () => loose["get"]!("k", { timeoutMs: Number.NaN }), /NaN/],
-  ["a time before now", () => loose["put"]!("k", value, { timeoutMs: -1 }), /-1.*0 or more.*Nothing was sent/],
-  ["a controller for its signal", () => loose["get"]!("k", { signal: new AbortController() }), /an AbortSignal/],
-  ["a context for options", () => loose["put"]!("k", value, value), /options of put are of type Uint8Array/],
+  [
+    "a string timeout",
+    () => loose["get"]!("k", { timeoutMs: "5 s" }),
+    /`timeoutMs` of get is "5 s", but must be a num/,
+  ],
+  ["a NaN timeout", () => loose["get"]!("k", { timeoutMs: Number.NaN }), /NaN/],
+  ["a negative timeout", () => loose["put"]!("k", value, { timeoutMs: -1 }), /-1.*0 or more.*Nothing was sent/],
+  ["a controller as the signal", () => loose["get"]!("k", { signal: new AbortController() }), /an AbortSignal/],
+  ["a context as the options", () => loose["put"]!("k", value, value), /options of put are of type Uint8Array/],
   ["an unknown policy", () => loose["put"]!("k", value, { policy: "lww" }), /"lww".*"last-write-wins"/],
   ["a misspelt option", () => loose["put"]!("k", value, { contxt: value }), /no option `contxt`.*`context`/],
-  ["another letter", () => loose["delete"]!("k", { W: 2 }), /Did you mean `w`/],
+  ["an option in the wrong case", () => loose["delete"]!("k", { W: 2 }), /Did you mean `w`/],
   ["a bucket without a name", () => loose["bucket"]!(undefined, { codec }), /bucket's name is undefined/],
-  ["a bucket's unknown way with conflicts", () => loose["bucket"]!("carts", { conflicts: "first" }), /"first"/],
-  ["half a codec", () => loose["bucket"]!("carts", { codec: JSON }), /`encode` and `decode`/],
+  ["an unknown conflicts mode", () => loose["bucket"]!("carts", { conflicts: "first" }), /"first"/],
+  ["an invalid codec", () => loose["bucket"]!("carts", { codec: JSON }), /`encode` and `decode`/],
   ["a bucket's unknown policy", () => loose["bucket"]!("carts", { codec, policy: "lww" }), /"lww"/],
-  ["settings that there are not", () => loose["setBucket"]!("carts", { n: 5 }), /no option `n`.*It has `r`, `w`/],
-  ["settings left out", () => loose["setBucket"]!("carts"), /second argument of setBucket is undefined/],
-  ["an event that there is not", () => loose["on"]!("sibling", () => undefined), /"sibling".*"siblings"/],
-  ["a listener that is none", () => loose["on"]!("status", "refresh"), /listener for "status" is "refresh"/],
-  ["an observer that is none", () => loosely(store.inspector)["observe"]!(undefined), /observer/],
-  ["a plan for nothing", () => loose["plan"]!(), /`kind` of a membership change is undefined/],
-  ["a plan for what there is not", () => loose["commit"]!(plan), /"resign"/],
+  ["an unknown setting", () => loose["setBucket"]!("carts", { n: 5 }), /no option `n`.*Valid options: `r`, `w`/],
+  ["omitted settings", () => loose["setBucket"]!("carts"), /second argument of setBucket is undefined/],
+  ["an unknown event", () => loose["on"]!("sibling", () => undefined), /"sibling".*"siblings"/],
+  ["a string listener", () => loose["on"]!("status", "refresh"), /listener for "status" is "refresh"/],
+  ["a missing observer", () => loosely(store.inspector)["observe"]!(undefined), /observer/],
+  ["a plan without a change", () => loose["plan"]!(), /`kind` of a membership change is undefined/],
+  ["a plan of an unknown kind", () => loose["commit"]!(plan), /"resign"/],
   ["no plan", () => loose["commit"]!(undefined), /plan to commit is undefined/],
-  ["a removal of nobody", () => loose["remove"]!(), /node/],
-  ["nobody to go on without", () => loose["goOnWithout"]!(), /nodes to go on without is undefined/],
-  ["one node to go on without", () => loose["goOnWithout"]!("n1"), /"n1", but must be a list/],
-  ["force by a word", () => loose["remove"]!(nodes, { force: "yes" }), /`force`.*true or false/],
-  ["an export of a wrong kind", () => loose["export"]!({ incomplete: "ignore" }), /"refuse" or "tell"/],
-  ["a restore of a wrong kind", () => loose["restore"]!(value, { existing: "overwrite" }), /"keep" or "beside"/],
-  ["an archive that is text", () => loose["verifyArchive"]!("TABRING"), /The archive is text.*Pass a Blob/],
-  ["an archive of texts", () => loose["restore"]!(archive), /source gave something that is text/],
-  ["a moment in words", () => loose["rewind"]!("carts", "monday"), /moment to rewind to is "monday"/],
-  ["a moment of no bucket", () => loose["previewRewind"]!(undefined, 0), /bucket to rewind is undefined/],
-  ["a node for a list of nodes", () => loosely(store.faults)["cut"]!(nodes), /a list of texts/],
-  ["the same for muting", () => loosely(store.faults)["mute"]!(nodes), /a list of texts/],
-  ["a fault of no message", () => loosely(store.faults)["catchNext"]!({ to: nodes }), /kind of the mess/],
-  ["a disk that is full of text", () => loosely(store.faults)["fillDisk"]!("no"), /true or false/],
+  ["a removal without a node", () => loose["remove"]!(), /node/],
+  ["goOnWithout without nodes", () => loose["goOnWithout"]!(), /argument of goOnWithout is undefined/],
+  ["goOnWithout with a string", () => loose["goOnWithout"]!("n1"), /"n1", but must be an array/],
+  ["a string for force", () => loose["remove"]!(nodes, { force: "yes" }), /`force`.*true or false/],
+  ["an unknown export mode", () => loose["export"]!({ incomplete: "ignore" }), /"refuse" or "tell"/],
+  ["an unknown restore mode", () => loose["restore"]!(value, { existing: "overwrite" }), /"keep" or "beside"/],
+  ["a string archive", () => loose["verifyArchive"]!("TABRING"), /The archive is a string.*Pass a Blob/],
+  ["an archive of strings", () => loose["restore"]!(archive), /source is a string/],
+  ["a string rewind time", () => loose["rewind"]!("carts", "monday"), /time to rewind to is "monday"/],
+  ["a rewind without a bucket", () => loose["previewRewind"]!(undefined, 0), /bucket to rewind is undefined/],
+  ["cut with a string", () => loosely(store.faults)["cut"]!(nodes), /an array of strings/],
+  ["mute with a string", () => loosely(store.faults)["mute"]!(nodes), /an array of strings/],
+  ["catchNext without a kind", () => loosely(store.faults)["catchNext"]!({ to: nodes }), /`kind` of catchNext/],
+  ["fillDisk with a string", () => loosely(store.faults)["fillDisk"]!("no"), /true or false/],
   [
     "a merge without a codec",
     () => loosely({ mergeOf })["mergeOf"]!(undefined, () => undefined),
     /first argument of mergeO/,
   ],
-])("%s is refused with a TypeError", async (_, call, message) => {
+])("%s is rejected with a TypeError", async (_, call, message) => {
   const refusal = await refusalOf(call);
   expect(refusal).toBeInstanceOf(InvalidArgumentError);
   expect(String(refusal)).toMatch(message);
@@ -124,7 +128,7 @@ test.each<[string, () => unknown, RegExp]>([
 });
 
 describe("valid arguments still work", () => {
-  test("an option that is undefined or null counts as left out", async () => {
+  test("an option that is undefined or null counts as omitted", async () => {
     const options = { r: undefined, pr: undefined, timeoutMs: null, signal: null };
     expect(await during(loose["get"]!("carts/none", options) as Promise<unknown>)).toMatchObject({ values: [] });
     const carts = store.bucket("carts", { codec, r: 3 });
@@ -159,7 +163,7 @@ describe("valid arguments still work", () => {
 });
 
 describe("in a bucket", () => {
-  test("a key must be text or a number", async () => {
+  test("a key must be a string or a number", async () => {
     const carts = store.bucket("carts", { codec });
     const { get, watch } = loosely(carts);
     await during(carts.put("7", ["a book"]));
@@ -170,7 +174,7 @@ describe("in a bucket", () => {
     expect(await refusalOf(() => seen.next())).toBeInstanceOf(InvalidKeyError);
   });
 
-  test("a watch reports a codec that throws once, and continues with the next readable value", async () => {
+  test("a watch reports a codec error once, and continues with the next readable value", async () => {
     const carts = store.bucket("carts", { codec });
     await during(store.put("carts/frank", utf8Encode("no JSON"), { policy: "last-write-wins" }));
     const reported: string[] = [];
@@ -206,7 +210,7 @@ describe("in a bucket", () => {
   });
 });
 
-test("an operation id of another form is refused, and nothing is stored", async () => {
+test("a malformed operation id is rejected, and nothing is stored", async () => {
   const refusal = await refusalOf(() => store.put("carts/uuid", value, { operation: crypto.randomUUID() }));
   expect(refusal).toMatchObject({ code: "invalid-operation" });
   expect((await during(store.get("carts/uuid"))).siblings).toEqual([]);

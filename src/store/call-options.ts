@@ -1,6 +1,6 @@
 /**
- * The options of each call of a store, and the type of each. `driver/arguments.ts` checks and copies options by
- * these tables.
+ * The options of each store call, and their types. `driver/arguments.ts` uses these tables to validate and copy
+ * options.
  */
 
 import type {
@@ -36,7 +36,7 @@ import { exactJson } from "./json.ts";
 /** The options of get, put and delete together: `update` passes the same object to both, and callers may too. */
 export type RequestOptions = GetOptions & PutOptions & { readonly intervalMs?: number };
 
-/** Each call checks these numbers itself. */
+/** Each call validates the quorums itself. */
 const QUORUMS = { r: ANY, w: ANY, pr: ANY, pw: ANY, dw: ANY };
 const POLICY = oneOf("siblings", "last-write-wins");
 const REQUEST: Kinds<RequestOptions> = {
@@ -47,7 +47,7 @@ const REQUEST: Kinds<RequestOptions> = {
   timeoutMs: MILLIS,
   signal: SIGNAL,
   intervalMs: MILLIS,
-  // Not limited like a timer: a value may last for years.
+  // Not capped like a timer delay, because a value may live for years.
   expiresMs: kind(MILLIS.wanted, (given) => typeof given === "number" && given >= 0),
 };
 
@@ -58,7 +58,7 @@ const REQUEST_OR_RESULT = {
   local: ANY,
 };
 
-/** For each call, an option of other requests that callers might expect to have an effect in it. */
+/** For each call, an option that callers might expect to work but that has no effect. Passing it logs a warning. */
 const WITHOUT_EFFECT = {
   get: "expiresMs",
   watch: "expiresMs",
@@ -70,8 +70,8 @@ const WITHOUT_EFFECT = {
 export type RequestCall = keyof typeof WITHOUT_EFFECT;
 
 /**
- * Names by which other stores make a write conditional or let it expire. A write that went on without them would
- * overwrite what it was meant to spare, or stay for ever.
+ * Option names that other databases use for conditional writes or expiry. They are rejected, because a write that
+ * ignored them would overwrite data that it was meant to protect, or would never expire.
  */
 function isConditionOrExpiry(name: string): boolean {
   return (
@@ -81,8 +81,9 @@ function isConditionOrExpiry(name: string): boolean {
 }
 
 /**
- * For calls that an unknown option could turn into something else: a list with other entries, a restore that was meant
- * as a dry run. They refuse all names but these, which callers share among calls and which only get a warning.
+ * For calls whose meaning an unknown option could change, such as a filtered list or a restore meant as a dry run.
+ * These calls reject every unknown name except the ones below, which callers often share among calls and which only
+ * cause a warning.
  */
 export function isNotShared(name: string): boolean {
   return !/^([pd]?[rw]|timeoutMs|partTimeoutMs|signal|onProgress|force|incomplete|existing|deleted|into)$/.test(name);
@@ -130,7 +131,7 @@ const BUCKET: Kinds<BucketOptions<unknown>> = {
   offline: oneOf("fail", "keep"),
   keys: oneOf("exact", "composed"),
 };
-/** Of buckets that were opened with a codec before these options existed. */
+/** The defaults for buckets that are given a codec. They preserve the behaviour from before these options existed. */
 const STRICT = { conflicts: "throw", overwrites: "nothing", offline: "fail", keys: "exact" } as const;
 const FRIENDLY = { conflicts: "newest", overwrites: "seen", offline: "keep", keys: "composed" } as const;
 
@@ -147,7 +148,7 @@ export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | unde
   return { ...(codec === undefined ? FRIENDLY : STRICT), ...options, codec: codec ?? exactJson(), deletesAll };
 }
 
-/** The node checks the numbers and the policy. */
+/** The node validates the quorums and the policy. */
 export const SETTINGS: Kinds<BucketSettings> = { ...QUORUMS, buffered: ANY, policy: ANY };
 
 const CHANGE: Kinds<{ kind: string; node?: string; capacity?: number; zone?: string }> = {
@@ -165,7 +166,7 @@ export function operatorChange(given: OperatorChange): OperatorChange {
   return change as OperatorChange;
 }
 
-/** The largest page. A list without a limit has all keys. */
+/** The maximum page size. A list without a limit returns all keys. */
 const LIST_MAX = 10_000;
 const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
   prefix: TEXT,
@@ -178,9 +179,9 @@ const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
 };
 
 export function listOptions(call: "list" | "live", given: unknown): ListOptions & { readonly signal?: AbortSignal } {
-  const options = parseOptions(call, given, LIST, "Nothing is listed.", isNotShared);
+  const options = parseOptions(call, given, LIST, "Nothing was listed.", isNotShared);
   if (call === "live" && options.signal !== undefined)
-    warnIgnored(call, "signal", "Call the function that `subscribe` returns to stop.");
+    warnIgnored(call, "signal", "To stop, call the function returned by `subscribe`.");
   return options;
 }
 

@@ -1,14 +1,14 @@
-/** The canary with a store that answers late, fails or forgets, on a clock that the test moves. */
+/** Tests the canary on a virtual clock, with a fake store that is slow, fails or returns stale data. */
 
 import { expect, test } from "vitest";
 import type { Context } from "../api.ts";
 import { utf8Decode } from "../base/bytes.ts";
-import { type CanaryPerch, RunningCanary } from "./canary.ts";
+import { type CanaryTarget, RunningCanary } from "./canary.ts";
 import { QuorumError } from "../base/errors.ts";
 
 const context = (n: number): Context => new Uint8Array([n]);
 
-class Perch implements CanaryPerch {
+class FakeTarget implements CanaryTarget {
   time = 1_000;
   alarm: { at: number; callback: () => void } | undefined;
   member = true;
@@ -74,84 +74,84 @@ class Perch implements CanaryPerch {
 }
 
 // Paper: E17.
-test("each round replaces the value of the last one and reads it back", async () => {
-  const perch = new Perch();
-  const canary = new RunningCanary(perch, 5_000);
-  await perch.settle();
-  await perch.round();
-  expect(perch.calls).toEqual(["get", "put after 0", "get", "put after 1", "get"]);
+test("each round replaces the previous round's value and reads it back", async () => {
+  const target = new FakeTarget();
+  const canary = new RunningCanary(target, 5_000);
+  await target.settle();
+  await target.round();
+  expect(target.calls).toEqual(["get", "put after 0", "get", "put after 1", "get"]);
   expect(canary.report).toMatchObject({ rounds: 2, succeeded: 2, stale: 0, availability: 1 });
   expect(canary.report.put).toMatchObject({ count: 2, maxMs: 7 });
   expect(canary.report.get).toMatchObject({ count: 2, maxMs: 3 });
   expect(canary.report.recent.map(({ error }) => error)).toEqual([undefined, undefined]);
-  expect(perch.value).toMatch(/^\d+ 1$/);
+  expect(target.value).toMatch(/^\d+ 1$/);
 });
 
 test("rounds start one interval apart, however long each takes", async () => {
-  const perch = new Perch();
-  new RunningCanary(perch, 5_000);
-  await perch.settle();
-  expect(perch.alarm?.at).toBe(6_000);
-  await perch.round();
-  expect(perch.alarm?.at).toBe(11_000);
+  const target = new FakeTarget();
+  new RunningCanary(target, 5_000);
+  await target.settle();
+  expect(target.alarm?.at).toBe(6_000);
+  await target.round();
+  expect(target.alarm?.at).toBe(11_000);
 });
 
 // Paper: E17.
 test("a round counts as failed whether its put or its get fails, and the next one starts as usual", async () => {
-  const perch = new Perch();
-  perch.next = ["fails"];
-  const canary = new RunningCanary(perch, 5_000);
-  await perch.settle();
-  perch.next = ["well", "fails"];
-  await perch.round();
-  perch.next = ["well", "fails"];
-  await perch.round();
-  await perch.round();
-  expect(perch.calls.at(-2)).toBe("put after 1");
+  const target = new FakeTarget();
+  target.next = ["fails"];
+  const canary = new RunningCanary(target, 5_000);
+  await target.settle();
+  target.next = ["well", "fails"];
+  await target.round();
+  target.next = ["well", "fails"];
+  await target.round();
+  await target.round();
+  expect(target.calls.at(-2)).toBe("put after 1");
   expect(canary.report).toMatchObject({ rounds: 4, succeeded: 1, stale: 0, availability: 0.25 });
   expect(canary.report.recent.map(({ error }) => error)).toEqual([undefined, "quorum", "quorum", "quorum"]);
 });
 
 // Paper: E17.
 test("a get that does not show the put is stale, and its context is not used", async () => {
-  const perch = new Perch();
-  perch.next = ["well", "well", "stale"];
-  const canary = new RunningCanary(perch, 5_000);
-  await perch.settle();
+  const target = new FakeTarget();
+  target.next = ["well", "well", "stale"];
+  const canary = new RunningCanary(target, 5_000);
+  await target.settle();
   expect(canary.report).toMatchObject({ rounds: 1, succeeded: 1, stale: 1, availability: 1 });
-  await perch.round();
-  expect(perch.calls).toContain("put after 1");
+  await target.round();
+  expect(target.calls).toContain("put after 1");
   expect(canary.report).toMatchObject({ rounds: 2, succeeded: 2, stale: 1 });
   expect(canary.report.recent.map(({ stale }) => stale)).toEqual([false, true]);
 });
 
-test("a node that has not met its cluster tries nothing and counts nothing", async () => {
-  const perch = new Perch();
-  perch.member = false;
-  const canary = new RunningCanary(perch, 5_000);
-  await perch.settle();
-  await perch.round();
-  expect(perch.calls).toEqual([]);
+test("a node that has not joined its cluster runs no rounds", async () => {
+  const target = new FakeTarget();
+  target.member = false;
+  const canary = new RunningCanary(target, 5_000);
+  await target.settle();
+  await target.round();
+  expect(target.calls).toEqual([]);
   expect(canary.report).toMatchObject({ rounds: 0, availability: undefined });
-  perch.member = true;
-  await perch.round();
+  target.member = true;
+  await target.round();
   expect(canary.report.rounds).toBe(1);
 });
 
 test("a stopped canary counts nothing more, not even the round that is running", async () => {
-  const perch = new Perch();
-  const canary = new RunningCanary(perch, 5_000);
+  const target = new FakeTarget();
+  const canary = new RunningCanary(target, 5_000);
   canary.stop();
-  await perch.settle();
+  await target.settle();
   expect(canary.report.rounds).toBe(0);
-  expect(perch.alarm).toBeUndefined();
+  expect(target.alarm).toBeUndefined();
 });
 
 test("only the last 60 rounds are kept", async () => {
-  const perch = new Perch();
-  const canary = new RunningCanary(perch, 5_000);
-  await perch.settle();
-  for (let i = 0; i < 70; i++) await perch.round();
+  const target = new FakeTarget();
+  const canary = new RunningCanary(target, 5_000);
+  await target.settle();
+  for (let i = 0; i < 70; i++) await target.round();
   expect(canary.report.rounds).toBe(71);
   expect(canary.report.recent).toHaveLength(60);
 });

@@ -1,9 +1,9 @@
 /**
- * A canary measures the store as a client sees it (DynamoDB, ATC 2022): in each interval it puts a small value
- * with the context of the round before, and gets it again. The first round starts with a get, because an earlier
- * start of this node may have left a value. A node that has not met its cluster skips the round.
+ * A canary measures the store as a client sees it (DynamoDB, ATC 2022). In each interval it puts a small value with the
+ * previous round's context, and reads it back. The first round starts with a get, because an earlier run of this node
+ * may have left a value. A node that has not joined its cluster skips the round.
  *
- * States: running, stopped. Each node has one key in a bucket that is closed to clients, so nobody else writes it.
+ * States: running, stopped. Each node has one key in a bucket that clients cannot use, so nobody else writes that key.
  *
  * Limits: one round at a time; the last RECENT_MAX rounds and two histograms are kept.
  */
@@ -25,17 +25,17 @@ export const CANARY_INTERVAL_MS_MIN = 1_000;
 export const CANARY_INTERVAL_MS_MAX = 3_600_000;
 const RECENT_MAX = 60;
 
-/** What a canary needs of its store: its one key, and the time. */
-export interface CanaryPerch {
+/** What a canary needs from its store: access to its key, and a clock. */
+export interface CanaryTarget {
   get(): Promise<{ readonly values: readonly Uint8Array[]; readonly context: Context }>;
   put(value: Uint8Array, context: Context): Promise<{ readonly context: Context }>;
-  /** False until this node has met its cluster. There is nothing to measure before that. */
+  /** False until this node has joined its cluster. There is nothing to measure before that. */
   answers(): boolean;
   readonly clock: Clock;
 }
 
 export class RunningCanary implements Canary {
-  readonly #perch: CanaryPerch;
+  readonly #target: CanaryTarget;
   readonly #intervalMs: number;
   readonly #putMicros = new Histogram();
   readonly #getMicros = new Histogram();
@@ -45,11 +45,11 @@ export class RunningCanary implements Canary {
   isStopped = false;
   #cancel: (() => void) | undefined;
 
-  /** Starts the first round at once. */
-  constructor(perch: CanaryPerch, intervalMs: number) {
-    this.#perch = perch;
+  /** Starts the first round immediately. */
+  constructor(target: CanaryTarget, intervalMs: number) {
+    this.#target = target;
     this.#intervalMs = intervalMs;
-    void this.#live();
+    void this.#run();
   }
 
   get report(): CanaryReport {
@@ -68,9 +68,9 @@ export class RunningCanary implements Canary {
     this.#cancel?.();
   }
 
-  async #live(): Promise<void> {
-    const { clock } = this.#perch;
-    if (!this.#perch.answers()) return this.#again(this.#intervalMs);
+  async #run(): Promise<void> {
+    const { clock } = this.#target;
+    if (!this.#target.answers()) return this.#again(this.#intervalMs);
     const startedAt = clock.now();
     let stale = false;
     let error: string | undefined;
@@ -88,31 +88,31 @@ export class RunningCanary implements Canary {
   }
 
   #again(afterMs: number): void {
-    this.#cancel = this.#perch.clock.after(afterMs, () => void this.#live());
+    this.#cancel = this.#target.clock.after(afterMs, () => void this.#run());
   }
 
   /** Returns true if the get did not return the value that was just put. */
   async #round(): Promise<boolean> {
-    const { clock } = this.#perch;
-    this.#context ??= (await this.#perch.get()).context;
+    const { clock } = this.#target;
+    this.#context ??= (await this.#target.get()).context;
     const value = utf8Encode(`${clock.wall()} ${this.#counts.rounds}`);
     const putAt = clock.now();
-    // A put that failed may still take effect. Its value is then a sibling of this one, and the next get sees it.
-    this.#context = (await this.#perch.put(value, this.#context)).context;
+    // A failed put may still take effect. Its value then becomes a sibling of this value, and the next get sees it.
+    this.#context = (await this.#target.put(value, this.#context)).context;
     const gotAt = clock.now();
     this.#putMicros.add((gotAt - putAt) * 1_000);
-    const { values, context } = await this.#perch.get();
+    const { values, context } = await this.#target.get();
     this.#getMicros.add((clock.now() - gotAt) * 1_000);
     const stale = !values.some((got) => bytesEqual(got, value));
-    // This get did not see the put. With its context the next put would become a sibling.
+    // A stale get did not see the put, so using its context would make the next put a sibling.
     if (!stale) this.#context = context;
     return stale;
   }
 }
 
-export const LIGHT_CANARY = "A light client has a new id at each opening, and would leave a key behind each time";
+export const LIGHT_CANARY = "A light client gets a new id each time it opens, so each canary would leave a key behind";
 
-/** What is wrong with this interval, in words; undefined if nothing is. */
+/** Returns an error message if the interval is invalid, or undefined if it is valid. */
 export function validateCanaryInterval(intervalMs: number): string | undefined {
   return Number.isFinite(intervalMs) && intervalMs >= CANARY_INTERVAL_MS_MIN && intervalMs <= CANARY_INTERVAL_MS_MAX
     ? undefined

@@ -19,26 +19,26 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.close());
 
-function heardAt(store: Store, name = "chat"): unknown[] {
-  const heard: unknown[] = [];
-  store.channel(name).on((message) => heard.push(message));
-  return heard;
+function receivedAt(store: Store, name = "chat"): unknown[] {
+  const received: unknown[] = [];
+  store.channel(name).on((message) => received.push(message));
+  return received;
 }
 
 describe("a channel", () => {
-  test("brings messages once and in order to all other nodes, and stores nothing", async () => {
-    const heard = [heardAt(a), heardAt(b), heardAt(tablet), heardAt(phone), heardAt(a, "other")];
+  test("delivers messages once and in order to all other nodes, and stores nothing", async () => {
+    const received = [receivedAt(a), receivedAt(b), receivedAt(tablet), receivedAt(phone), receivedAt(a, "other")];
     const effects = new Set<string>();
     a.inspector.observe({ stepped: (_, all) => all.forEach(({ kind }) => effects.add(kind)), stored: () => undefined });
     const sent = [1, null, "\ud800 ä", { list: [false] }];
     const chat = phone.channel("chat");
     for (const message of sent) chat.send(message);
     await pass(0);
-    expect(heard).toEqual([sent, sent, sent, [], []]);
+    expect(received).toEqual([sent, sent, sent, [], []]);
     expect([...effects]).toEqual(["channel-heard", "send"]);
   });
 
-  test("passes nothing on where the sender has a link to everybody", async () => {
+  test("does not relay a message if the sender has a link to every node", async () => {
     const effects: string[] = [];
     b.inspector.observe({ stepped: (_, all) => effects.push(...all.map(({ kind }) => kind)), stored: () => undefined });
     a.channel("chat").send("hello");
@@ -46,17 +46,17 @@ describe("a channel", () => {
     expect(effects).toEqual(["channel-heard"]);
   });
 
-  test("brings an answer to the sender alone", async () => {
-    const heard = [heardAt(a), heardAt(phone)];
+  test("delivers a reply only to the sender", async () => {
+    const received = [receivedAt(a), receivedAt(phone)];
     const chat = tablet.channel("chat");
     chat.on((_, from) => chat.send("pong", [from]));
     phone.channel("chat").send("ping");
     await pass(0);
-    expect(heard).toEqual([["ping"], ["pong"]]);
+    expect(received).toEqual([["ping"], ["pong"]]);
   });
 
-  test("refuses wrong arguments, large messages and too many by name, and works afterwards", async () => {
-    const heard = heardAt(b);
+  test("rejects invalid arguments, oversized messages and excess messages, and still works afterwards", async () => {
+    const received = receivedAt(b);
     const chat = a.channel("chat");
     for (const name of ["", "x".repeat(257), "\ud800", 7])
       expect(() => a.channel(name as string)).toThrow(InvalidArgumentError);
@@ -70,25 +70,25 @@ describe("a channel", () => {
     await pass(1_000);
     for (let i = 0; i < 60; i++) chat.send(i);
     await pass(0);
-    expect(heard).toHaveLength(180);
+    expect(received).toHaveLength(180);
   });
 
-  test("drops the flood of a node that opens a channel for each message", async () => {
-    const heard = heardAt(b);
+  test("drops excess messages from a node that opens a new channel for each message", async () => {
+    const received = receivedAt(b);
     for (let i = 0; i < 2_100; i++) a.channel("chat").send(i, [nodeId(2)]);
     await pass(0);
-    expect(heard).toHaveLength(2_000);
+    expect(received).toHaveLength(2_000);
   });
 
-  test("that is closed neither hears nor sends, and leaves others of its name open", async () => {
-    const heard = heardAt(b);
+  test("neither receives nor sends once closed, and leaves other channels of that name open", async () => {
+    const received = receivedAt(b);
     const [closed, open] = [b.channel("chat"), b.channel("chat")];
-    closed.on(() => heard.push("closed"));
-    open.on(() => heard.push("removed"))();
+    closed.on(() => received.push("closed"));
+    open.on(() => received.push("removed"))();
     closed.close();
     a.channel("chat").send("hello");
     await pass(0);
-    expect(heard).toEqual(["hello"]);
+    expect(received).toEqual(["hello"]);
     expect(() => closed.send(1)).toThrow(NotReadyError);
     await b.close();
     expect(() => open.send(1)).toThrow(NotReadyError);
@@ -99,7 +99,7 @@ describe("a channel", () => {
 describe("presence", () => {
   const names = ({ others }: Presence<{ name: string }>) => others.current.map(({ state }) => state.name).sort();
 
-  test("shows a newcomer its room at once, sends changes together, and keeps a quiet list as it is", async () => {
+  test("shows a new node its room immediately, batches changes, and emits nothing while idle", async () => {
     const ada = presence(phone, { name: "Ada", x: 0 });
     presence(a, { name: "elsewhere" }, "attic");
     await pass(1_000);
@@ -116,7 +116,7 @@ describe("presence", () => {
     expect(names(ada)).toEqual([]);
   });
 
-  test("drops a closed page soon, also where there was no link to it", async () => {
+  test("removes a closed page quickly, even on nodes that had no link to it", async () => {
     const [ada, bob] = [presence(a, { name: "Ada" }), presence(tablet, { name: "Bob" })];
     const cyd = presence(phone, { name: "Cyd" });
     await pass(100);
@@ -126,7 +126,7 @@ describe("presence", () => {
     expect([names(ada), names(bob), names(cyd)]).toEqual([["Bob"], ["Ada"], []]);
   });
 
-  test("mends a lost change, drops a page that is cut off, and shows it again", async () => {
+  test("repairs a lost update, removes a partitioned page, and shows it again after healing", async () => {
     const [ada, bob] = [presence(phone, { name: "?" }), presence(tablet, { name: "Bob" })];
     await pass(100);
     phone.faults.lose(1_000);
@@ -155,7 +155,7 @@ describe("presence", () => {
     expect(names(bob)).toEqual(["second"]);
   });
 
-  test("refuses wrong arguments, and keeps a state of its own", () => {
+  test("rejects invalid arguments, and keeps its own copy of the state", () => {
     expect(() => presence(Promise.resolve(a) as never, {})).toThrow(/must be a store/);
     expect(() => presence(a, [])).toThrow(InvalidArgumentError);
     expect(() => presence(a, {}, 7 as never)).toThrow(InvalidArgumentError);

@@ -1,6 +1,7 @@
 /**
- * The channels of a store: checks what is sent, and calls the listeners. They belong to the store and not to its node,
- * so they outlive the node of a page that is left and shown again. `core/channels/channel-router.ts` carries messages.
+ * The channels of a store: validates outgoing messages, and calls the listeners. Channels belong to the store rather
+ * than its node, so they survive when the user navigates away and back and the node is replaced.
+ * `core/channels/channel-router.ts` carries the messages.
  */
 
 import type { Channel } from "../api.ts";
@@ -18,20 +19,23 @@ import type { StoreHost } from "./parts.ts";
 
 const PER_SECOND = 60;
 const BURST = 120;
-/** On this channel a member names a sender to which it has lost its link. No caller can open it. */
+/** An internal channel on which a member announces that it has lost its link to a sender. Callers cannot open it. */
 const LOST_LINKS = "";
 const NOTHING = "Nothing was sent.";
 
-const NAME = kind("text of 1 to 256 characters", (name) => typeof name === "string" && /^\P{Cs}{1,256}$/u.test(name));
+const NAME = kind(
+  "a string of 1 to 256 characters",
+  (name) => typeof name === "string" && /^\P{Cs}{1,256}$/u.test(name),
+);
 const NODES = kind(
-  `a list of at most ${MEMBERS_MAX} node ids`,
+  `an array of at most ${MEMBERS_MAX} node ids`,
   (nodes) =>
     Array.isArray(nodes) &&
     nodes.length <= MEMBERS_MAX &&
     Array.from(nodes).every((node) => typeof node === "string" && /^[0-9a-f]{32}$/.test(node)),
 );
 
-/** A message of a channel is too large, or one too many in this second. It was not sent. */
+/** A channel message is too large, or exceeds the rate limit. It was not sent. */
 export class ChannelLimitError extends TabringError {
   readonly limit: "size" | "rate";
   constructor(limit: "size" | "rate", message: string) {
@@ -76,8 +80,8 @@ export class StoreChannels {
         if (!allowed.tryTake(1, host.now()))
           throw new ChannelLimitError(
             "rate",
-            `A channel sends at most ${PER_SECOND} messages a second. This one was not sent. ` +
-              "Send several changes together, as `tabring/presence` does.",
+            `A channel sends at most ${PER_SECOND} messages per second. This message was not sent. ` +
+              "Batch your updates, as `tabring/presence` does.",
           );
         this.#host.driver().post({ channel, text, to });
       },
@@ -106,12 +110,13 @@ export class StoreChannels {
   onNote(note: Note): void {
     if (note.what === "member-live") this.#live.add(note.peer);
     else if (note.what === "member-absent") this.#live.delete(note.peer);
-    // In a large ring, links to running members come and go. Each would make all nodes repeat their presence.
+    // In a large ring, links to running members come and go. Ignore those changes, or each would make all nodes resend
+    // their presence.
     if (!("peer" in note) || this.#live.has(note.peer)) return;
     if (note.what === "peer-up") this.#links.tell("linked", note.peer);
     if ((note.what !== "peer-down" && note.what !== "member-absent") || !this.#senders.delete(note.peer)) return;
     this.#links.tell("doubted", note.peer);
-    // A page that closes cannot say goodbye, and light clients have no links to each other.
+    // Announce the loss, because a closing page cannot say goodbye, and light clients have no links to each other.
     if (this.#host.parts().light !== true)
       queueMicrotask(() => this.#host.driver().post({ channel: LOST_LINKS, text: note.peer, to: undefined }));
   }
@@ -123,11 +128,11 @@ function textOf(message: unknown): string {
   throw new ChannelLimitError(
     "size",
     `The message has ${bytes.length} bytes, over the limit of ${CHANNEL_BYTES_MAX}. ${NOTHING} ` +
-      "Put it into a bucket, and send its key.",
+      "Store it in a bucket and send its key.",
   );
 }
 
-/** Undefined if a peer has sent something else than JSON. */
+/** Returns undefined if a peer sent invalid JSON. */
 function parse(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -1,4 +1,4 @@
-/** The statistics of all members, one by one and together. Pages load this file when they first ask for them. */
+/** The statistics of all members, individually and merged. This lazy chunk is loaded at the first call. */
 
 import type { ClusterStatistics } from "../api.ts";
 import { plainCopy } from "../base/plain-copy.ts";

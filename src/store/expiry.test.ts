@@ -11,7 +11,7 @@ afterEach(() => cluster.close());
 const during = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
 const codes = (node: number) => cluster.stores[node]!.bucket<string>("codes");
 
-test("a value leaves reads, lists and live values when its time is over", async () => {
+test("a value disappears from reads, lists and live values when it expires", async () => {
   await during(codes(0).put("door", "1234", { expiresMs: 5_000 }));
   const live = codes(1).live("door");
   live.subscribe(() => undefined);
@@ -31,7 +31,7 @@ test("a read deletes an expired value, so that a slow clock does not see it agai
   expect((await during(codes(2).get("door"))).value).toBeUndefined();
 });
 
-test.each(["siblings", "last-write-wins"] as const)("that delete leaves the next value alone: %s", async (policy) => {
+test.each(["siblings", "last-write-wins"] as const)("expiry does not delete the next value: %s", async (policy) => {
   await during(cluster.stores[0]!.setBucket("codes", { policy }));
   await during(codes(0).put("door", "1234", { expiresMs: 50 }));
   await cluster.clock.pass(20_000);
@@ -66,7 +66,7 @@ test.each(["1234", "5678"])("`create` writes %s after the key has expired, again
   }
 });
 
-test("of three devices that create an expired key at once, one succeeds, even with a slow clock", async () => {
+test("of three devices that concurrently create an expired key, exactly one succeeds", async () => {
   await during(codes(0).put("door", "old", { expiresMs: 1_000 }));
   await cluster.clock.pass(2_000);
   for (const [node, { faults }] of cluster.stores.entries()) faults.addLatency(10 * node);
@@ -98,7 +98,7 @@ test("get, list, live values and watch expose the deadline", async () => {
   expect([live.expiresAt, (await during(codes(1).get("door"))).expiresAt]).toEqual([undefined, undefined]);
 });
 
-test("`update` keeps the deadline unless it names one, and `put` does not", async () => {
+test("`update` keeps the expiry time unless `expiresMs` is given, and `put` does not", async () => {
   const deadline = async () => (await during(codes(2).get("door"))).expiresAt;
   const longer = (code = "") => `${code}1`;
   await during(codes(0).put("door", "1", { expiresMs: 5_000 }));
@@ -118,7 +118,7 @@ test("`update` keeps the deadline unless it names one, and `put` does not", asyn
   expect(await deadline()).toBeUndefined();
 });
 
-test("an update that is kept by one node keeps the deadline too", async () => {
+test("an update stored on only one node also keeps the expiry time", async () => {
   await during(codes(0).put("door", "1", { expiresMs: 600_000, w: 3 }));
   const { expiresAt } = await during(codes(0).get("door"));
   await during(Promise.all(cluster.stores.slice(1).map((store) => store.close())));
@@ -129,7 +129,7 @@ test("an update that is kept by one node keeps the deadline too", async () => {
   ]);
 });
 
-test("siblings have the deadline of the one that is shown, or the latest if they are merged", async () => {
+test("siblings report the expiry of the returned value, or the latest expiry if they are merged", async () => {
   const now = cluster.clock.wall();
   await during(cluster.stores[0]!.put("codes/door", utf8Encode('"a"'), { expiresMs: 90_000 }));
   await cluster.clock.pass(1_000);

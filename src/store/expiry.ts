@@ -12,12 +12,15 @@ export function expiring(deadline: Millis | undefined): { readonly expiresAt?: M
   return deadline === undefined || deadline >= NEVER ? {} : { expiresAt: Math.ceil(deadline) };
 }
 
-/** The time when the last of these versions expires; nothing if one of them never does, or if there are none. */
+/** The latest expiry time of these versions. Empty if there are no versions, or if any of them never expires. */
 export function expiryOf(versions: readonly Pick<ReadSibling, "expiresAt">[]): { readonly expiresAt?: Millis } {
   return versions.length === 0 ? {} : expiring(Math.max(...versions.map(({ expiresAt }) => expiresAt ?? NEVER)));
 }
 
-/** A stored version as callers see it at this time: its deadline apart from its value, or a tombstone after it. */
+/**
+ * A stored version as callers see it at time `wall`: the value with a separate `expiresAt`, or a tombstone if it has
+ * expired.
+ */
 export function readableAt(wall: Millis, sibling: Sibling): ReadSibling {
   const deadline = deadlineOf(sibling.value);
   if (deadline === undefined) return sibling;

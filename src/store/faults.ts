@@ -1,6 +1,6 @@
 /**
- * The faults of one store: wraps its links, disk, clock and events, and remembers what is set. Without a fault each
- * wrapper passes everything on unchanged. `FaultControls` explains each fault.
+ * Fault injection for one store. Wraps its transport, disk, clock and event input, and tracks which faults are active.
+ * With no active fault, each wrapper passes everything through unchanged. `FaultControls` documents each fault.
  */
 
 import type { FaultControls, FaultName, MessageFault } from "../api.ts";
@@ -20,7 +20,7 @@ const DAY_MS: Millis = 24 * 3_600_000;
 const HOW = oneOf("drop", "delay", "duplicate");
 const UNCHANGED = "The faults have not changed.";
 
-/** The number for a fault is out of range. Nothing was changed. */
+/** A numeric argument of a fault is out of range. Nothing was changed. */
 export class InvalidFaultError extends TabringError {
   constructor(what: string, given: unknown, min: number, max: number) {
     super(
@@ -31,7 +31,7 @@ export class InvalidFaultError extends TabringError {
 }
 
 export class StoreFaults implements FaultControls {
-  /** What the node runs on. */
+  /** The wrapped ports that the node runs on. */
   readonly transport: FaultyTransport;
   readonly storage: FaultyStorage;
   readonly clock: Clock;
@@ -43,7 +43,7 @@ export class StoreFaults implements FaultControls {
   #stopThawing: () => void = () => undefined;
   #cut: "all" | "none" | readonly NodeId[] = "none";
 
-  /** `changed` is called after every change, `caught` when a message was caught. */
+  /** `changed` is called after every change, and `caught` when a `catchNext` fault is applied to a message. */
   constructor(
     parts: StoreParts,
     input: FreezableInput,
@@ -72,50 +72,50 @@ export class StoreFaults implements FaultControls {
   }
 
   cut(nodes: readonly NodeId[]): void {
-    this.#setCut(parseArgument("The nodes to cut", nodes, TEXTS, UNCHANGED));
+    this.#setCut(parseArgument("The argument of cut", nodes, TEXTS, UNCHANGED));
   }
 
   cutServer(cut: boolean): void {
-    this.#serverCut = parseArgument("Whether the server is cut", cut, FLAG, UNCHANGED);
+    this.#serverCut = parseArgument("The argument of cutServer", cut, FLAG, UNCHANGED);
     this.#links.setServerCut(cut);
     this.#changed();
   }
 
   mute(towards: readonly NodeId[]): void {
-    this.transport.muted = parseArgument("The nodes to mute", towards, TEXTS, UNCHANGED);
+    this.transport.muted = parseArgument("The argument of mute", towards, TEXTS, UNCHANGED);
     this.#changed();
   }
 
   lose(perMille: number): void {
-    this.transport.perMilleLost = demand("loss per thousand", perMille, 0, 1_000);
+    this.transport.perMilleLost = assertInRange("loss per thousand", perMille, 0, 1_000);
     this.#changed();
   }
 
   addLatency(byMs: Millis): void {
-    this.transport.latencyMs = demand("added latency", byMs, 0, LATENCY_MS_MAX);
+    this.transport.latencyMs = assertInRange("added latency", byMs, 0, LATENCY_MS_MAX);
     this.#changed();
   }
 
   catchNext(fault: MessageFault): void {
     const { to, kind, how, byMs, ...others } = parseArgument<MessageFault>(
-      "The fault of a message",
+      "The argument of catchNext",
       fault,
       OBJECT,
       UNCHANGED,
     );
     for (const option of Object.keys(others)) warnIgnored("catchNext", option);
-    parseArgument("The node that the message goes to", to, TEXT, UNCHANGED);
-    parseArgument("The kind of the message", kind, TEXT, UNCHANGED);
-    parseArgument("What becomes of the message", how, HOW, UNCHANGED);
+    parseArgument("The `to` of catchNext", to, TEXT, UNCHANGED);
+    parseArgument("The `kind` of catchNext", kind, TEXT, UNCHANGED);
+    parseArgument("The `how` of catchNext", how, HOW, UNCHANGED);
     const { toCatch } = this.transport;
-    demand("number of messages to be caught", toCatch.length + 1, 1, CAUGHT_MAX);
-    demand("delay", byMs, 0, LATENCY_MS_MAX);
+    assertInRange("number of pending message faults", toCatch.length + 1, 1, CAUGHT_MAX);
+    assertInRange("delay", byMs, 0, LATENCY_MS_MAX);
     this.transport.toCatch = [...toCatch, { to, kind, how, byMs }];
     this.#changed();
   }
 
   freeze(forMs?: Millis): void {
-    const thawAfter = forMs === undefined ? undefined : demand("time of the freeze", forMs, 1, DAY_MS);
+    const thawAfter = forMs === undefined ? undefined : assertInRange("freeze duration", forMs, 1, DAY_MS);
     this.#stopThawing();
     this.#stopThawing = thawAfter === undefined ? () => undefined : this.clock.after(thawAfter, () => this.thaw());
     this.#input.freeze();
@@ -129,12 +129,12 @@ export class StoreFaults implements FaultControls {
   }
 
   fillDisk(full: boolean): void {
-    this.storage.isFull = parseArgument("Whether the disk is full", full, FLAG, UNCHANGED);
+    this.storage.isFull = parseArgument("The argument of fillDisk", full, FLAG, UNCHANGED);
     this.#changed();
   }
 
   skewClock(byMs: Millis): void {
-    this.#skewMs = demand("skew of the clock", byMs, -DAY_MS, DAY_MS);
+    this.#skewMs = assertInRange("clock skew", byMs, -DAY_MS, DAY_MS);
     this.#changed();
   }
 
@@ -212,7 +212,7 @@ export class StoreFaults implements FaultControls {
   }
 }
 
-function demand(what: string, given: number, min: number, max: number): number {
+function assertInRange(what: string, given: number, min: number, max: number): number {
   if (!Number.isInteger(given) || given < min || given > max) throw new InvalidFaultError(what, given, min, max);
   return given;
 }

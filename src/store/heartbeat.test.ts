@@ -1,4 +1,4 @@
-/** The one heartbeat of nodes and links together: what it costs in an idle ring, and how soon it finds a dead tab. */
+/** The heartbeat shared by nodes and links: its cost in an idle ring, and how quickly it detects a dead tab. */
 
 import { expect, test } from "vitest";
 import { ModelledTabs } from "../testing/modelled-tabs.ts";
@@ -18,7 +18,7 @@ test.each([
   const reachable = () => new Set(stores.slice(1).map(({ status }) => status.reachable));
   expect(reachable()).toEqual(new Set([ring.size]));
 
-  // Its channels lose all frames and do not close.
+  // The node's channels drop all frames but stay open.
   stores[0]!.faults.cutOff();
   await tabs.pass(ring.noticedMs);
   expect(reachable()).toEqual(new Set([ring.size - 1]));

@@ -32,7 +32,7 @@ function watch(store: TabringStore): Seen {
   return { ...seen, stop };
 }
 
-test("an observer sees the request, its messages and its records, and nothing after it has stopped", async () => {
+test("an observer sees a request, its messages and its records, and nothing after it is removed", async () => {
   cluster = await MemoryCluster.of(3);
   const { clock, stores } = cluster;
   const seen = stores.map(watch);
@@ -111,7 +111,7 @@ test("recordsOf returns the hints on a disk with their target nodes", async () =
   await expect(stores[3]!.inspector.recordsOf(key)).rejects.toMatchObject({ code: "storage" });
 });
 
-test("a muted node hears others but is not heard until it is healed, and loss is a fault of its own", async () => {
+test("a muted node is marked down until it is healed, and `heal` does not end message loss", async () => {
   cluster = await MemoryCluster.of(3);
   const { clock, stores } = cluster;
   const [muted, ...others] = stores as [TabringStore, TabringStore, TabringStore];

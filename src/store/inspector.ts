@@ -1,4 +1,4 @@
-/** The inspector of one node: copies of what the node knows, and observers that see copies of each step. */
+/** The inspector of one node. It returns copies of the node's state, and passes copies of each step to observers. */
 
 import type { NodeObserver, StoreInspector } from "../api.ts";
 import { plainCopy } from "../base/plain-copy.ts";
@@ -9,7 +9,7 @@ import { parseKey } from "../driver/request.ts";
 export function inspectorOf(driver: Driver): StoreInspector {
   return {
     observe(given) {
-      const observer = parseArgument<NodeObserver>("The observer", given, OBJECT, "Nothing is observed.");
+      const observer = parseArgument<NodeObserver>("The observer", given, OBJECT, "No observer was added.");
       // Observers get copies, because the effects of a step are performed only after it was observed.
       return driver.observe({
         stepped: (event, effects) => observer.stepped(plainCopy(event), plainCopy(effects)),

@@ -1,4 +1,4 @@
-/** Whole clusters over journals that fold all the time, on disks that fail and lose power. */
+/** Complete clusters on journals that checkpoint constantly, on disks that fail and lose power. */
 
 import { expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
@@ -29,13 +29,13 @@ test.each([1, 2, 3, 4])("no acknowledged write is lost, and all disks end equal:
   await clock.pass(20_000);
 
   const acknowledged: (readonly [key: string, item: string])[] = [];
-  let folds = 0;
+  let checkpoints = 0;
   for (let round = 0; round < 4; round++) {
-    // Writes that waited for a flush survive a power cut of all nodes; others, that of one node.
+    // Writes that waited for a flush survive a power loss on all nodes. Other writes survive it on one node.
     const cutsAll = round % 2 === 1;
     for (const disk of disks)
       disk.fate = (call) => {
-        if (call === "removeRows") folds++;
+        if (call === "removeRows") checkpoints++;
         return prng.chance(0.95) ? "done" : prng.pick(["lost", "kept"] as const)!;
       };
     const crashAt = acknowledged.length + prng.between(20, 40);
@@ -59,7 +59,7 @@ test.each([1, 2, 3, 4])("no acknowledged write is lost, and all disks end equal:
     for (const disk of disks) disk.fate = () => "done";
     for (const n of [1, 2, 3]) stores[n - 1] = await cluster.open(n);
   }
-  expect(folds).toBeGreaterThan(20);
+  expect(checkpoints).toBeGreaterThan(20);
 
   await clock.pass(120_000);
   const sums = new Set<number>();

@@ -1,6 +1,7 @@
 /**
- * Values as JSON text in UTF-8, in two forms. `json` stores what `JSON.stringify` makes of a value. `exactJson` refuses
- * what would come back as something else: a Map as an empty object, a Date as text, NaN as null.
+ * Two codecs that store values as UTF-8 JSON. `json` stores whatever `JSON.stringify` returns. `exactJson` rejects
+ * values that would not survive a round trip: a Map would come back as an empty object, a Date as a string, and NaN as
+ * null.
  */
 
 import type { Codec } from "../api.ts";
@@ -19,12 +20,12 @@ export function json<Value>(): Codec<Value> {
   return { encode: (value) => encode(value), decode: (bytes) => decode(bytes) as Value };
 }
 
-/** The codec of buckets that are given none. */
+/** The default codec of a bucket. */
 export function exactJson<Value>(): Codec<Value> {
   return { ...json<Value>(), encode: (value) => encode(value, refuseChanged) };
 }
 
-/** Making them costs a browser more than using them. */
+/** Cached, because creating these objects costs a browser more than using them. */
 let encoder: TextEncoder | undefined;
 let decoder: TextDecoder | undefined;
 
@@ -33,7 +34,7 @@ function encode(value: unknown, replacer?: (this: unknown, name: string, value: 
   if (text !== undefined) return (encoder ??= new TextEncoder()).encode(text);
   throw new InvalidArgumentError(
     `The value is ${describeValue(value)}, which JSON cannot express. Nothing was sent. ` +
-      "Await a promise first. To store nothing, delete the key.",
+      "If it is a promise, await it. To remove a value, delete the key.",
   );
 }
 
@@ -47,26 +48,26 @@ function decode(bytes: Uint8Array): unknown {
   return JSON.parse(text);
 }
 
-/** `JSON.stringify` calls this for each part of a value, after its `toJSON`. So it looks at the original. */
+/** A replacer for `JSON.stringify`. `value` has already been through `toJSON`, so this checks the original instead. */
 function refuseChanged(this: unknown, name: string, value: unknown): unknown {
   const original = (this as Readonly<Record<string, unknown>>)[name];
   const isProperty = !Array.isArray(this) && name !== "";
-  // A property that is undefined is left out, and reads as undefined again.
+  // An undefined property is omitted, and so reads back as undefined.
   if ((original === undefined && isProperty) || isJson(original)) return value;
   const what = typeof original === "bigint" ? "a BigInt" : describeValue(original).replace("type Object", "a class");
   throw new InvalidArgumentError(
     `${name === "" ? "The value" : `\`${name}\` in the value`} is ${what}, which JSON would change or lose. ` +
-      "Nothing was sent. Store text, numbers, lists or plain objects instead, or give the bucket a codec of its own.",
+      "Nothing was sent. Store strings, numbers, arrays or plain objects instead, or give the bucket a custom codec.",
   );
 }
 
-/** Whether JSON keeps this as it is, whatever is inside of it. */
+/** Whether JSON preserves this value's type. Nested values are not checked. */
 export function isJson(part: unknown): boolean {
   if (part === null || typeof part === "string" || typeof part === "boolean") return true;
   if (typeof part === "number") return Number.isFinite(part);
   if (typeof part !== "object") return false;
   if (Array.isArray(part)) return true;
-  // Plain objects of another window have another Object.prototype.
+  // Plain objects from another window have a different Object.prototype.
   const prototype = Object.getPrototypeOf(part) as object | null;
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }

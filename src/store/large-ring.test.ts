@@ -30,7 +30,7 @@ describe(`${MEMBERS} members that open together`, { timeout: 120_000 }, () => {
   afterAll(() => tabs.close());
 
   test("are all online, with links to fewer than half of the others", () => {
-    expect(states()).toEqual(new Set([`All ${MEMBERS} nodes answer.`]));
+    expect(states()).toEqual(new Set([`All ${MEMBERS} nodes are reachable.`]));
     for (const store of tabs.stores.values()) expect(linksOf(store).length).toBeLessThan(MEMBERS / 2);
   });
 
@@ -82,7 +82,7 @@ describe(`${MEMBERS} members that open together`, { timeout: 120_000 }, () => {
   });
 });
 
-test("a node whose partitions need more links than it can keep warns by name", { timeout: 60_000 }, async () => {
+test("a node whose partitions need more links than it can keep emits a warning", { timeout: 60_000 }, async () => {
   const tabs = new ModelledTabs(MEMBERS, { partitions: 2_048, n: 5, placement: 2, tokensPerNode: 64 });
   const store = await tabs.open(0);
   const warnings: StoreEvents["warning"][] = [];

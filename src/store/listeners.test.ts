@@ -105,7 +105,7 @@ test("a listener that is added or removed during an event does not get that even
   expect(heard).toEqual(["turn 1", "turn 2"]);
 });
 
-test("one signal can end many listeners, and an aborted signal adds none", async () => {
+test("one signal can remove many listeners, and an aborted signal adds none", async () => {
   cluster = await MemoryCluster.of(1);
   const { clock, stores } = cluster;
   const [store] = stores;

@@ -1,9 +1,10 @@
 /**
- * Event listeners of the caller. Each is called in a microtask of its own, with a copy of the event, because the
- * node's effects must all be performed first, in order.
+ * The application's event listeners. Each listener is called in its own microtask, with a copy of the event, because
+ * all of the node's effects must be performed first, in order.
  *
- * An error in a listener reaches neither the store nor other listeners. The platform reports it like any listener's
- * error: `error` at the window, `uncaughtException` in Node, or an unhandled rejection if the listener is async.
+ * An error in a listener affects neither the store nor other listeners. The platform reports it like any listener
+ * error: as `error` on the window, as `uncaughtException` in Node, or as an unhandled rejection if the listener is
+ * async.
  */
 
 import { plainCopy } from "../base/plain-copy.ts";
@@ -33,7 +34,7 @@ export class Listeners<Events extends object> {
     return this.#listeners.has(name);
   }
 
-  /** Calls the present listeners, except those that are removed before their turn. */
+  /** Calls the current listeners, except any that are removed before their microtask runs. */
   tell<Name extends keyof Events>(name: Name, event: Events[Name]): void {
     const listeners = this.#listeners.get(name);
     for (const listener of listeners ?? [])

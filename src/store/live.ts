@@ -1,7 +1,7 @@
 /**
- * A value that changes, for any number of listeners. What produces it runs only while somebody listens.
+ * An observable value with any number of listeners. Its source runs only while there is at least one listener.
  *
- * A slow `for await` loop gets the newest value next, and misses those in between.
+ * A slow `for await` loop skips intermediate values and gets the newest value next.
  */
 
 import type { Live } from "../api.ts";
@@ -18,16 +18,16 @@ export function reportAside(error: unknown): void {
 export class LiveSource<Value> implements Live<Value> {
   #current: Value;
   #state: Live<Value>["state"];
-  readonly #listeners = new Set<{ readonly tell: (value: Value) => void; readonly end: () => void }>();
+  readonly #listeners = new Set<{ readonly notify: (value: Value) => void; readonly end: () => void }>();
   readonly #start: () => () => void;
   #stop: (() => void) | undefined;
   #ended = false;
   /** Brings the value up to date; see `refresh`. */
   #due: (() => void) | undefined;
   #isRefreshing = false;
-  #isUntold = false;
+  #hasPendingChange = false;
 
-  /** `start` runs for the first listener, and what it returns when the last one has gone. */
+  /** `start` runs when the first listener subscribes. The function that it returns runs when the last one leaves. */
   constructor(current: Value, state: Live<Value>["state"], start: () => () => void = () => () => undefined) {
     this.#current = current;
     this.#state = state;
@@ -44,30 +44,30 @@ export class LiveSource<Value> implements Live<Value> {
     return this.#state;
   }
 
-  /** Bound, because frameworks call it alone. */
+  /** Bound, because frameworks call it without `this`. */
   readonly subscribe = (listener: (value: Value) => void, options?: unknown): (() => void) => {
     rejectOptions("subscribe", options);
     parseArgument("The listener of subscribe", listener, FUNCTION, "No listener was added.");
     return this.#add(listener, () => undefined);
   };
 
-  /** Tells all listeners if the value or the state is another one, or if something else about it `hasChanged`. */
+  /** Notifies all listeners if the value or the state differs from before, or if `hasChanged` is true. */
   set(value: Value, state: Live<Value>["state"] = "live", hasChanged = false): void {
-    this.#isUntold ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;
+    this.#hasPendingChange ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;
     this.#current = value;
     this.#state = state;
-    if (!this.#isRefreshing) this.#tell();
+    if (!this.#isRefreshing) this.#notify();
   }
 
   /**
-   * The value is out of date, and `show` will `set` it. That happens once for many changes in a row, or as soon as the
-   * value is read. Reading never calls listeners, because frameworks read while they draw.
+   * Marks the value as stale. `show` must recompute it and call `set`; it runs once per batch of changes, or as soon as
+   * the value is read. Reading never calls listeners, because frameworks read during rendering.
    */
   refresh(show: () => void): void {
     if (this.#due === undefined)
       queueMicrotask(() => {
         this.#catchUp();
-        this.#tell();
+        this.#notify();
       });
     this.#due = show;
   }
@@ -81,14 +81,14 @@ export class LiveSource<Value> implements Live<Value> {
     this.#isRefreshing = false;
   }
 
-  #tell(): void {
-    if (!this.#isUntold) return;
-    this.#isUntold = false;
+  #notify(): void {
+    if (!this.#hasPendingChange) return;
+    this.#hasPendingChange = false;
     for (const listener of [...this.#listeners])
-      if (this.#listeners.has(listener)) callAside(() => listener.tell(this.#current));
+      if (this.#listeners.has(listener)) callAside(() => listener.notify(this.#current));
   }
 
-  /** Nothing will change any longer: loops end. */
+  /** Marks the value as final, which ends all `for await` loops. */
   end(): void {
     this.#ended = true;
     for (const { end } of [...this.#listeners]) end();
@@ -101,7 +101,7 @@ export class LiveSource<Value> implements Live<Value> {
     let wake = (): void => undefined;
     const stop = this.#add(
       () => {
-        // That the store has closed is no new value.
+        // Closing the store does not count as a new value.
         isFresh ||= !this.#ended;
         wake();
       },
@@ -119,11 +119,11 @@ export class LiveSource<Value> implements Live<Value> {
     }
   }
 
-  #add(tell: (value: Value) => void, end: () => void): () => void {
-    const listener = { tell, end };
+  #add(notify: (value: Value) => void, end: () => void): () => void {
+    const listener = { notify, end };
     if (!this.#ended) this.#stop ??= this.#start();
     this.#listeners.add(listener);
-    callAside(() => tell(this.current));
+    callAside(() => notify(this.current));
     return () => {
       if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
       this.#stop?.();

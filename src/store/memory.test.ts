@@ -1,6 +1,4 @@
-/**
- * Callers may change what they gave to a store and what they got from it, without any effect on the stored data.
- */
+/** Callers may modify what they passed to a store and what it returned, without affecting the stored data. */
 
 import { afterEach, describe, expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
@@ -24,7 +22,7 @@ async function readEverywhere(key: string): Promise<string[][]> {
   return read;
 }
 
-/** Does the worst that a caller can do: reverses and empties lists, overwrites bytes and changes every field. */
+/** Mutates everything it can: reverses and truncates arrays, overwrites bytes and changes every field. */
 function spoil(data: unknown): void {
   if (typeof data !== "object" || data === null || data instanceof Error) return;
   if (data instanceof Uint8Array) return void data.fill(0xff);
@@ -54,7 +52,7 @@ describe("the caller may change what a get returned", () => {
     expect(await readEverywhere("carts/ada")).toEqual([0, 1, 2].map(() => [...ALL, "later"]));
   });
 
-  test("overwriting a returned value and writing it back damages no record, in memory or on disk", async () => {
+  test("overwriting a returned value corrupts no record, in memory or on disk", async () => {
     cluster = await MemoryCluster.of(3);
     await threeSiblings("carts/ada");
     for (const store of cluster.stores) {
@@ -74,7 +72,7 @@ describe("the caller may change what it gave to a put", () => {
   test.each([
     ["a Buffer", (value: string) => Buffer.from(value)],
     ["shared memory", (value: string) => new Uint8Array(new SharedArrayBuffer(value.length)).fill(value.charCodeAt(0))],
-  ])("at once, even if it is %s", async (_, bytesOf) => {
+  ])("immediately, even if it is %s", async (_, bytesOf) => {
     cluster = await MemoryCluster.of(3);
     const bytes = bytesOf("aaaa");
     const options: { -readonly [Name in keyof PutOptions]: PutOptions[Name] } = { w: 3 };

@@ -1,4 +1,4 @@
-/** The options that `openStore` accepts, and those that it refuses before it opens anything. */
+/** The options that `openStore` accepts, and those that it rejects before it opens anything. */
 
 import { describe, expect, test } from "vitest";
 import type { OpenStoreOptions } from "../api.ts";
@@ -10,21 +10,21 @@ import { newCluster, openStore, parseSecret } from "../open/open-store.ts";
 const usual = { ...newCluster(), seeds: ["ws://127.0.0.1:1/signal"] };
 const open = (options: unknown) => openStore(options as OpenStoreOptions);
 
-describe("refused with a TypeError, and nothing was opened:", () => {
+describe("rejected with a TypeError before anything is opened:", () => {
   test.each<[string, unknown, RegExp]>([
     ["no options at all", undefined, /`cluster` of openStore is undefined/],
-    ["no cluster", { ...usual, cluster: undefined }, /`cluster` of openStore is undefined, but must be text/],
-    ["seeds that are one address", { ...usual, seeds: "ws://127.0.0.1:1" }, /must be a list of WebSocket addresses/],
+    ["no cluster", { ...usual, cluster: undefined }, /`cluster` of openStore is undefined, but must be a string/],
+    ["a string for seeds", { ...usual, seeds: "ws://127.0.0.1:1" }, /must be an array of WebSocket URLs/],
     ["no seeds", { ...usual, seeds: undefined }, /`seeds` of openStore is undefined/],
     ["a quorum in capitals", { ...usual, quorum: { N: 5 } }, /quorum has no option `N`.*Did you mean `n`/],
-    ["a policy", { ...usual, policy: "lww" }, /openStore has no option `policy`.*It has `cluster`/],
+    ["a policy", { ...usual, policy: "lww" }, /openStore has no option `policy`.*Valid options: `cluster`/],
     ["a misspelt option", { ...usual, seed: [] }, /Did you mean `seeds`/],
-    ["a durability that there is not", { ...usual, durability: "safe" }, /"relaxed" or "strict" or "buffered"/],
-    ["a word for yes", { ...usual, found: "true" }, /`found`.*true or false/],
+    ["an unknown durability", { ...usual, durability: "safe" }, /"relaxed" or "strict" or "buffered"/],
+    ["a string for a boolean", { ...usual, found: "true" }, /`found`.*true or false/],
     ["a history without a time", { ...usual, history: { carts: {} } }, /`keepMs` of carts is undefined/],
-    ["a history in words", { ...usual, history: { carts: { keepMs: "a week" } } }, /"a week"/],
-    ["a merge that is no function", { ...usual, merges: { union: "union" } }, /an object of functions/],
-    ["a time in words", { ...usual, removeAfterMs: "1800000" }, /`removeAfterMs`.*milliseconds/],
+    ["a string for keepMs", { ...usual, history: { carts: { keepMs: "a week" } } }, /"a week"/],
+    ["a merge that is not a function", { ...usual, merges: { union: "union" } }, /an object of functions/],
+    ["a string for a duration", { ...usual, removeAfterMs: "1800000" }, /`removeAfterMs`.*milliseconds/],
   ])("%s", async (_, options, message) => {
     const refusal: unknown = await open(options).catch((error: unknown) => error);
     expect(refusal).toBeInstanceOf(TypeError);
@@ -33,22 +33,24 @@ describe("refused with a TypeError, and nothing was opened:", () => {
   });
 });
 
-test("forgetCluster refuses an unknown option before it deletes anything", async () => {
+test("forgetCluster rejects an unknown option before it deletes anything", async () => {
   await expect(forgetCluster("shop", { dryRun: true } as never)).rejects.toThrow(/no option `dryRun`/);
 });
 
-test("forgetCluster refuses a cluster id that is undefined", async () => {
+test("forgetCluster rejects an undefined cluster id", async () => {
   const forgotten = forgetCluster(undefined as unknown as string);
-  await expect(forgotten).rejects.toThrow("The cluster to forget is undefined, but must be text. Nothing was deleted.");
+  await expect(forgotten).rejects.toThrow(
+    "The cluster to forget is undefined, but must be a string. Nothing was deleted.",
+  );
 });
 
-test("a secret that is not text is refused as a wrong secret", async () => {
+test("a secret that is not a string is rejected as a wrong secret", async () => {
   const secret = [usual.secret] as unknown as string;
   expect(parseSecret(secret)).toBeUndefined();
   await expect(open({ ...usual, secret })).rejects.toBeInstanceOf(WrongSecretError);
 });
 
-test("an option that is undefined or null counts as left out", () => {
+test("an option that is undefined or null counts as omitted", () => {
   const options = { ...usual, zone: null, quorum: { n: undefined, r: 1 }, merges: null, removeAfterMs: undefined };
   expect(openOptions(options as unknown as OpenStoreOptions)).toEqual({ ...usual, quorum: { r: 1 } });
 });
@@ -67,14 +69,14 @@ test("an address may be a URL", () => {
   expect(openOptions({ ...usual, seeds }).seeds).toEqual(usual.seeds);
 });
 
-test("a light client cannot found a cluster or have a canary, and nothing is opened", async () => {
+test("a light client cannot create a cluster or have a canary, and nothing is opened", async () => {
   const options = { ...newCluster(), seeds: [], light: true };
   await expect(openStore({ ...options, found: true })).rejects.toThrow(/cannot found a cluster/);
   await expect(openStore({ ...options, canaryMs: 5_000 })).rejects.toThrow(/cannot have a canary/);
   await expect(openStore({ ...options, cluster: "a b" })).rejects.toThrow(/cannot be a cluster's id/);
 });
 
-test('"same-browser" is refused together with an address, and where the browser has no locks', async () => {
+test('"same-browser" is rejected together with an address, and in a browser without Web Locks', async () => {
   const near = { ...newCluster(), seeds: ["same-browser"] };
   await expect(openStore({ ...near, seeds: ["same-browser", "ws://localhost/signal"] })).rejects.toThrow(
     /stands for no server at all.*Nothing was opened/s,

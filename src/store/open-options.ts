@@ -1,4 +1,4 @@
-/** Checks and copies the options of `openStore`, so that the caller may change its object while the store opens. */
+/** Validates and copies the options of `openStore`, so that the caller may modify its object while the store opens. */
 
 import type { LocalStoreOptions, OpenStoreOptions } from "../api.ts";
 import { TabringError } from "../base/errors.ts";
@@ -18,7 +18,7 @@ import { iceOption } from "../driver/ice-option.ts";
 
 const NOTHING = "Nothing was opened.";
 
-/** An option has an impossible value, or contradicts another one. Nothing was changed. */
+/** An option has an invalid value, or conflicts with another option. Nothing was changed. */
 export class InvalidClusterOptionsError extends TabringError {
   constructor(message: string) {
     super("invalid-cluster-options", message);
@@ -26,7 +26,7 @@ export class InvalidClusterOptionsError extends TabringError {
 }
 
 const SEEDS: Kind = {
-  wanted: 'a list of WebSocket addresses, or ["same-browser"]',
+  wanted: 'an array of WebSocket URLs, or ["same-browser"]',
   own: (given) =>
     Array.isArray(given) && given.every((seed) => typeof seed === "string" || seed instanceof URL)
       ? given.map(String)
@@ -52,7 +52,7 @@ const OPEN: Kinds<OpenStoreOptions> = {
   iceServers: iceOption(NOTHING),
 };
 
-/** Without `secret` and `seeds`, both are undefined: the cluster is one of this browser alone. */
+/** If `secret` and `seeds` are omitted, both stay undefined, and the cluster is local to this browser. */
 export function openOptions(given: OpenStoreOptions | LocalStoreOptions): OpenStoreOptions | LocalStoreOptions {
   const options = parseOptions("openStore", given, OPEN, NOTHING, "refused");
   parseArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);

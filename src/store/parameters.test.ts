@@ -65,7 +65,7 @@ async function openNode(
 }
 
 // Paper: D13.
-test("the status says over how many zones the owners of a key are spread", async () => {
+test("the status reports how many zones the owners of a key span", async () => {
   const first = await openNode(1, { zone: "east", found: parametersFrom({ partitions: 16 }) });
   expect(first.status).toMatchObject({ zonesOfKeys: 1, oneZone: true });
   await openNode(2, { zone: "east" });
@@ -100,7 +100,7 @@ test.each([1, 3, 4])(
   },
 );
 
-test("a newcomer does not join a cluster with other parameters than it expects, and says so", async () => {
+test("a new node does not join a cluster with unexpected parameters, and reports why", async () => {
   await openNode(1, { found: parametersFrom({ n: 3, partitions: 16 }) });
   const wary = await openNode(2, { expects: { n: 5, placement: 1 } });
   expect(wary.status.state).toBe("waiting");

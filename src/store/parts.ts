@@ -1,4 +1,4 @@
-/** What a store is made of, and what the files that implement it share. */
+/** The components that a store is built from, and the interface shared by the files that implement it. */
 
 import type { Invite, Merge, StoreStatus } from "../api.ts";
 import type { Prng } from "../base/prng.ts";
@@ -11,12 +11,12 @@ import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver } from "../driver/driver.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
 
-/** Links that can be cut on purpose, and that know the state of the connection to the server. */
+/** A transport that can simulate network partitions, and that reports the state of its server connection. */
 export interface StoreTransport extends Transport {
   setCut(cut: "all" | "none" | readonly NodeId[]): void;
   setServerCut(cut: boolean): void;
   readonly seedState: StoreStatus["seed"];
-  /** Set while the code for links cannot be loaded. */
+  /** Set while the lazy chunk for links cannot be loaded. */
   readonly loadError?: Error | undefined;
   /** See `StoreStatus.rtcRefusal`. */
   readonly rtcRefusal?: string | undefined;
@@ -49,16 +49,16 @@ const CONFIGURABLE = [
 /** The parts of a node's configuration that a store can set. */
 type Configured = { readonly [Name in (typeof CONFIGURABLE)[number]]?: Config[Name] | undefined };
 
-/** Nodes of closed tabs that a page opens for their votes; see `tables/spare-seats.ts`. */
+/** The nodes of closed tabs, which a page reopens to get their votes; see `tables/spare-seats.ts`. */
 export interface Spares {
-  /** Takes each status of the tables, and opens spares if votes stay missing. */
+  /** Receives each table status, and opens spare nodes if votes stay missing. */
   watch(votes: VoteCount): void;
-  /** Opens spares for missing votes now. Resolves with all that are open. */
+  /** Opens spare nodes for the missing votes immediately. Resolves with all open spare nodes. */
   open(votes: VoteCount): Promise<readonly NodeId[]>;
   close(): Promise<void>;
 }
 
-/** What one node of a store runs on. `openStore` makes it for a page, `MemoryCluster` for tests. */
+/** The environment of a store's node. `openStore` builds it for a page, and `MemoryCluster` for tests. */
 export interface StoreParts extends Configured {
   readonly node: NodeId;
   readonly cluster: string;
@@ -75,17 +75,17 @@ export interface StoreParts extends Configured {
   readonly device?: DeviceDisk | undefined;
   readonly merges?: Readonly<Record<string, Merge>> | undefined;
   /**
-   * Claims the right to found the cluster. Resolves with the function that ends the claim, or with undefined if this
-   * node must not found now. By default it always may.
+   * Claims the right to bootstrap the cluster. Resolves with a function that releases the claim, or with undefined if
+   * this node must not bootstrap now. By default the claim always succeeds.
    */
   readonly claimFounding?: () => Promise<(() => Promise<void>) | undefined>;
-  /** Runs work while no other tab of this browser runs work of the same name. By default nothing is waited for. */
+  /** Runs `work` under a named lock shared by this browser's tabs. By default there is no locking. */
   readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) => Promise<Result>;
-  /** Called when the node first hears of tables. By default it has no spares. */
+  /** Called when the node first learns that tables exist. By default there are no spare nodes. */
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */
   readonly discard?: () => Promise<void>;
-  /** Closes the storage and frees the identity in the same task, because the page may freeze after it. */
+  /** Closes the storage and releases the identity within one task, because the page may freeze after that task. */
   readonly abandon?: () => void;
   /** Runs once, as the last step of closing the store. */
   readonly onClosed?: () => void | Promise<void>;
@@ -104,8 +104,8 @@ export function configOf(parts: StoreParts): Config {
 }
 
 /**
- * What the files that implement a store use of it. They call these functions each time, because a store gets a new node
- * when its page is shown again.
+ * The store internals that its implementation files use. These are functions and must be called each time, because a
+ * store gets a new node when its page is restored.
  */
 export interface StoreHost {
   readonly parts: () => StoreParts;
@@ -117,18 +117,18 @@ export interface StoreHost {
   /** Replicas of each key. */
   readonly n: () => number;
   readonly ringOf: (view: View | undefined) => Ring | undefined;
-  /** Whether a member has refused this node because of its parameters. */
+  /** Whether a member has rejected this node because its cluster parameters differ. */
   readonly parametersDiffer: () => boolean;
-  /** Whether `faults` has cut links of this node. */
+  /** Whether `faults` has partitioned this node from other nodes. */
   readonly isCut: () => boolean;
-  /** Whether the members refuse this node, because of its secret, its version or its parameters. */
+  /** Whether the members reject this node because of its secret, its version or its parameters. */
   readonly isRefused: () => boolean;
-  /** Whether a node has another secret: it belongs to another cluster with the same id. */
+  /** Whether a node has a different secret, and so belongs to a different cluster with the same id. */
   readonly isStranger: (node: NodeId) => boolean;
   /** Throws unless the store is open. */
   readonly assertOpen: () => void;
-  /** Undefined if the store has none, is closed, or cannot load their code. */
+  /** The store's spare nodes. Undefined if it has none, is closed, or cannot load their code. */
   readonly spareSeats: () => Promise<Spares | undefined>;
-  /** Reports a new status soon. */
+  /** Schedules a `status` event. */
   readonly statusChanged: () => void;
 }

@@ -1,6 +1,6 @@
 /**
- * What a `QuorumError` says about its cause: how many answers were needed and given, which nodes did not answer,
- * what is safe, and what helps.
+ * What a `QuorumError` reports: how many replies were needed and received, which nodes did not reply, what is safe, and
+ * what to do.
  */
 
 import { afterEach, expect, test } from "vitest";
@@ -66,7 +66,7 @@ test("only unreachable nodes are named, and a smaller quorum is suggested if it 
   await cluster!.clock.pass(30_000);
   const put = await errorOf(first.put(mine, value, { w: 3 }));
   expect(put).toMatchObject({ needed: 3, refused: [] });
-  // The second owner can answer but had no time to: the put was certain to fail.
+  // The second owner is reachable but had no time to reply, because the put was certain to fail.
   expect(put.message).toMatch(/^The put needed 3 copies and got 0\. 0{6}( and 0{6})? cannot be reached\./);
   expect(put.message).toContain(`${UNKNOWN} Retry with the same operation id when`);
   expect(put.message).toMatch(/or ask for fewer with w\.$/);
@@ -117,7 +117,7 @@ test("a light client that reaches no member says that none accepted its request"
   expect(error.message).toBe("The get needed 2 replies, but no node accepted it in time. Nothing was changed. Retry.");
 });
 
-test("fallbacks without the key are not called too few: only an owner can say that a key is missing", async () => {
+test("a get fails if only fallbacks reply, because only an owner can confirm that a key is absent", async () => {
   const [first] = await clusterOf(6);
   const key = keyOf(first, false);
   const owners = ownersOf(first.preferenceList(key));
@@ -138,8 +138,8 @@ test("an owner that answers late and its fallback node count as one copy", async
   late!.faults.addLatency(1_000);
   silent!.faults.freeze();
   // The fallback node for the late owner answers, the one for the silent owner does not.
-  const standIns = first.preferenceList(key).flatMap(({ node, role }) => (role === "fallback" ? [node] : []));
-  storesOf(standIns.slice(1)).forEach((store) => store.faults.freeze());
+  const fallbacks = first.preferenceList(key).flatMap(({ node, role }) => (role === "fallback" ? [node] : []));
+  storesOf(fallbacks.slice(1)).forEach((store) => store.faults.freeze());
   const error = await errorOf(first.put(key, value, { w: 3 }));
   expect([error.needed, error.answered.length]).toEqual([3, 2]);
   expect(error.message).toContain("The put needed 3 copies and got 2.");

@@ -1,4 +1,4 @@
-/** Today's stores on the bytes that the builds of protocol versions 1 to 3 wrote (`tool/record/record-data.mjs`). */
+/** The current build on data written by the builds of protocol versions 1 to 3 (`tool/record/record-data.mjs`). */
 
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
@@ -62,7 +62,7 @@ test.each([1, 2, 3])(
 
 // Node 1 has created the tables and has only a log. The others were sent a snapshot.
 test.each([{ nodes: [1, 2] }, { nodes: [2, 3] }, { nodes: [1, 2, 3, 4] }])(
-  "the tables of version 3 open whole on the disks of nodes $nodes",
+  "the tables of version 3 open intact on the disks of nodes $nodes",
   async ({ nodes }) => {
     cluster = new MemoryCluster("recorded");
     for (const n of nodes) {

@@ -1,4 +1,7 @@
-/** Today's store on a database of schema 5, with its journal, as version 3 wrote it (`tool/record/record-database.mjs`). */
+/**
+ * The current build on a database of schema 5, including its journal, as written by version 3
+ * (`tool/record/record-database.mjs`).
+ */
 
 import "fake-indexeddb/auto";
 import { randomBytes } from "node:crypto";
@@ -17,7 +20,7 @@ import { TabringStore } from "../store.ts";
 const databaseName = "tabring/recorded/0";
 const STORES_OF_SCHEMA_5 = ["records", "hints", "history", "leaves", "meta", "journal", "bodies", "identity"];
 
-/** Makes the database without today's code, whose schema may be a later one. Returns the recorded cursor. */
+/** Creates the database without the current code, whose schema may be newer. Returns the recorded cursor. */
 async function createDatabase(): Promise<string> {
   const database = await openDB(databaseName, 5, {
     upgrade: (created) => STORES_OF_SCHEMA_5.forEach((name) => created.createObjectStore(name)),
@@ -61,11 +64,11 @@ async function rowsInJournal(): Promise<number> {
   return database.count("journal", rowRange(STORAGE_ROW + 1, Infinity)).finally(() => database.close());
 }
 
-test("a database of version 3 has its buckets and tables, and keeps them when its journal is folded", async () => {
+test("a database of version 3 keeps its buckets and tables, before and after a checkpoint", async () => {
   onTestFinished(() => deleteDB(databaseName));
   const cursor = await createDatabase();
   expect(await rowsInJournal()).toBeGreaterThan(5);
-  // Pages are closed ever later while the index by key is being built.
+  // Simulate pages that close at successively later points while the key index is being built.
   for (const pages of [0, 1]) {
     const storage = new IndexedDbStorage({ databaseName });
     await storage.open();

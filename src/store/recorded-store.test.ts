@@ -1,5 +1,5 @@
 /**
- * Stores of the recorded build of protocol version 3 in one cluster with today's. Each side runs its own calls,
+ * Clusters that mix the recorded build of protocol version 3 with the current build. Each build runs its own API,
  * tables, codec and links, so only bytes and disks are shared.
  */
 
@@ -100,7 +100,7 @@ describe.each([
     expect(refusals).toEqual([]);
   });
 
-  test("an operation counts once, whichever build repeats it, also after the other build has taken over", async () => {
+  test("an operation is applied once, whichever build retries it, even after a change of leader", async () => {
     const { cluster, members, addOne, leftAt, leaderBuild, refusals } = await mixedCluster(leader, others, others);
     for (const first of members) for (const n of [first, ...members]) await addOne(n, operationOf(first));
     expect(await leftAt(2)).toBe(3);
@@ -119,7 +119,7 @@ describe.each([
     expect(refusals).toEqual([]);
   });
 
-  test("newcomers of the other build copy the tables, and keep them when the founder has gone", async () => {
+  test("new nodes of the other build copy the tables, and keep them after the first node is gone", async () => {
     const { cluster, add, addOne, leftAt, leaderBuild, refusals } = await mixedCluster(leader);
     await addOne(1, operationOf(1));
     const newcomers = [await add(others), await add(others)];
@@ -171,7 +171,7 @@ test("an old cluster is upgraded in place, node by node, and its tables work thr
   expect(refusals).toEqual([]);
 });
 
-test.each([1, 3])("%i old nodes that all close at once have their tables when they open upgraded", async (size) => {
+test.each([1, 3])("%i old nodes that close together keep their tables when reopened upgraded", async (size) => {
   const { cluster, members, restart, addOne, leftAt } = await mixedCluster(...Array<Build>(size).fill("old"));
   await addOne(1, operationOf(1));
   await cluster.run(cluster.close());
@@ -181,7 +181,7 @@ test.each([1, 3])("%i old nodes that all close at once have their tables when th
   for (const n of members) expect(await leftAt(n)).toBe(2);
 });
 
-test("an old tab that joins after today's nodes have created and used a table can use it too", async () => {
+test("an old tab that joins after current nodes have created and used a table can use it too", async () => {
   const { cluster, add, addOne, leftAt, refusals } = await mixedCluster("new", "new");
   await addOne(2, operationOf(1));
   const old = await add("old");
@@ -192,7 +192,7 @@ test("an old tab that joins after today's nodes have created and used a table ca
   expect(refusals).toEqual([]);
 });
 
-test.each([1, 2, 3])("under random cuts and upgrades each addition counts exactly once (seed %i)", async (seed) => {
+test.each([1, 2, 3])("under random partitions and upgrades, each add is applied once (seed %i)", async (seed) => {
   const prng = Prng.fromNumber(seed);
   const builds = [1, 2, 3, 4].map((n): Build => (n === seed + 1 ? "new" : "old"));
   const { cluster, members, restart, addOne, leftAt, refusals } = await mixedCluster(...builds);

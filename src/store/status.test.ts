@@ -1,4 +1,4 @@
-/** What a store says of its state in different situations. */
+/** The status that a store reports in different situations. */
 
 import { afterEach, expect, test } from "vitest";
 import type { StoreStatus } from "../api.ts";
@@ -15,7 +15,7 @@ async function clusterOf(size: number): Promise<TabringStore[]> {
   return cluster.stores;
 }
 
-const told = ({ status }: TabringStore) => [status.state, status.reason];
+const stateOf = ({ status }: TabringStore) => [status.state, status.reason];
 
 test('a node with a full disk is "degraded" and says why, until the disk accepts data again', async () => {
   const [first, second] = (await clusterOf(2)) as [TabringStore, TabringStore];
@@ -27,39 +27,37 @@ test('a node with a full disk is "degraded" and says why, until the disk accepts
   for (const store of [first, second]) {
     expect(store.status).toMatchObject({ state: "degraded" });
     expect(store.status.diskRefusal).toContain("disk is full");
-    expect(store.status.reason).toMatch(
-      /^The disk of this node does not accept new data\. The disk is full.* All 2 nodes/,
-    );
+    expect(store.status.reason).toMatch(/^This node's disk is rejecting writes\. The disk is full.* All 2 nodes/);
   }
   await cluster!.clock.pass(1_000);
   expect(events.at(-1)?.diskRefusal).toBeDefined();
   for (const store of [first, second]) store.faults.fillDisk(false);
   await cluster!.clock.during(first.put("carts/ada", value));
   await cluster!.clock.pass(1_000);
-  expect(told(first)).toEqual(["online", "All 2 nodes answer."]);
+  expect(stateOf(first)).toEqual(["online", "All 2 nodes are reachable."]);
   expect(events.at(-1)?.diskRefusal).toBeUndefined();
 });
 
-test("a closed node says what became of its data: kept, handed over, or lost", async () => {
+test("a closed node reports whether its data was kept, handed over or lost", async () => {
   const [first, second, third] = (await clusterOf(3)) as [TabringStore, TabringStore, TabringStore];
   await third.close();
-  expect(told(third)).toEqual(["closed", "This node is stopped: it was closed by the page. Its data is kept."]);
+  expect(stateOf(third)).toEqual(["closed", "This node is stopped: it was closed by the page. Its data is kept."]);
   expect(third.status.reachable).toBe(0);
   await cluster!.open(3);
   await cluster!.clock.pass(20_000);
   await cluster!.clock.during(second.leave());
   expect(cluster!.discarded).toEqual([2]);
   expect(second.status.reason).toBe(
-    "This node is stopped: it has left the cluster. Other nodes hold all its data; its own copies are deleted.",
+    "This node is stopped: it has left the cluster. Other nodes hold all its data; its local copies were deleted.",
   );
   await first.closeBecause("the browser has deleted its database", "lost");
   expect(first.status.reason).toBe(
     "This node is stopped: the browser has deleted its database. " +
-      "Its own copies of the data are gone; the copies on other nodes are safe.",
+      "Its local copies of the data are lost; the copies on other nodes are safe.",
   );
 });
 
-test("a newcomer that reaches no node says that it waits, not that it copies", async () => {
+test("a new node that reaches no other node reports that it is waiting, not copying", async () => {
   const [first] = (await clusterOf(1)) as [TabringStore];
   for (let i = 0; i < 20; i++) await cluster!.clock.during(first.put(`carts/${i}`, value));
   const states: string[] = [];
@@ -73,27 +71,29 @@ test("a newcomer that reaches no node says that it waits, not that it copies", a
   await opening;
   await cluster!.clock.pass(10_000);
   expect(states[0]).toBe("joining");
-  expect(second.status.reason).toMatch(/^This node has \d+ partitions? to copy, and waits for a node that answers\.$/);
+  expect(second.status.reason).toMatch(
+    /^This node has \d+ partitions? to copy, and is waiting for a reachable node\.$/,
+  );
   cluster!.hub.heal();
   await cluster!.clock.pass(60_000);
-  expect(told(second)).toEqual(["online", "All 2 nodes answer."]);
+  expect(stateOf(second)).toEqual(["online", "All 2 nodes are reachable."]);
 });
 
-test("a node that is alone, or leaves while others are away, says so", async () => {
+test("a node that is alone, or is leaving while others are down, reports that", async () => {
   const [first, second] = (await clusterOf(2)) as [TabringStore, TabringStore];
   await second.close();
   await cluster!.clock.pass(30_000);
-  expect(told(first)).toEqual(["alone", "The other node does not answer."]);
+  expect(stateOf(first)).toEqual(["alone", "The other node is unreachable."]);
   const leaving = first.leave().catch(() => undefined);
   await cluster!.clock.pass(10_000);
   expect(first.status.state).toBe("leaving");
-  expect(first.status.reason).toMatch(/If a new owner does not answer, this node waits for it\.$/);
+  expect(first.status.reason).toMatch(/If a new owner is unreachable, this node waits for it\.$/);
   await cluster!.open(2);
   await cluster!.clock.during(leaving);
   expect(first.status.reason).toMatch(/it has left the cluster\. Other nodes hold all/);
 });
 
-test("a closed light client says nothing about data", async () => {
+test("the status of a closed light client does not mention data", async () => {
   await clusterOf(1);
   const light = await cluster!.open(9, true);
   await light.close();

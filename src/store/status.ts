@@ -1,4 +1,4 @@
-/** What a store says of itself and of the other nodes: plain data, and sentences for people. */
+/** Builds a store's status and its list of nodes, as plain data with human-readable explanations. */
 
 import type { NodeInfo, StoreEvents, StoreStatus } from "../api.ts";
 import { defaultConfig } from "../core/protocol/config.ts";
@@ -19,7 +19,7 @@ import { Ring, ringOf, tokenCounts } from "../core/ring/ring.ts";
 import { PROTOCOL_MIN } from "../core/protocol/protocol-versions.ts";
 import type { StoreParts } from "./parts.ts";
 
-/** Notes of the node after which the status may be different. */
+/** The trace events after which the status may have changed. */
 const STATUS_NOTES: ReadonlySet<Note["what"]> = new Set([
   "phase",
   "view",
@@ -50,7 +50,7 @@ export function changesStatus(note: Note): boolean {
   return STATUS_NOTES.has(note.what);
 }
 
-/** The event `warning` for a note; undefined if the note is no warning. */
+/** Converts a trace event to a `warning` event. Returns undefined if the trace event is not a warning. */
 export function warningOf(note: Note): StoreEvents["warning"] | undefined {
   if (note.what === "many-siblings") return { kind: note.what, key: note.key, count: note.siblings };
   if (note.what === "long-clock") return { kind: note.what, key: note.key, count: note.entries };
@@ -71,7 +71,7 @@ function stateOf(view: View, member: Member, isUp: boolean): NodeInfo["state"] {
   return view.claims.some((_, p) => !holds(member, p) && ring.owns(member.node, p)) ? "joining" : "active";
 }
 
-/** `wall` is the wall-clock time now. */
+/** `wall` is the current wall-clock time. */
 export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link"], wall: Millis): NodeInfo[] {
   const { view } = node;
   if (view === undefined) return [];
@@ -108,19 +108,19 @@ export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link
     }));
 }
 
-/** Why a store is closed, and what became of the data on its disk. */
+/** Why a store is closed, and what happened to the data on its disk. */
 export interface Closure {
   readonly why: string;
   readonly data: "kept" | "given" | "lost";
 }
 
-const DATA_WORDS: Readonly<Record<Closure["data"], string>> = {
+const DATA_MESSAGES: Readonly<Record<Closure["data"], string>> = {
   kept: "Its data is kept.",
-  given: "Other nodes hold all its data; its own copies are deleted.",
-  lost: "Its own copies of the data are gone; the copies on other nodes are safe.",
+  given: "Other nodes hold all its data; its local copies were deleted.",
+  lost: "Its local copies of the data are lost; the copies on other nodes are safe.",
 };
 
-const NOT_MET = "This node has not met a member of its cluster yet, and answers no requests until then.";
+const NOT_JOINED = "This node has not reached a member of its cluster yet, and cannot serve requests until it does.";
 
 export function statusOf(
   node: NodeView | undefined,
@@ -145,26 +145,33 @@ export function statusOf(
 
   const stateWithReason = (): [StoreStatus["state"], string] => {
     if (closure !== undefined)
-      return ["closed", `This node is stopped: ${closure.why}.${isLight ? "" : ` ${DATA_WORDS[closure.data]}`}`];
+      return ["closed", `This node is stopped: ${closure.why}.${isLight ? "" : ` ${DATA_MESSAGES[closure.data]}`}`];
     if (node === undefined || node.phase === "starting")
       return ["starting", isLight ? "Starting." : "Opening this node's storage."];
-    if (node.departure !== undefined) return ["leaving", departureWords(node.departure, keepers.length - reachable)];
-    if ((isLight ? view : self) === undefined) return ["waiting", refusal?.message ?? NOT_MET];
+    if (node.departure !== undefined) return ["leaving", departureMessage(node.departure, keepers.length - reachable)];
+    if ((isLight ? view : self) === undefined) return ["waiting", refusal?.message ?? NOT_JOINED];
     if (owed > 0 && isAlone)
-      return ["joining", `This node has ${count(owed, "partition")} to copy, and waits for a node that answers.`];
+      return ["joining", `This node has ${count(owed, "partition")} to copy, and is waiting for a reachable node.`];
     if (owed > 0) return ["joining", `Copying ${count(owed, "partition")} to this node.`];
     if (keepers.length === 0)
-      return ["alone", dormant > 0 ? "No node with data is present." : "No node of this cluster keeps data yet."];
+      return ["alone", dormant > 0 ? "No node that holds data is online." : "No node of this cluster keeps data yet."];
     if (isAlone && others.length > 0) {
-      if (isLight) return ["alone", `None of ${count(others.length, "node")} answers this light client.`];
+      if (isLight) return ["alone", `None of ${count(others.length, "node")} is reachable from this light client.`];
       const isOne = others.length === 1;
-      return ["alone", isOne ? "The other node does not answer." : `None of the ${others.length} other nodes answers.`];
+      return [
+        "alone",
+        isOne ? "The other node is unreachable." : `None of the ${others.length} other nodes is reachable.`,
+      ];
     }
-    if (reachable < keepers.length) return ["degraded", `${reachable} of ${count(keepers.length, "node")} answer.`];
+    if (reachable < keepers.length)
+      return ["degraded", `${reachable} of ${count(keepers.length, "node")} are reachable.`];
     // A member that has just joined or returned holds its partitions before it may answer reads of them.
     if (node.phase === "joining")
-      return ["joining", "This node compares its copy with those of other nodes before it answers reads."];
-    return ["online", keepers.length === 1 ? "A cluster of one." : `All ${keepers.length} nodes answer.`];
+      return ["joining", "This node is comparing its data with other replicas before it serves reads."];
+    return [
+      "online",
+      keepers.length === 1 ? "This is the only node in the cluster." : `All ${keepers.length} nodes are reachable.`,
+    ];
   };
   let [state, reason] = stateWithReason();
   if (dormant > 0 && state !== "closed")
@@ -174,7 +181,7 @@ export function statusOf(
   if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
   if (diskRefusal !== undefined && state !== "closed") {
     if (state === "online") state = "degraded";
-    reason = `The disk of this node does not accept new data. ${diskRefusal} ${reason}`;
+    reason = `This node's disk is rejecting writes. ${diskRefusal} ${reason}`;
   }
 
   return {
@@ -216,18 +223,18 @@ function count(n: number, what: string): string {
   return `${n} ${what}${n === 1 ? "" : "s"}`;
 }
 
-function departureWords({ partitions, hints }: NonNullable<NodeView["departure"]>, away: number): string {
-  if (partitions + hints === 0) return "Leaving: other nodes hold all its data, and are being told.";
+function departureMessage({ partitions, hints }: NonNullable<NodeView["departure"]>, away: number): string {
+  if (partitions + hints === 0) return "Leaving: other nodes hold all of this node's data and are being notified.";
   const what = [partitions > 0 ? count(partitions, "partition") : "", hints > 0 ? count(hints, "hint") : ""].filter(
     (text) => text !== "",
   );
-  const waits = away === 0 ? "" : " If a new owner does not answer, this node waits for it.";
+  const waits = away === 0 ? "" : " If a new owner is unreachable, this node waits for it.";
   return `Leaving: handing ${what.join(" and ")} to other nodes.${waits}`;
 }
 
 const listsOfViews = new WeakMap<View, { readonly owned: number; readonly zones: number }>();
 
-/** How many partitions the node owns, and the smallest number of zones over which the owners of one are spread. */
+/** How many partitions the node owns, and the smallest number of zones that any partition's owners span. */
 function listsOf(view: View, node: NodeId): { readonly owned: number; readonly zones: number } {
   let lists = listsOfViews.get(view);
   if (lists === undefined) {

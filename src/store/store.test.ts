@@ -152,7 +152,7 @@ test("closing a store stops its canary", async () => {
   expect(() => a!.startCanary()).toThrow(NotReadyError);
 });
 
-test("25 siblings cause a warning; with 100 a put is refused unless it has the context of a read", async () => {
+test("25 siblings cause a warning; at 100, a put is rejected unless it has the context of a read", async () => {
   const world = new World();
   const store = await world.open(1);
   const warnings: [string, string, number][] = [];
@@ -172,7 +172,7 @@ test("25 siblings cause a warning; with 100 a put is refused unless it has the c
 });
 
 // Paper: D43.
-test("the status shows how background work gives way, and nodes() which nodes are slow or hidden", async () => {
+test("the status shows background work throttling, and nodes() shows slow and hidden nodes", async () => {
   const world = new World();
   const [first, second] = [await world.open(1), await world.open(2)];
   await world.clock.pass(10_000);
@@ -221,7 +221,7 @@ test("a light client reads and writes without being a member, and its status say
   expect(() => light.startCanary()).toThrow(InvalidClusterOptionsError);
 });
 
-test("a light client goes on without a lost member, says when none answers, and finds one that returns", async () => {
+test("a light client survives a lost member, reports when none is reachable, and reconnects", async () => {
   const world = new World();
   const [a, b, c] = await world.cluster(3);
   const light = await world.open(9, true);

@@ -1,4 +1,4 @@
-/** What `status.tombstonesKeptBy` says in a cluster with a server. */
+/** What `status.tombstonesKeptBy` reports in a cluster with a server. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryCluster, nodeId } from "../memory-cluster.ts";

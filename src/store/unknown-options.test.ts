@@ -1,4 +1,4 @@
-/** No call ignores an option silently: it is refused where a wrong result would be costly, and reported elsewhere. */
+/** No call ignores an option silently. It is rejected where a wrong result would be costly, or else logs a warning. */
 
 import * as Y from "yjs";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
@@ -46,7 +46,7 @@ test.each<[string, () => Promise<unknown>]>([
   ["expiresAt", () => call(notes(), "update", "refused", one, { expiresAt: 1 })],
   ["expirationTtl", () => call(store, "put", "notes/refused", bytes, { expirationTtl: 60 })],
   ["expiresMs", () => call(store, "bucket", "notes", { expiresMs: 60 })],
-])("`%s` is refused where ignoring it would give a wrong result (%#)", async (name, act) => {
+])("`%s` is rejected where ignoring it would give a wrong result (%#)", async (name, act) => {
   const error = await act().catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(InvalidArgumentError);
   expect(String(error)).toContain(`has no option \`${name}\``);

@@ -1,8 +1,8 @@
 /**
- * For tests: a disk with rows for a journal, whose calls can fail and whose power can be cut.
+ * For tests: a disk that supports journal entries, and that can simulate failed calls and power loss.
  *
- * A call takes effect at once and ends a random number of microtasks later. Calls on the rows end in their order, and
- * so do calls on the stores, but one kind overtakes the other, as in IndexedDB.
+ * A call takes effect immediately and completes a random number of microtasks later. Calls on the journal complete in
+ * order, and so do calls on the stores, but the two kinds can overtake each other, as in IndexedDB.
  */
 
 import { StorageError } from "../../base/errors.ts";
@@ -12,7 +12,7 @@ import { MemoryDisk } from "../memory-storage.ts";
 import type { Durability, NumberedRow, RowStorage, StorageWrite } from "../ports.ts";
 
 export type DiskCall = "append" | "commit" | "removeRows" | "readRows" | "readBodies" | "read" | "scan";
-/** A call that fails is "lost" or "kept": the caller cannot tell whether it took effect. */
+/** A failed call either had no effect ("lost") or took effect ("kept"). The caller cannot tell which. */
 export type Fate = "done" | "lost" | "kept";
 
 export class CrashingDisk {
@@ -22,7 +22,7 @@ export class CrashingDisk {
   bytesMax = Infinity;
   fate: (call: DiskCall) => Fate = () => "done";
   readonly #prng: Prng;
-  /** Undoes each transaction since the last flush. */
+  /** One undo function for each transaction since the last flush. */
   #unflushed: (() => void)[] = [];
   #crashes = 0;
 
@@ -41,7 +41,7 @@ export class CrashingDisk {
     );
   }
 
-  /** Ends all storages, and loses up to this many of the latest transactions that were not flushed. */
+  /** Invalidates all open storages, and rolls back up to `lost` of the latest unflushed transactions. */
   crash(lost = 0): void {
     this.#crashes++;
     for (let i = 0; i < lost; i++) this.#unflushed.pop()?.();

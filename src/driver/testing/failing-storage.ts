@@ -1,6 +1,7 @@
 /**
- * For tests: wraps a disk that fails on request. The next commit or read can be rejected, once. Commits can be held:
- * then they wait, neither applied nor acknowledged, until they are released. Closing loses them, as a crash would.
+ * For tests: a storage wrapper that fails on demand. It can reject the next commit or read. It can also hold commits,
+ * which are then neither applied nor acknowledged until they are released. Closing the storage loses held commits, as a
+ * crash would.
  */
 
 import { StorageError } from "../../base/errors.ts";
@@ -25,7 +26,7 @@ export class FailingStorage implements Storage {
     this.#storage = storage;
   }
 
-  /** Rejects the next commit. With `applied` its writes are stored all the same: the caller cannot know. */
+  /** Rejects the next commit. With `applied`, its writes are stored anyway, which the caller cannot detect. */
   failNextCommit(reason = ASKED_FOR, applied = false): void {
     this.#commitFaults.push({ reason, applied });
   }
@@ -91,6 +92,6 @@ export class FailingStorage implements Storage {
   #failRead(): void {
     const fault = this.#readFaults.shift();
     if (fault !== undefined)
-      throw new StorageError(`The read failed: ${fault}. Nothing was changed; what is stored is safe.`);
+      throw new StorageError(`The read failed: ${fault}. Nothing was changed; stored data is safe.`);
   }
 }

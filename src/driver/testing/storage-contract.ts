@@ -35,7 +35,7 @@ function remove(key: string, store: StoreName = "records"): StorageWrite {
   return { store, key, value: null };
 }
 
-/** Reads `keys` of one store, as text. */
+/** Reads `keys` from one store, as strings. */
 async function contents(storage: Storage, keys: readonly string[], store: StoreName = "records") {
   const values = await storage.read(keys.map((key) => ({ store, key })));
   return values.map((value) => value && utf8Decode(value));
@@ -49,7 +49,7 @@ async function allKeys(storage: Storage, store: StoreName = "records"): Promise<
 
 /** Registers the suite under `name`. */
 export function describeStorageContract(name: string, { persistent, makeDisk }: StorageContractOptions): void {
-  /** Runs `body` with an open storage over a new disk. `reopen` closes it and opens the next one. */
+  /** Runs `body` with an open storage over a new disk. `reopen` closes the storage and opens a new one. */
   const contract = (title: string, body: (storage: Storage, reopen: () => Promise<Storage>) => Promise<void>): void =>
     test(title, async () => {
       const disk = await makeDisk();
@@ -260,7 +260,7 @@ export function describeStorageContract(name: string, { persistent, makeDisk }: 
       expect(await scan("", 399)).toEqual([3, false]);
       expect(await scan("", 1)).toEqual([1, false]);
       expect(await scan("", 2_050)).toEqual([20, false]);
-      // The large value exceeds the limit alone, and it ends the page before it.
+      // The large value exceeds the limit by itself, so the previous page ends just before it.
       expect(await scan("29", 1_000)).toEqual([1, false]);
       expect(await scan("27", 1_000)).toEqual([2, false]);
       expect(await scan("30", 900)).toEqual([9, true]);
@@ -326,7 +326,7 @@ export function describeStorageContract(name: string, { persistent, makeDisk }: 
       contract("committed data is there when the disk is opened again", async (storage, reopen) => {
         await storage.commit([put("a", "1"), put("b", "1"), put("h", "1", "hints")], "relaxed");
         await storage.commit([put("a", "2"), remove("b")], "strict");
-        // Not awaited: `close` must wait for them.
+        // Deliberately not awaited: `close` must wait for these commits.
         const last = [storage.commit([put("c", "3")], "relaxed"), storage.commit([put("c", "4")], "relaxed")];
         let now = await reopen();
         await Promise.all(last);
@@ -391,7 +391,7 @@ export function describeStorageContract(name: string, { persistent, makeDisk }: 
           const [from = "", before = ""] = [prng.pick(["", ...keys])!, prng.pick([...keys, "\uffff\uffff"])!].sort();
           const range = { from, before, reverse: prng.chance(0.5), countMax: prng.between(1, 12) };
           const listed = await listing.list(range);
-          // Keys of removed records may be among them, but none that exists may be passed over.
+          // The result may include keys of removed records, but must not skip any existing key.
           expect(listed).toEqual(keysIn(range, [...present, ...listed.filter((key) => addresses.has(key))]));
         }
       },

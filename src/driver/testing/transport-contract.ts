@@ -23,7 +23,7 @@ export interface TransportPair {
   cleanup(): Promise<void>;
 }
 
-/** A condition that takes longer has failed. The deadline is generous, because only failures wait for it. */
+/** How long a test waits for a condition. The deadline is generous, because only failing tests wait that long. */
 const DEADLINE_MS = 20_000;
 
 /** Registers the suite. `make` is called for each test. */
@@ -273,7 +273,8 @@ class World {
 
   async until(what: string, condition: () => boolean): Promise<void> {
     const look = (): void => {
-      if (!condition()) throw new Error(`no success: ${what} (${this.ends.map(({ story }) => story).join("; ")})`);
+      if (!condition())
+        throw new Error(`timed out waiting for: ${what} (${this.ends.map(({ story }) => story).join("; ")})`);
     };
     await vi.waitFor(look, { timeout: DEADLINE_MS, interval: 1 });
   }

@@ -51,7 +51,7 @@ async function filled(of: MemoryCluster): Promise<void> {
 }
 
 // Paper: E14.
-test("an archive restores its siblings under other parameters, and a second restore changes nothing", async () => {
+test("an archive restores siblings into a cluster with other parameters; a repeat changes nothing", async () => {
   const here = await cluster(4, "here");
   await filled(here);
   const archive = await exported(here, here.stores[2]!);
@@ -77,7 +77,7 @@ test("an archive restores its siblings under other parameters, and a second rest
   expect(await valuesOf(there, store!, "carts/4")).toEqual(["another", "cart 4"]);
 });
 
-test("a second restore completes one that was interrupted", async () => {
+test("a second restore completes an interrupted restore", async () => {
   const here = await cluster(3, "here");
   await filled(here);
   const archive = await exported(here, here.stores[0]!);
@@ -123,7 +123,7 @@ test("one bucket can be restored into another bucket of the same cluster", async
   );
 });
 
-test("in its own cluster an archive brings back replaced versions only with `replace`", async () => {
+test("in the original cluster, a restore overwrites newer versions only with `replace`", async () => {
   const here = await cluster(3, "here");
   await filled(here);
   const [store] = here.stores;
@@ -151,7 +151,7 @@ test("in its own cluster an archive brings back replaced versions only with `rep
   expect(await here.clock.during(store!.restore(archive, { existing: "replace" }))).toMatchObject({ written: 0 });
 });
 
-test('with "beside", archived versions become siblings of the present ones', async () => {
+test('with "beside", archived versions become siblings of the current versions', async () => {
   const here = await cluster(1, "here");
   await here.clock.during(here.stores[0]!.put("carts/1", bytes("theirs")));
   const archive = await exported(here, here.stores[0]!);
@@ -165,7 +165,7 @@ test('with "beside", archived versions become siblings of the present ones', asy
 });
 
 // Paper: E14.
-test("nothing is restored from an archive that is damaged or incomplete", async () => {
+test("nothing is restored from a corrupt or incomplete archive", async () => {
   const here = await cluster(1, "here");
   await filled2(here);
   const archive = await exported(here, here.stores[0]!);
@@ -176,7 +176,7 @@ test("nothing is restored from an archive that is damaged or incomplete", async 
   await expect(store!.restore(flipped)).rejects.toThrow(DamagedArchiveError);
   await expect(store!.restore(archive.subarray(0, archive.length - 1))).rejects.toThrow(TruncatedArchiveError);
   expect(await valuesOf(there, store!, "carts/0")).toEqual([]);
-  // This source returns other bytes the second time.
+  // This source returns different bytes the second time.
   let times = 0;
   const fickle = async function* () {
     yield times++ === 0 ? archive : flipped;
@@ -189,11 +189,11 @@ async function filled2(of: MemoryCluster): Promise<void> {
 }
 
 // Paper: E14.
-test("when too few members answer, an export is refused, or says which writes may be missing", async () => {
+test("when too few members reply, an export fails or reports which writes may be missing", async () => {
   const here = await cluster(4, "here");
   await filled(here);
   await here.clock.during(here.stores[3]!.close());
-  // One of four is away, so no write that two have acknowledged can be missing.
+  // Only one of four nodes is down, so no write acknowledged by two nodes can be missing.
   const info = await here.stores[0]!.verifyArchive(await exported(here, here.stores[0]!));
   expect(info.records).toBe(31);
   expect(info.parts.every(({ coversW, unread }) => coversW === 2 && unread[0] === nodeId(4))).toBe(true);
@@ -208,7 +208,7 @@ test("when too few members answer, an export is refused, or says which writes ma
   expect(parts.every(({ coversW }) => coversW === 3)).toBe(true);
 });
 
-test("large values are exported in many chunks, and a reader that stops ends the export", async () => {
+test("large values are exported in many chunks, and the export ends when the reader stops", async () => {
   const here = await cluster(3, "here");
   const [store] = here.stores;
   for (let n = 0; n < 12; n++) await here.clock.during(store!.put(`carts/${n}`, new Uint8Array(100_000).fill(n)));

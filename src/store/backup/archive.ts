@@ -1,16 +1,16 @@
 /**
  * Export and restore for a store.
  *
- * An export reads each partition from several members (`core/backup/partition-reader.ts`) and writes it into an
- * archive. It contains every write that was acknowledged before the export of its partition began, or a later one
+ * An export reads each partition from several members (`core/backup/partition-reader.ts`) and writes it to an archive.
+ * The archive contains every write that was acknowledged before the export of its partition began, or a later write
  * that replaced it.
  *
- * A restore checks the whole archive and then writes it with ordinary puts, so it can be undone like any write.
- * The operation id of a put is made of archive, key and version, so a second run repeats nothing.
- * `restored-key.ts` decides what becomes of each key.
+ * A restore verifies the whole archive and then writes it with ordinary puts, so it can be undone like any other write.
+ * Each put's operation id is derived from the archive, key and version, so running a restore twice duplicates nothing.
+ * `restored-key.ts` decides what happens to each key.
  *
- * Limits: an export keeps PARTS_AHEAD parts in memory, with one page each; a restore keeps one partition, and
- * names SKIPPED_MAX skipped keys.
+ * Limits: an export keeps PARTS_AHEAD partitions in memory, with one page each. A restore keeps one partition in
+ * memory, and reports at most SKIPPED_MAX skipped keys by name.
  */
 
 import { toHex } from "../../base/bytes.ts";
@@ -53,18 +53,16 @@ import {
 const PARTS_AHEAD = 4;
 const SKIPPED_MAX = 10_000;
 export const PART_TIMEOUT_MS = 30_000;
-export const WRITES_AT_ONCE = 16;
-/** How much of an archive in memory is copied at a time. */
+export const WRITE_CONCURRENCY = 16;
+/** The chunk size for copying an in-memory archive. */
 const SOURCE_BYTES = 1_048_576;
 
-/** Yields the archive as a stream. To stop reading ends the export. */
+/** Yields the archive as a stream of chunks. The export ends when the caller stops iterating. */
 export async function* exportArchive(host: StoreHost, options: ExportOptions): AsyncGenerator<Uint8Array> {
   const { view } = host.driver();
   const { node, cluster, random } = host.parts();
   if (view === undefined)
-    throw new NotReadyError(
-      "This node has not met its cluster yet. Nothing was exported. Wait until it is a member (`ready()`).",
-    );
+    throw new NotReadyError("This node has not joined its cluster yet. Nothing was exported. Wait for `ready()`.");
   const writer = new ArchiveWriter(toHex(random(16)));
   const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
   const partitions = view.claims.length;
@@ -81,7 +79,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
     };
     const pages = host.driver().gather(PartitionReader, wanted);
     const first = pages.next();
-    // An error is handled when the turn of this partition comes.
+    // The error is handled later, when the loop reaches this partition.
     first.catch(() => undefined);
     return { pages, first };
   };
@@ -106,21 +104,19 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
         if (what.outcome === "failed")
           throw what.code === "overloaded"
             ? new OverloadedError()
-            : new NotReadyError(
-                "The export has ended, because nothing was read from it for a long time. Export again.",
-              );
+            : new NotReadyError("The export timed out because its stream was not being read. Export again.");
         if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records));
         else {
           const { part } = what;
           if (part.coversW > w && options.incomplete !== "tell")
             throw new IncompleteGatheringError(partition, w, part.unread);
           const { attempts, members } = part;
-          // The caller has asked for the writes of every member, so the dormant ones count as unread.
+          // With w = 1 the caller wants the writes of every member, so dormant members count as unread.
           const missed = options.w === 1 ? dormant() : [];
           if (missed.length > 0 && options.incomplete !== "tell")
             throw new IncompleteGatheringError(partition, w, missed);
           const unread = [...new Set([...part.unread, ...missed])].sort();
-          // Each dormant member may have given one of a write's acknowledgements.
+          // Each dormant member may have supplied one of a write's acknowledgements.
           const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);
           const endedAt = host.wall();
           writer.part({ partition, beganAt: endedAt - part.elapsedMs, endedAt, coversW, attempts, members, unread });
@@ -155,7 +151,7 @@ async function* bytesOf(source: ArchiveSource): AsyncGenerator<Uint8Array> {
       yield new Uint8Array(source.subarray(at, at + SOURCE_BYTES));
   else if (typeof source === "function")
     for await (const bytes of source()) {
-      if (!isBytes(bytes)) throw notASource("The archive's source gave something that is", bytes);
+      if (!isBytes(bytes)) throw notASource("A chunk from the archive's source is", bytes);
       yield new Uint8Array(bytes);
     }
   else {
@@ -172,11 +168,11 @@ async function* bytesOf(source: ArchiveSource): AsyncGenerator<Uint8Array> {
 function notASource(what: string, given: unknown): InvalidArgumentError {
   return new InvalidArgumentError(
     `${what} ${describeValue(given)}. Nothing was restored. ` +
-      "Pass a Blob, a Uint8Array, or a function that returns the Uint8Arrays anew at each call.",
+      "Pass a Blob, a Uint8Array, or a function that returns a new iterable of Uint8Arrays on each call.",
   );
 }
 
-/** Yields every piece of an archive in order, after checking it. Throws if the archive is not complete. */
+/** Verifies and yields every piece of an archive, in order. Throws if the archive is incomplete. */
 async function* piecesOf(source: ArchiveSource, signal: AbortSignal | undefined): AsyncGenerator<ArchivePiece> {
   const reader = new ArchiveReader();
   for await (const bytes of bytesOf(source)) {
@@ -186,7 +182,7 @@ async function* piecesOf(source: ArchiveSource, signal: AbortSignal | undefined)
   reader.end();
 }
 
-/** Reads the whole archive and returns its description, or throws what is wrong with it. */
+/** Reads the whole archive and returns its description. Throws if the archive is invalid. */
 export async function verifyArchive(source: ArchiveSource, signal?: AbortSignal): Promise<ArchiveManifestInfo> {
   let info: Partial<ArchiveManifestInfo> = {};
   let records = 0;
@@ -199,8 +195,8 @@ export async function verifyArchive(source: ArchiveSource, signal?: AbortSignal)
 }
 
 /**
- * Writes new versions instead of the archived records. The archive's clocks may be older than a tombstone that was
- * reaped since, and its writers may belong to a cluster that is gone.
+ * Writes new versions rather than the archived records themselves. The archive's clocks may be older than a tombstone
+ * that has since been reaped, and its writers may belong to a cluster that no longer exists.
  */
 export async function restoreArchive(
   host: StoreHost,
@@ -210,13 +206,14 @@ export async function restoreArchive(
   const verified = await verifyArchive(source, options.signal);
   const { counts, skipped, restore } = restorerOf(host, verified, options);
   const rename = renamer(options);
-  // All entries of a key lie in one part. Merge them first: a later page may replace a version of an earlier one.
+  // All entries for a key are in the same partition. Merge them before writing, because a later page may supersede a
+  // version from an earlier page.
   let partition: Partition | undefined;
   let entries: ArchiveRecord[] = [];
   const flush = async (): Promise<void> => {
     const records = mergedByKey(entries);
     entries = [];
-    await atOnce(WRITES_AT_ONCE, records, async ({ key, set }) => {
+    await forEachConcurrently(WRITE_CONCURRENCY, records, async ({ key, set }) => {
       const target = rename(key);
       options.signal?.throwIfAborted();
       if (target !== undefined) await restore(key, clientKey(target), set);
@@ -238,10 +235,14 @@ export async function restoreArchive(
 }
 
 /**
- * Runs `work` for each item, at most `most` at a time. After a failure it starts no more, waits for the running
- * ones, and throws the first error.
+ * Runs `work` for each item, with at most `most` running concurrently. After a failure it starts no more items, waits
+ * for those in flight, and throws the first error.
  */
-export async function atOnce<T>(most: number, items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+export async function forEachConcurrently<T>(
+  most: number,
+  items: readonly T[],
+  work: (item: T) => Promise<void>,
+): Promise<void> {
   const failures: unknown[] = [];
   let next = 0;
   const run = async (): Promise<void> => {
@@ -258,11 +259,11 @@ export async function atOnce<T>(most: number, items: readonly T[], work: (item: 
   if (failures.length > 0) throw failures[0];
 }
 
-/** The key under which a key is restored; undefined if it is not to be restored. */
+/** Returns a function that maps an archived key to its target key, or to undefined if the key is to be skipped. */
 function renamer({ bucket, into }: RestoreOptions): (key: Key) => string | undefined {
   if (into !== undefined && bucket === undefined)
     throw new InvalidKeyError(
-      "`into` names another bucket, but `bucket` does not say which one goes there. Nothing was restored. Name both.",
+      "The option `into` requires `bucket`, the archived bucket to restore. Nothing was restored. Pass both.",
     );
   return (key) => {
     // Each node has its own canary key.
@@ -273,7 +274,7 @@ function renamer({ bucket, into }: RestoreOptions): (key: Key) => string | undef
   };
 }
 
-/** Restores single records, and counts what becomes of them. */
+/** Restores one record at a time, and counts the outcomes. */
 function restorerOf(host: StoreHost, archive: ArchiveManifestInfo, options: RestoreOptions) {
   const { signal, w } = options;
   const keptBecause = { changed: 0, deleted: 0, expired: 0 };
@@ -285,7 +286,7 @@ function restorerOf(host: StoreHost, archive: ArchiveManifestInfo, options: Rest
     const restoredId = ({ operation }: Sibling) => restoredOperation(archive.id, target, operation);
     const plan = planRestore({ ...options, archived, present, wall: host.wall(), isSameKey, restoredId });
     if ("versions" in plan) {
-      // All of them have the same context, so that none of them replaces another.
+      // All versions are written with the same context, so that none of them replaces another.
       for (const { value, operation, at } of plan.versions) {
         host.assertOpen();
         const write = { value, context: plan.context, operation: operation as OperationId, at, w };

@@ -1,4 +1,4 @@
-/** The calls for export, restore and rewind. They check the arguments; `archive.ts` and `rewind.ts` do the work. */
+/** The export, restore and rewind calls. They validate their arguments and delegate to `archive.ts` and `rewind.ts`. */
 
 import type { RewindOptions, Store } from "../../api.ts";
 import { EXPORT, RESTORE, REWIND, STOPPABLE, isNotShared } from "../call-options.ts";
@@ -22,7 +22,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
     const moment = at instanceof Date ? at.getTime() : at;
     return [
       parseArgument<string>("The bucket to rewind", bucket, TEXT, nothing),
-      parseArgument<number>("The moment to rewind to", moment, NUMBER, nothing),
+      parseArgument<number>("The time to rewind to", moment, NUMBER, nothing),
       options,
     ] as const;
   };

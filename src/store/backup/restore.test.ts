@@ -71,7 +71,7 @@ test.each(["keep", "beside", "replace"] as const)('deleted: "keep" reports delet
   expect(await shown()).toEqual({ a: "old" });
 });
 
-test("a counter comes back with all its siblings, and goes on counting", async () => {
+test("a counter is restored with all its siblings, and keeps counting", async () => {
   const votes = (node: number) => cluster.stores[node]!.bucket("votes", counter());
   await during(Promise.all([0, 1, 2].map((node) => votes(node).update("tea", add(2)))));
   const restore = await backUp();
@@ -99,7 +99,7 @@ test("an archived value that has expired is reported, and replaces nothing", asy
   expect(await during(notes().get("long"))).toMatchObject({ expiresAt });
 });
 
-test("a delete that stands beside a value is undone by a restore, and one in the archive is restored", async () => {
+test("a restore undoes a delete that is a sibling of a value, and restores an archived delete", async () => {
   await siblings("notes/hidden", "old", null);
   await siblings("notes/visible", "old");
   const restore = await backUp();
@@ -109,7 +109,7 @@ test("a delete that stands beside a value is undone by a restore, and one in the
   expect([await shown(), await shown("copy")]).toEqual([{ visible: "old" }, { visible: "old" }]);
 });
 
-test('"replace" also removes a value that was written beside a restored one', async () => {
+test('"replace" also removes a value that was written as a sibling of a restored value', async () => {
   await siblings("notes/a", "one", "two");
   const restore = await backUp();
   await during(notes().put("a", "new"));
@@ -119,7 +119,7 @@ test('"replace" also removes a value that was written beside a restored one', as
   expect((await during(notes().get("a"))).values.toSorted()).toEqual(["one", "two"]);
 });
 
-test("a rewind shows what readers saw at that moment, and counts values that have expired since", async () => {
+test("a rewind restores what readers saw at that time, and counts values that have since expired", async () => {
   await siblings("notes/hidden", "old", null);
   await siblings("notes/visible", "old");
   await siblings("notes/conflict", ..."abcdefgh");

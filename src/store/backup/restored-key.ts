@@ -1,4 +1,4 @@
-/** What a restore does with one key, and how restores and rewinds compare a past state with the present one. */
+/** Decides what a restore does with one key, and compares past and current state for restores and rewinds. */
 
 import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
@@ -12,12 +12,15 @@ export function liveValues(wall: Millis, { siblings }: DvvSet): Uint8Array[] {
   return siblings.filter((sibling) => isLiveAt(wall, sibling)).map(({ value }) => value!);
 }
 
-/** Whether the key has no value, or its last write is a delete: then a plain bucket shows none of its values. */
+/** Whether the key has no value or its newest write is a delete. A plain bucket then shows none of its values. */
 export function readsAsDeleted(wall: Millis, { siblings }: DvvSet): boolean {
   return siblings.length === 0 || !isLiveAt(wall, newestOf(siblings));
 }
 
-/** Whether readers get the same from both records: the same values in any order, and a delete hides both or neither. */
+/**
+ * Whether both records look the same to readers: they have the same values in any order, and a delete hides the values
+ * in both records or in neither.
+ */
 export function readsTheSame(wall: Millis, a: DvvSet, b: DvvSet): boolean {
   const [mine, theirs] = [liveValues(wall, a), liveValues(wall, b)];
   return mine.length === theirs.length && isAmong(mine, theirs) && readsAsDeleted(wall, a) === readsAsDeleted(wall, b);
@@ -36,9 +39,9 @@ export interface KeyToRestore extends Pick<RestoreOptions, "existing" | "deleted
   readonly archived: DvvSet;
   readonly present: DvvSet;
   readonly wall: Millis;
-  /** The key is the archived one in the same cluster, so that the clocks of both records can be compared. */
+  /** The target is the archived key itself, in the same cluster, so the clocks of the two records are comparable. */
   readonly isSameKey: boolean;
-  /** The operation id of an archived version when it is written anew. It is the same in every run. */
+  /** The operation id under which an archived version is rewritten. It is the same in every run. */
   readonly restoredId: (version: Sibling) => string;
 }
 
@@ -58,7 +61,7 @@ export function planRestore(key: KeyToRestore): RestorePlan {
   const { archived, present, wall, isSameKey, existing = "keep" } = key;
   if (hasExpired(wall, archived.siblings)) return { outcome: "expired" };
   if (readsTheSame(wall, archived, present)) return { outcome: "unchanged" };
-  // A restored id may differ from `restoredId` in its first 16 and its last 4 digits; see `writeAnew`.
+  // A restored id may differ from `restoredId` in its first 16 and its last 4 digits; see `asNewVersions`.
   const isCopy = (copy: Sibling, version: Sibling) =>
     (isSameKey && copy.operation === version.operation) ||
     copy.operation.slice(16, 28) === key.restoredId(version).slice(16, 28);
@@ -67,20 +70,21 @@ export function planRestore(key: KeyToRestore): RestorePlan {
   const wasSeen = ({ dots }: Sibling) => isSameKey && dots.every((dot) => covers(present.clock, dot));
   const values = liveValues(wall, archived);
 
-  // Values that a delete hides count as gone only if the archive has them too, so that none is lost.
+  // Values hidden by a delete are overwritten only if the archive has them too, so that no value is lost.
   if (hasOthers && readsAsDeleted(wall, present) && isAmong(liveValues(wall, present), values) && values.length > 0) {
     if (key.deleted === "keep") return { outcome: "deleted" };
-    return { outcome: "brought-back", context: present.clock, versions: writeAnew(key, archived.siblings) };
+    return { outcome: "brought-back", context: present.clock, versions: asNewVersions(key, archived.siblings) };
   }
   if (hasOthers && existing === "replace")
-    return { outcome: "written", context: present.clock, versions: writeAnew(key, archived.siblings) };
+    return { outcome: "written", context: present.clock, versions: asNewVersions(key, archived.siblings) };
   if (missing.length === 0 && (!hasOthers || existing === "beside")) return { outcome: "unchanged" };
-  // A delete of another cluster or bucket would replace nothing here.
+  // A delete from another cluster or bucket would replace nothing here, so it is not restored on its own.
   const added = hasOthers ? missing.filter((one) => !wasSeen(one) && (isSameKey || values.length > 0)) : missing;
   if (hasOthers && (existing === "keep" || added.length === 0)) return { outcome: "changed" };
-  if (!isSameKey || added.some(wasSeen)) return { outcome: "written", context: [], versions: writeAnew(key, added) };
-  // The key has never seen these versions. They keep their ids and replace what they had replaced, unless that context
-  // would also cover an archived version that is present.
+  if (!isSameKey || added.some(wasSeen))
+    return { outcome: "written", context: [], versions: asNewVersions(key, added) };
+  // The key has never seen these versions. They keep their ids and replace the versions that they originally replaced,
+  // unless that context would also cover an archived version that is already present.
   return {
     outcome: "written",
     context: missing.length < archived.siblings.length ? [] : archived.clock,
@@ -88,11 +92,11 @@ export function planRestore(key: KeyToRestore): RestorePlan {
   };
 }
 
-function writeAnew({ present, restoredId }: KeyToRestore, versions: readonly Sibling[]) {
+function asNewVersions({ present, restoredId }: KeyToRestore, versions: readonly Sibling[]) {
   return versions.map((version) => {
-    // A first value stays one, so that other writes are still shown before it.
+    // An initial value (see `commonOperation`) keeps its prefix, so that other writes still take precedence over it.
     const id = version.operation.startsWith(COMMON) ? COMMON + restoredId(version).slice(16) : restoredId(version);
-    // The coordinator would take an id that the key has for a retry, and replace nothing.
+    // If the key already has this id, the coordinator would treat the put as a retry and replace nothing.
     const isTaken = present.siblings.some(({ operation }) => operation === id);
     return { ...version, operation: isTaken ? id.slice(0, 28) + halfId(present.clock).slice(0, 4) : id };
   });

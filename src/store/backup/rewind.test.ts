@@ -70,7 +70,7 @@ test("a rewind restores changed and deleted values, deletes newer keys, and can 
   expect(await valuesOf(here, "carts/99")).toEqual(["young"]);
 });
 
-test("a rewind works with one member away, and the history survives restarts", async () => {
+test("a rewind works with one member down, and the history survives restarts", async () => {
   const here = await cluster(3);
   const [store] = here.stores;
   await change(here, "carts/a", "old");
@@ -94,7 +94,7 @@ test("a rewind works with one member away, and the history survives restarts", a
 });
 
 // Paper: E14.
-test("a moment that the history does not cover is refused, with the earliest one that it does", async () => {
+test("a time that the history does not cover is rejected, and the error names the earliest time", async () => {
   const here = await cluster(3, 60_000);
   const [store] = here.stores;
   await change(here, "carts/a", "first");

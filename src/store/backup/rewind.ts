@@ -1,14 +1,14 @@
 /**
- * Rewinds a bucket to an earlier moment, for a store. It reads each partition with its history from the members,
- * works out the value of each key at that moment (`core/backup/point-in-time.ts`), and writes it.
+ * Rewinds a bucket to an earlier point in time. Reads each partition and its history from the members, computes the
+ * value of each key at that time (`core/backup/point-in-time.ts`), and writes that value.
  *
- * A first pass only reads. So if the moment is not covered or too few members answer, nothing has been written.
- * Keys that already have their old values are skipped, so that a second run completes an interrupted one.
+ * The first pass only reads, so nothing is written if the history does not cover that time or too few members reply.
+ * Keys that already have their old values are skipped, so a second run completes an interrupted rewind.
  *
- * Limits: one partition of the bucket and its history in memory, and WRITES_AT_ONCE keys written at a time.
+ * Limits: one partition of the bucket and its history in memory, and WRITE_CONCURRENCY concurrent key writes.
  */
 
-import { PART_TIMEOUT_MS, WRITES_AT_ONCE, atOnce } from "./archive.ts";
+import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./archive.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
 import { compareAge, isExpiry } from "../buckets/versions.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
@@ -22,15 +22,15 @@ import { hasExpired, isLiveAt, readableAt } from "../expiry.ts";
 import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";
 import type { StoreHost } from "../parts.ts";
 
-interface Look {
+interface KeyStates {
   readonly key: Key;
   readonly then: DvvSet;
   readonly now: DvvSet;
 }
 
 /** The past and the present state of each key of the bucket in one partition. */
-interface PartitionLook {
-  readonly looks: readonly Look[];
+interface PartitionStates {
+  readonly states: readonly KeyStates[];
   readonly coveredFrom: Millis;
 }
 
@@ -42,12 +42,12 @@ export async function previewRewind(
 ): Promise<RewindPreview> {
   const counts = { keys: 0, changed: 0, deleted: 0, broughtBack: 0, unchanged: 0, coveredFrom: 0 };
   let expired = 0;
-  for await (const { looks, coveredFrom } of looksOf(host, bucket, at, options)) {
+  for await (const { states, coveredFrom } of statesOf(host, bucket, at, options)) {
     counts.coveredFrom = Math.max(counts.coveredFrom, coveredFrom);
-    for (const look of looks) {
+    for (const state of states) {
       counts.keys++;
-      counts[changeOf(host.wall(), look)]++;
-      if (hasExpiredSince(at, host.wall(), look.then)) expired++;
+      counts[changeOf(host.wall(), state)]++;
+      if (hasExpiredSince(at, host.wall(), state.then)) expired++;
     }
   }
   return expired === 0 ? counts : { ...counts, expired };
@@ -62,23 +62,26 @@ export async function rewind(
   const preview = await previewRewind(host, bucket, at, options);
   let keys = 0;
   let written = 0;
-  for await (const { looks } of looksOf(host, bucket, at, options))
-    await atOnce(WRITES_AT_ONCE, looks, async (look) => {
+  for await (const { states } of statesOf(host, bucket, at, options))
+    await forEachConcurrently(WRITE_CONCURRENCY, states, async (state) => {
       options.signal?.throwIfAborted();
-      if (await bringBack(host, look, options.signal)) written++;
+      if (await rewindKey(host, state, options.signal)) written++;
       keys++;
       callAside(() => options.onProgress?.({ keys, written }));
     });
   return { ...preview, written };
 }
 
-function changeOf(wall: Millis, { then, now }: Look): "changed" | "deleted" | "broughtBack" | "unchanged" {
+function changeOf(wall: Millis, { then, now }: KeyStates): "changed" | "deleted" | "broughtBack" | "unchanged" {
   if (readsTheSame(wall, then, now)) return "unchanged";
   if (liveValues(wall, then).length === 0) return "deleted";
   return readsAsDeleted(wall, now) ? "broughtBack" : "changed";
 }
 
-/** The tombstone of an expired value has the time of that value, so it may be what the history has for the moment. */
+/**
+ * The tombstone of an expired value carries that value's timestamp, so the history may return the tombstone even for a
+ * time before the expiry.
+ */
 function hasExpiredSince(moment: Millis, wall: Millis, { siblings }: DvvSet): boolean {
   if (hasExpired(moment, siblings)) return false;
   return (
@@ -86,16 +89,16 @@ function hasExpiredSince(moment: Millis, wall: Millis, { siblings }: DvvSet): bo
   );
 }
 
-/** Reads the key again, because it may have been written since the first look. Returns whether it wrote something. */
-async function bringBack(host: StoreHost, { key, then }: Look, signal: AbortSignal | undefined): Promise<boolean> {
+/** Rereads the key, which may have changed since the partition was read. Returns whether anything was written. */
+async function rewindKey(host: StoreHost, { key, then }: KeyStates, signal: AbortSignal | undefined): Promise<boolean> {
   const { set, first } = await host.driver().get(key, undefined, undefined, signal);
   const wall = host.wall();
   if (readsTheSame(wall, then, set)) return false;
-  // A plain bucket shows the newest version. So versions keep their order, and a delete that hid them is written too.
+  // A plain bucket shows the newest version, so preserve the order of the versions, and rewrite a delete that hid them.
   const live = [...then.siblings].sort(compareAge).filter((sibling) => isLiveAt(wall, sibling));
   const values = [...live.map(({ value }) => value), ...(readsAsDeleted(wall, then) ? [null] : [])];
   let at = -Infinity;
-  // All of them have the context of the same read, so that none of them replaces another.
+  // All versions are written with the context of the same read, so that none of them replaces another.
   for (const value of values) {
     host.assertOpen();
     const operation = toHex(host.parts().random(16)) as OperationId;
@@ -105,17 +108,15 @@ async function bringBack(host: StoreHost, { key, then }: Look, signal: AbortSign
   return true;
 }
 
-async function* looksOf(
+async function* statesOf(
   host: StoreHost,
   bucket: string,
   at: Millis,
   options: RewindOptions,
-): AsyncGenerator<PartitionLook> {
+): AsyncGenerator<PartitionStates> {
   const { view } = host.driver();
   if (view === undefined)
-    throw new NotReadyError(
-      "This node has not met its cluster yet. Nothing was changed. Wait until it is a member (`ready()`).",
-    );
+    throw new NotReadyError("This node has not joined its cluster yet. Nothing was changed. Wait for `ready()`.");
   if (!Object.hasOwn(host.parts().history ?? {}, bucket))
     throw new MomentNotCoveredError(
       bucket,
@@ -125,17 +126,17 @@ async function* looksOf(
     );
   if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
   for (let partition = 0; partition < view.claims.length; partition++)
-    yield await lookAt(host, bucket, at, partition, options.w ?? view.parameters.w, options);
+    yield await readPartition(host, bucket, at, partition, options.w ?? view.parameters.w, options);
 }
 
-async function lookAt(
+async function readPartition(
   host: StoreHost,
   bucket: string,
   at: Millis,
   partition: Partition,
   w: number,
   { partTimeoutMs = PART_TIMEOUT_MS, signal }: RewindOptions,
-): Promise<PartitionLook> {
+): Promise<PartitionStates> {
   const sets = new Map<Key, DvvSet[]>();
   const stores = ["hints", "records", "history"] as const;
   const wanted = { partition, stores, prefix: `${bucket}/`, moment: at, w, timeoutMs: partTimeoutMs };
@@ -144,9 +145,7 @@ async function lookAt(
     if (what.outcome === "failed")
       throw what.code === "overloaded"
         ? new OverloadedError()
-        : new NotReadyError(
-            "Reading the bucket took too long and was stopped. This step changed nothing. Rewind again.",
-          );
+        : new NotReadyError("Reading the bucket timed out. This step changed nothing. Rewind again.");
     if (what.outcome === "page") {
       for (const { key, set } of what.records) {
         const known = sets.get(key);
@@ -164,12 +163,12 @@ async function lookAt(
         `the earliest moment that its history covers is ${coveredFrom}`,
       );
     if (coversW > w) throw new IncompleteGatheringError(partition, w, unread);
-    const looks = [...sets].map(([key, known]) => ({
+    const states = [...sets].map(([key, known]) => ({
       key,
       then: stateAt(known, at),
       now: known.reduce((all, set) => sync(all, set), EMPTY),
     }));
-    return { looks, coveredFrom };
+    return { states, coveredFrom };
   }
   throw new NotReadyError("Reading the bucket ended early. This step changed nothing. Rewind again.");
 }

@@ -1,4 +1,4 @@
-/** What all buckets of a store share: its requests, what it has seen and follows, and the turns of writers. */
+/** The state shared by all buckets of a store: requests, seen versions, followed keys, and per-key write queues. */
 
 import type { Store } from "../../api.ts";
 import { toHex } from "../../base/bytes.ts";
@@ -20,7 +20,7 @@ import type { MergeRules } from "./versions.ts";
 
 const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
-/** The keys are those of the store: `name/key`. */
+/** Keys here are full store keys: `bucket/key`. */
 export interface BucketHost extends RequestHost, MergeRules {
   readonly seen: SeenVersions;
   readonly device: Device;
@@ -29,20 +29,20 @@ export interface BucketHost extends RequestHost, MergeRules {
   readonly followed: FollowedPrefixes;
   readonly expired: ExpiredKeys;
   readonly operations: OperationUses;
-  /** The status of the store may have changed. */
+  /** Called when the store's status may have changed. */
   onStatus(): void;
   firstOwner(key: Key): NodeId;
   newOperation(): string;
   /** A random whole number from 0 to `bound` - 1. */
   below(bound: number): number;
   /**
-   * Runs `work` when all earlier work of this store on the key has ended, whether it succeeded or not. Rejects with a
-   * `TimedOutError`, and never runs it, if that is not so by `endsAt`.
+   * Runs `work` after all of this store's earlier work on the key has finished, successfully or not. If that has not
+   * happened by `endsAt`, rejects with a `TimedOutError` and never runs `work`.
    */
   inTurn<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
-  /** Whether work of `inTurn` on the key is under way. */
+  /** Whether `inTurn` has running or queued work for the key. */
   hasTurns(key: Key): boolean;
-  /** Runs `work` while no other tab of this browser runs work on the key, or when half its time is over. */
+  /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
   inTurnOfTabs<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Throws unless the store is open. */
   assertOpen(): void;

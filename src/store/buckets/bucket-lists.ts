@@ -1,4 +1,4 @@
-/** Lists and live values of one bucket, made of the keys that its store follows (`followed-keys.ts`). */
+/** The lists and live values of one bucket, built from the keys that its store follows (`followed-keys.ts`). */
 
 import type { BucketOptions, Entry, ListOptions, Listing, Live, LiveValue } from "../../api.ts";
 import { FollowLimitError, IncompleteListError } from "../../base/errors.ts";
@@ -20,7 +20,7 @@ export class BucketLists<Value> {
   readonly #options: BucketOptions<Value>;
   readonly #versions: VersionReader<Value>;
   readonly #live = new WeakValues<Live<unknown>>();
-  /** An entry that has not changed stays the same object, so that frameworks need not draw it again. */
+  /** An unchanged entry keeps its object identity, so that frameworks need not re-render it. */
   readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
 
   constructor(host: BucketHost, name: string, options: BucketOptions<Value>, versions: VersionReader<Value>) {
@@ -67,7 +67,7 @@ export class BucketLists<Value> {
   }
 
   live(given: unknown, further: unknown): Live<unknown> {
-    // `keys.map(bucket.live)` passes a number here, which is not taken for options.
+    // `keys.map(bucket.live)` passes the index as a second argument. A number is not treated as options.
     rejectOptions("live", further);
     if (typeof given === "string" || typeof given === "number")
       return this.#live.of(`key ${given}`, () => this.#liveValue(given));
@@ -96,7 +96,7 @@ export class BucketLists<Value> {
   }
 
   #liveList(options: ListOptions): Live<readonly Entry<Value>[]> {
-    // Throws at once if the prefix is not valid.
+    // Throws immediately if the prefix is invalid.
     formsOf(this.#name, options.prefix ?? "", this.#options.keys);
     // Listeners get a copy, which they may sort.
     let before: readonly Entry<Value>[] = [];
@@ -131,7 +131,7 @@ export class BucketLists<Value> {
     return new ListedKeys(this.#host.followed, this.#name, this.#options.keys, options);
   }
 
-  /** Those of the addresses that the list is about, in order. */
+  /** Returns the addresses that belong to the list, in list order. */
   #wanted(addresses: Iterable<Key>, { prefix = "", after, reverse }: ListOptions): Key[] {
     const { all } = formsOf(this.#name, prefix, this.#options.keys);
     const isAfter = (key: Key) => after === undefined || precedes(`${this.#name}/${after}`, key, reverse);
@@ -149,8 +149,8 @@ export class BucketLists<Value> {
   }
 
   /**
-   * The page after some keys have changed, without sorting all the others again. Undefined if a full page has lost an
-   * entry, because the next one is not in it.
+   * Updates the page after some keys have changed, without sorting the other keys again. Returns undefined if a full
+   * page has lost an entry, because the entry that should fill the gap is not in `before`.
    */
   #patched(
     before: readonly Entry<Value>[],
@@ -176,7 +176,7 @@ export class BucketLists<Value> {
     return entries.concat(before.slice(at)).slice(0, limit);
   }
 
-  /** One value that cannot be read must not end a live list: it is left out, and its error is reported once. */
+  /** An unreadable value must not end a live list, so it is omitted and its error is reported once. */
   #liveEntry(shown: Shown): Entry<Value> | undefined {
     if (!this.#entries.has(shown))
       try {

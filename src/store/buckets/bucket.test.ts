@@ -34,26 +34,26 @@ async function carts(values: readonly (Numbers | null)[], set?: BucketPolicy, op
   return store.bucket("carts", { codec, ...options });
 }
 
-describe("the one value of several siblings", () => {
+describe("the merged value of several siblings", () => {
   const values = [[3], [1], [2], null];
   const value = async (set: BucketPolicy | undefined, options?: Options) =>
     (await (await carts(values, set, options)).get("ada")).value;
 
-  test("comes from the store's merge that the bucket's policy names", async () => {
+  test("comes from the merge function named by the bucket's policy", async () => {
     expect(await value("merge:union")).toEqual([1, 2, 3]);
   });
 
-  test("is the latest if the last write wins", async () => {
+  test("is the newest sibling under last-write-wins", async () => {
     expect(await value("last-write-wins")).toEqual([2]);
     expect(await value(undefined, { policy: "last-write-wins", reconcile: first })).toEqual([2]);
   });
 
-  test("comes from the caller's reconciler, whatever is set for the bucket", async () => {
+  test("comes from the caller's reconciler, regardless of the bucket's policy", async () => {
     for (const set of [undefined, "siblings", "last-write-wins", "merge:union"] as const)
       expect(await value(set, { reconcile: first })).toEqual([3]);
   });
 
-  test("is refused by name if nothing says how to merge, and all siblings can still be read", async () => {
+  test("is rejected with an UnknownMergeError if no merge function is available", async () => {
     const bucket = await carts(values, "merge:newest");
     const refused: unknown = await bucket.get("ada").catch((error: unknown) => error);
     expect(refused).toBeInstanceOf(UnknownMergeError);

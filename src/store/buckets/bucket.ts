@@ -1,6 +1,6 @@
 /**
- * Keys under one name with one type of value. A bucket encodes and decodes values, and writes with the context of what
- * was read. `api/buckets.ts` explains the options.
+ * A bucket: the keys under one name, with one type of value. A bucket encodes and decodes values, and attaches the
+ * context of earlier reads to its writes. The options are documented in `api/buckets.ts`.
  */
 
 import type { Bucket, BucketOptions, BucketPutResult, Context, GetResult } from "../../api.ts";
@@ -33,26 +33,26 @@ export function makeBucket<Value>(
   const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...quorums } = options;
   const versions = new VersionReader(host, name, options);
   const lists = new BucketLists(host, name, options, versions);
-  /** Copies the bytes, because the codec may use its buffer again. */
+  /** Copies the bytes, because the codec may reuse its buffer. */
   const encode = (value: Value): Uint8Array => parseValue(codec.encode(value));
 
-  /** A caller's time limit begins with the call. */
+  /** An explicit `timeoutMs` is counted from the start of the call. */
   const optionsOf = (call: RequestCall, given: unknown): RequestOptions & Timed => {
     // `keys.map(bucket.get)` passes the index as the second argument. Treat it as no options.
     const asked = requestOptions(call, typeof given === "number" ? undefined : given);
     return asked.timeoutMs === undefined || call === "watch" ? asked : timed(asked);
   };
 
-  /** The default limit begins when a call has its turn, so that a long queue of calls on one key does not fail. */
+  /** The default timeout starts when a call reaches the front of its key's queue, so a long queue causes no errors. */
   const timed = <Asked extends ReadOptions>(asked: Asked): Asked => ({
     ...asked,
     endsAt: endOf(host, asked, offline === "keep" ? REQUEST_MS : defaultConfig.requestTimeoutMs),
   });
 
-  /** For a read that may fail without ending the call: it leaves half of the time to what follows. */
+  /** Options for a read that may fail without failing the call. Leaves half of the time for the remaining steps. */
   const halved = (asked: ReadOptions): ReadOptions => ({ ...asked, endsAt: (host.now() + timed(asked).endsAt!) / 2 });
 
-  /** A read for the bucket's own needs: the caller does not see it. */
+  /** An internal read. The caller does not see the result, so its versions are not marked as seen. */
   const look = async (address: Key, asked: ReadOptions, needsValue = true): Promise<Kept<GetResult>> => {
     const all = { ...quorums, ...asked };
     if (offline === "keep") return host.kept.get(address, all, needsValue);
@@ -60,13 +60,13 @@ export function makeBucket<Value>(
   };
 
   const read = async (address: Key, asked: ReadOptions) => {
-    // The bucket's deadline is that of the value that it shows, not that of all siblings.
+    // A bucket reports the expiry of the value that it returns, not the combined expiry of all siblings.
     const { expiresAt: _all, ...got } = await look(address, asked);
     if (overwrites === "seen") host.seen.add(address, clockOf(address, got.context));
     return { ...got, ...versions.read(address, got.siblings) };
   };
 
-  /** A write goes on if nothing can be read: it then stands beside what is there. */
+  /** With `offline: "keep"`, a write proceeds even if this read fails. It then becomes a sibling of existing values. */
   const lookBeforeWrite = (address: Key, asked: ReadOptions, needsValue = false): Promise<GetResult | undefined> =>
     look(address, halved(asked), needsValue).catch((error: unknown) => {
       if (offline === "keep" && error instanceof QuorumError) return undefined;
@@ -75,14 +75,14 @@ export function makeBucket<Value>(
 
   const isKnown = (address: Key): boolean => (host.seen.of(address)?.clock.length ?? 0) > 0;
 
-  /** The form in which the key is stored. */
+  /** Returns the Unicode form under which the key is stored. */
   const addressOf = async ({ all, fresh }: KeyForms, asked: ReadOptions, find = lookBeforeWrite): Promise<Key> => {
     if (all.length > 1)
       for (const form of all) if (isKnown(form) || ((await find(form, asked))?.clock.length ?? 0) > 0) return form;
     return fresh;
   };
 
-  /** What a write without a context replaces. */
+  /** The context for a write whose caller passed none. */
   const seenContext = async (address: Key, asked: ReadOptions): Promise<Context> => {
     const seen = host.seen.of(address);
     const got = seen?.unplaced.length === 0 ? undefined : await lookBeforeWrite(address, asked);
@@ -92,8 +92,9 @@ export function makeBucket<Value>(
   };
 
   /**
-   * What a delete without a context replaces: all that a read finds now. A tombstone beside a value that this store has
-   * not seen would delete nothing for readers that merge values, or whose clocks date the value later.
+   * The context for a delete whose caller passed none: it covers everything that a fresh read finds. A tombstone that
+   * is only a sibling of an unseen value would have no effect for readers that merge values, or when the value has the
+   * later timestamp.
    */
   const deleteContext = async (address: Key, asked: Write): Promise<Context> => {
     // A retry must not remove what others have written since its first attempt.
@@ -103,7 +104,7 @@ export function makeBucket<Value>(
     return encodeContext({ key: address, clock, first: host.self() });
   };
 
-  /** One replica is enough for this read: the quorum of the write decides whether the delete succeeds. */
+  /** One replica is enough for this read, because the write quorum decides whether the delete succeeds. */
   const lookBeforeDelete = (address: Key, asked: ReadOptions): Promise<GetResult | undefined> =>
     lookBeforeWrite(address, asked, true).catch((error: unknown) => {
       if (!(error instanceof QuorumError)) throw error;
@@ -126,7 +127,7 @@ export function makeBucket<Value>(
       clock = clockOf(address, result.context);
       return result;
     } catch (error) {
-      // The version with this id is then another write, which this store has not seen.
+      // If the id was reused, the version with this id belongs to a different write, which this store has not seen.
       isOwn = !(error instanceof OperationReusedError);
       throw error;
     } finally {
@@ -134,7 +135,7 @@ export function makeBucket<Value>(
     }
   };
 
-  /** Writes only if nobody has written since the read. The first owner sees which of two writes came first. */
+  /** Writes only if nobody has written since the read. The first owner coordinates, so it orders competing writes. */
   const writeFirst = (address: Key, value: Uint8Array, asked: Write): Promise<BucketPutResult | undefined> => {
     const clock = clockOf(address, asked.context);
     const context = encodeContext({ key: address, clock, first: host.firstOwner(address) });
@@ -144,7 +145,7 @@ export function makeBucket<Value>(
     });
   };
 
-  /** Live values show the write while `work` makes it, and until the members tell of it. */
+  /** Live values show the write optimistically while `work` runs, and until the members report it. */
   const showing = async <Result extends BucketPutResult | undefined>(
     address: Key,
     value: Uint8Array | null,
@@ -164,7 +165,7 @@ export function makeBucket<Value>(
 
   const put = (forms: KeyForms, value: Uint8Array | null, given: WriteOptions): Promise<BucketPutResult> => {
     const asked = { operation: host.newOperation(), isCallersId: given.operation !== undefined, ...given };
-    // The caller may change these bytes while the write waits for its turn.
+    // Copy the context, because the caller may modify its bytes while the write is queued.
     if (asked.context instanceof Uint8Array) asked.context = new Uint8Array(asked.context);
     const writeTo = async (address: Key, own: Write) => {
       const findContext = value === null && deletesAll ? deleteContext : overwrites === "seen" && seenContext;
@@ -181,7 +182,8 @@ export function makeBucket<Value>(
     const work = () => writeTo(all[0]!, timed(asked));
     if (overwrites === "seen" || (value === null && deletesAll))
       return showing(all[0]!, value, asked, () => host.inTurn(fresh, asked.endsAt, work));
-    // Other puts run side by side. But one that overtook a delete which is still reading would be removed by it.
+    // Other puts run concurrently. But a put must not overtake a delete that is still reading its context, or the
+    // delete would remove it.
     const afterTurns = () => host.inTurn(fresh, asked.endsAt, () => Promise.resolve()).then(work);
     return showing(all[0]!, value, asked, host.hasTurns(fresh) ? afterTurns : work);
   };
@@ -202,7 +204,7 @@ export function makeBucket<Value>(
   return {
     async get(key, given) {
       const [forms, asked] = [formsOf(name, key, keys), optionsOf("get", given)];
-      // A read follows the writes that this store began before it.
+      // A read waits for the writes to this key that this store started earlier.
       if (overwrites === "seen") await host.inTurn(forms.fresh, asked.endsAt, () => Promise.resolve());
       return get(forms, asked);
     },
@@ -215,7 +217,7 @@ export function makeBucket<Value>(
     },
     async update(key, change, given) {
       const [forms, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
-      parseArgument("The change of update", change, FUNCTION, "Nothing was sent.");
+      parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
       const work = async () => update(steps, await addressOf(forms, asked), change, asked);
       return host.inTurn(forms.fresh, asked.endsAt, () => host.inTurnOfTabs(forms.fresh, asked.endsAt, work));
     },

@@ -72,7 +72,7 @@ test("a delete works from a device whose clock is behind", async () => {
   expect((await during(bucketAt(1, "skewed").get("key"))).value).toBeUndefined();
 });
 
-test('a delete with a context, or with an explicit overwrites: "nothing", leaves what it has not seen', async () => {
+test('a delete with a context, or with an explicit overwrites: "nothing", keeps unseen writes', async () => {
   const [hers, his] = [bucketAt(0, "kept", counter()), bucketAt(1, "kept", counter())];
   const { context } = (await during(hers.update("key", add(5)))).result;
   await during(his.update("key", add(1)));
@@ -94,7 +94,7 @@ test("under last-write-wins the later of a concurrent put and delete wins", asyn
   expect(await during(hers.list())).toMatchObject([{ key: "put last", value: 2 }]);
 });
 
-test("a device that is alone deletes what its own replica has", async () => {
+test("a partitioned device deletes the versions that its own replica has", async () => {
   const [hers, his] = [bucketAt(0, "alone", counter()), bucketAt(1, "alone", counter())];
   await during(hers.update("key", add(5)));
   await during(his.update("key", add(1), { w: 3 }));
@@ -106,7 +106,7 @@ test("a device that is alone deletes what its own replica has", async () => {
   expect(await during(his.list())).toEqual([]);
 });
 
-test("a put that follows a delete stays, also if nobody waits for the delete", async () => {
+test("a put that follows a delete survives, even if the delete is not awaited", async () => {
   const bucket = bucketAt<number>(0, "ordered", { codec: json() });
   await during(bucket.put("key", 1));
   await during(Promise.all([bucket.delete("key"), bucket.put("key", 2)]));

@@ -1,7 +1,8 @@
 /**
- * Deletes the keys that a read has found expired, one after another in the background.
+ * Deletes the keys that reads have found expired, one at a time, in the background.
  *
- * Limits: KEYS_MAX keys wait. A key that is left out, or whose delete fails, is found again by the next read.
+ * Limits: KEYS_MAX queued keys. A key that does not fit in the queue, or whose delete fails, is found again by the next
+ * read.
  */
 
 import type { Key } from "../../core/protocol/identifiers.ts";

@@ -1,11 +1,12 @@
 /**
- * What a store knows of the keys that its lists and live values show: the records in a window of keys, as the members
- * tell of them, and this store's own writes until then. Everything that shows the same keys shares them.
+ * The data behind a store's lists and live values: the records in a window of keys as the members report them, overlaid
+ * with this store's own writes until the members report those too. Lists and live values that show the same keys share
+ * one window.
  *
- * States: loading, live, offline (too few members answer, or the store is closed). Keys are followed while something
- * shows them, and for LINGER_MS longer, because a page that is drawn again often asks for the same keys.
+ * States: loading, live, offline (too few members reply, or the store is closed). Keys are followed while they have a
+ * watcher and for LINGER_MS afterwards, because a page that re-renders often requests the same keys again.
  *
- * Members with an older build cannot be followed. If they are needed, the keys are read again every POLL_MS.
+ * Members with an older build cannot be followed. If such members are needed, the keys are polled every POLL_MS.
  */
 
 import type { Live } from "../../api.ts";
@@ -23,13 +24,13 @@ import type { Version } from "./versions.ts";
 const LINGER_MS: Millis = 3_000;
 const POLL_MS: Millis = 1_000;
 const AGAIN_MS: Millis = 250;
-/** How often keys are asked for again that were refused because too many are followed. */
+/** The retry interval for keys that were rejected because too many keys are being followed. */
 const LIMITED_MS: Millis = 5_000;
-/** Keys are "offline" if nothing has arrived for so long while they were loading. */
+/** The state changes from "loading" to "offline" if nothing arrives for this long. */
 const LOADING_MS: Millis = 15_000;
-/** How long a stored write is shown at most before the members tell of it. */
+/** The longest time that an acknowledged write is shown optimistically while the members have not reported it. */
 const OWN_MS: Millis = 15_000;
-/** Timers stand still while a device sleeps, so deadlines are compared with the wall clock at least this often. */
+/** Timers stop while a device sleeps, so expiry times are checked against the wall clock at least this often. */
 const DEADLINES_MS: Millis = 10_000;
 
 type State = Live<unknown>["state"];
@@ -42,17 +43,17 @@ export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed
   readonly device: Device;
 }
 
-/** The versions of a key, deleted ones included. It is the same object until they change. */
+/** The versions of a key, including tombstones. The object keeps its identity until the versions change. */
 export interface Shown {
   readonly address: Key;
   readonly versions: readonly Version[];
-  /** Empty while an own write hides what the members have. */
+  /** Empty while an optimistic local write hides the members' versions. */
   readonly clock: Clock;
-  /** The device's cache or outbox has added something that the members have not told. */
+  /** The device's cache or outbox has contributed data that the members have not reported. */
   readonly isLocal?: boolean;
 }
 
-/** What the coordinator has answered to a write. */
+/** The coordinator's reply to a write. */
 interface Stored {
   readonly clock: Clock;
   readonly isAlone: boolean;
@@ -61,7 +62,7 @@ interface Stored {
 export class FollowedKeys {
   readonly shown = new Map<Key, Shown>();
   state: State = "loading";
-  /** False as long as no member has answered, this node included. */
+  /** False until some member, which may be this node, has replied. */
   hasAnswers = false;
   readonly prefix: string;
   /** Only the key that equals the prefix is wanted. */
@@ -70,15 +71,15 @@ export class FollowedKeys {
   until: Key | undefined;
   /** Keys beyond `until` are being fetched. */
   isWidening = false;
-  /** They were not fetched in time. The attempt goes on. */
+  /** The keys beyond `until` did not arrive in time. The fetch continues. */
   isStuck = false;
-  /** Why it is offline: these holders do not answer, or too many keys are followed. */
+  /** Why the state is offline: these holders do not reply, or (`isLimited`) too many keys are followed. */
   unreached: readonly NodeId[] = [];
   isLimited = false;
   #wanted: WantedKeys;
-  /** Ends the present attempt to follow the keys. */
+  /** Aborts the current attempt to follow the keys. */
   #attempt = new AbortController();
-  /** No record has changed since the present window was fetched. */
+  /** No record has changed since the current window was fetched. */
   #isFresh = true;
   readonly #host: FollowHost;
   readonly #records = new Map<Key, DvvSet>();
@@ -105,15 +106,15 @@ export class FollowedKeys {
     return contains(this.#wanted, key) && !isBeyond(this.#wanted, key, this.until);
   }
 
-  /** A page needs keys beyond `until`, because too many of those before it are deleted, expired or unreadable. */
+  /** Fetches keys beyond `until`, for a page that is short because too many keys are deleted, expired or unreadable. */
   widen(): void {
     const { limit } = this.#wanted;
     if (this.isWidening || this.isStuck || this.state === "loading" || limit === undefined) return;
-    // A window that was too short from its start would be so again.
-    this.#followAnew(this.#isFresh ? 2 * limit : limit);
+    // If the window was too short from the start, refetching the same size would not help, so double it.
+    this.#restartFollowing(this.#isFresh ? 2 * limit : limit);
   }
 
-  #followAnew(limit: number | undefined): void {
+  #restartFollowing(limit: number | undefined): void {
     if (this.#stop.signal.aborted) return;
     this.#wanted = { ...this.#wanted, limit };
     this.isWidening = true;
@@ -136,7 +137,7 @@ export class FollowedKeys {
     };
   }
 
-  /** This store writes a key. Returns what is to be called when it has, or could not. */
+  /** Shows a local write optimistically. Returns a callback to call when the write succeeds or fails. */
   writes(key: Key, write: Version): (stored: Stored | undefined) => void {
     this.#own.get(key)?.cancel?.();
     this.#own.set(key, { write });
@@ -188,7 +189,7 @@ export class FollowedKeys {
       try {
         await this.#followOnce(attempt, isFirst);
       } catch {
-        // The node is closed for now. The store may come back with its page.
+        // The node is closed for now. The store may reopen when its page is restored.
         if (this.state === "live" && !attempt.aborted) this.#merge([], "offline");
       }
       await pause(this.#host, this.isLimited ? LIMITED_MS : AGAIN_MS, attempt);
@@ -196,14 +197,15 @@ export class FollowedKeys {
   }
 
   async #followOnce(attempt: AbortSignal, isFirst: boolean): Promise<void> {
-    // A later attempt has another end. Its records are held back until that end is known, so that a page has no gaps.
+    // On a later attempt the window may end at a different key. Hold its records back until that key is known, so that
+    // a page never has gaps.
     let held: Followed["records"][] | undefined = isFirst || this.#wanted.limit === undefined ? undefined : [];
     let isSettled = false;
     for await (const followed of this.#host.follow(this.#wanted, attempt)) {
       const { records, complete, waits, answered, older, until, unreached = [], limited = false } = followed;
       if (attempt.aborted) return;
       // Older builds are read in full, so a limit saves nothing.
-      if (older && this.#wanted.limit !== undefined) return this.#followAnew(undefined);
+      if (older && this.#wanted.limit !== undefined) return this.#restartFollowing(undefined);
       held?.push(records);
       if (held !== undefined && waits) continue;
       this.#older = older;
@@ -271,7 +273,7 @@ export class FollowedKeys {
     if (changed.length === 0 && state === this.state) return;
     if (state !== this.state) {
       this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
-      // A complete answer decides what becomes of the cached records.
+      // Once the result is complete, cached records must be reconciled with it.
       if (state === "live") for (const { address, isLocal } of this.shown.values()) if (isLocal) changed.push(address);
     }
     this.state = state;
@@ -291,16 +293,16 @@ export class FollowedKeys {
 
   #showKey(address: Key, wall: Millis): void {
     this.#deadlines.delete(address);
-    // The members say nothing about a key beyond the window, and the cache must not take that for "absent".
+    // The members report nothing about a key beyond the window, and the cache must not conclude that it is absent.
     if (!this.has(address)) return void this.shown.delete(address);
     const { set, isLocal } = this.#host.device.over(address, this.#records.get(address) ?? EMPTY, this.#liveSince);
     const own = this.#own.get(address);
     if (own !== undefined) {
       const { write, stored, cancel } = own;
-      const isTold =
+      const isReported =
         set.siblings.some(({ operation }) => operation === write.operation) ||
         (stored?.isAlone === true && descends(set.clock, stored.clock));
-      if (!isTold) {
+      if (!isReported) {
         if (this.shown.get(address)?.versions[0] !== write)
           this.shown.set(address, { address, versions: [write], clock: [] });
         return;
@@ -339,12 +341,12 @@ export interface WatchedKey {
   readonly stop: () => void;
 }
 
-/** All keys that a store follows. */
+/** All windows of keys that a store follows. */
 export class FollowedPrefixes {
   readonly #host: FollowHost;
-  /** By what they follow. */
+  /** Keyed by the name of the window (`nameOf`). */
   readonly #all = new Map<string, FollowedKeys>();
-  /** Those that are not about a single key. Whole prefixes, mapped to true, also serve every key under them. */
+  /** The windows that cover more than one key. A whole prefix (mapped to true) can also serve any key under it. */
   readonly #lists = new Map<FollowedKeys, boolean>();
 
   constructor(host: FollowHost) {
@@ -355,7 +357,10 @@ export class FollowedPrefixes {
     });
   }
 
-  /** These keys, and maybe more. Watch them at once: they are given up when their last watcher has gone. */
+  /**
+   * Returns a window that covers at least these keys. Watch it immediately, because a window is released only after its
+   * last watcher leaves.
+   */
   of(wanted: WantedKeys): FollowedKeys {
     const name = nameOf(wanted);
     const same = this.#all.get(name);
@@ -387,7 +392,7 @@ export class FollowedPrefixes {
     return { shown, state, stop: () => stops.forEach((stop) => stop()) };
   }
 
-  /** See `FollowedKeys.writes`. Undefined if nothing shows the key. */
+  /** See `FollowedKeys.writes`. Returns undefined if no window contains the key. */
   writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
     if (this.#all.size === 0) return undefined;
     const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];

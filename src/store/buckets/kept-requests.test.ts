@@ -4,7 +4,7 @@ import type { Key } from "../../core/protocol/identifiers.ts";
 import { keptGet } from "./kept-requests.ts";
 import type { Got } from "./request-host.ts";
 
-/** A get of two seconds whose attempts fail with these errors. Pauses take no real time. */
+/** A get with a timeout of two seconds, whose attempts fail with these errors. Pauses take no real time. */
 function getAfter(errors: Error[]) {
   let now = 0;
   const host = {
@@ -22,12 +22,12 @@ function getAfter(errors: Error[]) {
 
 const overloads = (length: number) => Array.from({ length }, () => new OverloadedError());
 
-test("a kept request waits for an overloaded node until its time is over", async () => {
+test("a request retries on an overloaded node until its timeout", async () => {
   expect(await getAfter(overloads(3))).toEqual({ reached: true });
   await expect(getAfter(overloads(20))).rejects.toThrow(OverloadedError);
 });
 
-test("a kept request whose first attempt was begun does not end as overloaded", async () => {
+test("a request whose first attempt has started does not fail with an OverloadedError", async () => {
   const missed = Object.create(QuorumError.prototype) as QuorumError;
   await expect(getAfter([missed, ...overloads(20)])).rejects.toBe(missed);
 });

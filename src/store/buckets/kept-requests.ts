@@ -1,9 +1,9 @@
 /**
- * Requests that do not fail because other nodes are away. They ask for the usual quorum first. If fewer nodes answer, a
- * read returns what there is, and a write is kept on as many nodes as there are, at least one.
+ * Requests that succeed even when other nodes are unreachable (`offline: "keep"`). They try the usual quorum first. If
+ * too few nodes reply, a read returns what is available, and a write is stored on the available nodes, at least one.
  *
- * They wait for a node that has just opened, because the first request often comes before it has met its cluster.
- * They also wait while it is overloaded, which costs the disks nothing.
+ * These requests wait for a node that has just opened, because the first request often arrives before the node has
+ * joined its cluster. They also wait and retry while the node is overloaded, which adds no disk load.
  */
 
 import { NotReadyError, OverloadedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
@@ -14,27 +14,27 @@ import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from ".
 
 export type { RequestHost };
 
-/** How long to wait for the quorum before fewer nodes will do. */
+/** How long to wait for the quorum before accepting fewer nodes. */
 const QUORUM_MS: Millis = 2_000;
-/** The time limit of a call that names none. A newcomer needs some seconds to meet its cluster. */
+/** The default timeout of a call. A new node needs several seconds to join its cluster. */
 export const REQUEST_MS: Millis = 15_000;
 const NOT_READY_PAUSE_MS: Millis = 50;
 const OVERLOADED_PAUSE_MS: Millis = 250;
 
-/** `reached` is false if fewer nodes have answered than were asked for. */
+/** `reached` is false if fewer nodes replied than the quorum requires. */
 export type Kept<Result> = Result & { readonly reached: boolean; readonly local?: true };
 
-/** When a call with these options must end. */
+/** The deadline of a call with these options. */
 export function endOf(host: Pick<RequestHost, "now">, options: SendOptions, defaultMs = REQUEST_MS): Millis {
   return options.endsAt ?? host.now() + (options.timeoutMs ?? defaultMs);
 }
 
-/** Whether a request has failed only because nodes are away. A full disk is a refusal, which callers must hear. */
+/** Whether a request failed only because nodes are unavailable. A full disk does not count: callers must see it. */
 export function isAbsence(error: unknown): boolean {
   return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
 }
 
-/** Waits so long, or until the signal aborts. */
+/** Waits for `ms`, or until the signal aborts. */
 export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();
@@ -50,7 +50,10 @@ export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: Abo
 
 type Host = Pick<RequestHost, "now" | "after" | "closed">;
 
-/** `hasFallback`: the device can stand in, so silent nodes are given up after QUORUM_MS and not at the time limit. */
+/**
+ * `hasFallback` means that the device's cache or outbox can serve the request. The request then gives up on
+ * unresponsive nodes after QUORUM_MS instead of at its deadline.
+ */
 export function keptGet(
   host: Host & Pick<RequestHost, "read">,
   key: Key,
@@ -75,7 +78,7 @@ export function keptPut(
     const fewer = { ...write, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined };
     if (missed.answered.length === 0 || write.actor !== undefined) return host.send(key, fewer, timed);
     try {
-      // A node has stored it under a dot of its own. If it was replaced since then, it must not be written anew.
+      // A node has already stored the write under its own dot. If it has been replaced since, do not write it again.
       return await host.send(key, { ...fewer, siblingsMax: 0 }, timed);
     } catch (error) {
       if (!(error instanceof TooManySiblingsError)) throw error;
@@ -106,7 +109,7 @@ async function kept<Result>(
       else if (!(error instanceof OverloadedError)) throw error;
       else if (!host.closed.aborted && host.now() + OVERLOADED_PAUSE_MS < deadline)
         await pause(host, OVERLOADED_PAUSE_MS);
-      // An OverloadedError says that nothing was begun, which is not so after a first attempt.
+      // An OverloadedError promises that nothing was started, which is untrue after a first attempt.
       else throw missed ?? error;
     }
   }

@@ -1,6 +1,7 @@
 /**
- * Keys as callers type them. Phones and computers encode "é" as one character or as two, and people cannot see the
- * difference. New keys are stored in the composed form (Unicode's NFC). A key that exists in another form keeps it.
+ * Unicode normalization of keys. Devices encode "é" as either one or two code points, and users cannot see the
+ * difference. New keys are stored in the composed form (NFC). A key that already exists in another form keeps that
+ * form.
  */
 
 import type { BucketOptions } from "../../api.ts";
@@ -10,16 +11,16 @@ import type { Key } from "../../core/protocol/identifiers.ts";
 import { describeValue } from "../../driver/invalid-argument.ts";
 
 export interface KeyForms {
-  /** Where to look for the key, in this order. The form as typed comes first, in case several exist. */
+  /** The forms to look up, in order. The form as typed comes first, in case several exist. */
   readonly all: readonly Key[];
-  /** Where it is stored if none of them exists. */
+  /** The form to store the key under if none of them exists. */
   readonly fresh: Key;
 }
 
-/** Throws an `InvalidKeyError` unless the key is text or a number. Objects would all share "[object Object]". */
+/** Throws an `InvalidKeyError` unless the key is a string or a number. All objects would map to "[object Object]". */
 export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknown>["keys"]): KeyForms {
   if (typeof key !== "string" && !(typeof key === "number" && Number.isFinite(key)))
-    throw new InvalidKeyError(`A key of a bucket is text, but this is ${describeValue(key)}. Nothing was sent.`);
+    throw new InvalidKeyError(`A bucket key must be a string, but this is ${describeValue(key)}. Nothing was sent.`);
   const text = String(key);
   const fresh = clientKey(`${bucket}/${keys === "composed" ? text.normalize("NFC") : text}`);
   if (keys !== "composed") return { all: [fresh], fresh };
@@ -27,7 +28,7 @@ export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknow
   return { all: [...all].filter(isKey), fresh };
 }
 
-/** The decomposed form is longer, and may be too long. */
+/** Whether the string is a valid key. The decomposed form is longer, and may exceed the length limit. */
 export function isKey(text: string): text is Key {
   try {
     return clientKey(text) === text;

@@ -1,4 +1,4 @@
-/** What lists and live values read and send, and where their limits are. Counts only. */
+/** How much lists and live values read and send, and what their limits are. These tests count; they do not time. */
 
 import { afterEach, expect, test, vi } from "vitest";
 import type { Entry, ListOptions, Live } from "../../api.ts";
@@ -40,7 +40,7 @@ async function fill(at: TabringStore, bucket: string, keys: readonly string[]): 
     );
 }
 
-/** The messages about following that are sent from now on. */
+/** Records the `follow-*` messages that are sent from now on. */
 function watchMessages(): { readonly to: string; readonly message: Message }[] {
   const sent: { to: string; message: Message }[] = [];
   const { send } = Object.getOwnPropertyDescriptors(MemoryTransport.prototype);
@@ -55,13 +55,13 @@ const count = (sent: ReturnType<typeof watchMessages>, kind: Message["kind"]) =>
   sent.filter(({ message }) => message.kind === kind).length;
 
 test.for(["with", "without"])(
-  "a page of 20 reads 25 records beside 2,000 others, on a disk %s an index",
+  "a page of 20 reads at most 25 of 2,000 records, on a disk %s an index",
   async (index) => {
     cluster = await MemoryCluster.of(1);
     await fill(store(1), "other", numbered(1_000));
     await fill(store(1), "notes", numbered(1_000));
     await during(store(1).close());
-    // A new start has no records in memory.
+    // After a restart, no records are cached in memory.
     const storage = new MemoryStorage({ disk: cluster.disks.get(1)! });
     cluster.storageOf = () => (index === "with" ? storage : Object.assign(storage, { listKeys: undefined }));
     const notes = (await cluster.open(1)).bucket<string>("notes");
@@ -84,7 +84,7 @@ test.for(["with", "without"])(
   },
 );
 
-test("pages of members, light clients and older builds equal a model while keys come, go and expire", async () => {
+test("pages on members, light clients and older builds match a model as keys change and expire", async () => {
   cluster = await MemoryCluster.of(5);
   cluster.buildOf = (n) => (n === 6 || n === 8 ? version3 : undefined);
   const readers = [store(2), await cluster.open(6), await cluster.open(7, true), await cluster.open(8, true)];
@@ -95,7 +95,7 @@ test("pages of members, light clients and older builds equal a model while keys 
     { after: "00025" },
     { limit: 3, reverse: true },
   ];
-  // The older build knows no `reverse`.
+  // The older build does not support `reverse`.
   const lives = readers.map((reader) =>
     pages
       .slice(0, reader instanceof version3.TabringStore ? -1 : undefined)
@@ -104,7 +104,7 @@ test("pages of members, light clients and older builds equal a model while keys 
   const random = Prng.fromNumber(4);
   const present = new Set<string>();
   for (let round = 0; round < 12; round++) {
-    // Runs of neighbours, so that a page loses more than its spare keys at once.
+    // Change runs of adjacent keys, so that a page loses more keys in one step than it has prefetched.
     const run = numbered(14, [0, 8, 16][random.below(3)]);
     const kind = round % 2 === 0 ? "put" : random.pick(["delete", "delete", "expire"])!;
     const change = (key: string) =>
@@ -167,7 +167,7 @@ test("live(key) asks only the key's holders, renews with one message for each, a
   expect(kinds.map((kind) => count(sent, kind))).toEqual([20, 40, peers, 0]);
 });
 
-test("a live page is not told of changes beyond its end", async () => {
+test("a live page is not sent changes beyond its end", async () => {
   cluster = await MemoryCluster.of(4);
   await fill(store(2), "notes", numbered(40));
   const page = shown(store(1).bucket("notes").live({ limit: 4 }));
@@ -205,7 +205,7 @@ test("a list and a live list without a limit have more than 10,000 keys", async 
   expect([live.current.length, live.current.at(-1)!.key]).toEqual([10_002, "last"]);
 });
 
-test.for(["store", "relay"])("beyond the limit of a %s, lists and live values name it, and recover", async (limit) => {
+test.for(["store", "relay"])("above a %s's limit, lists and live values fail, then recover", async (limit) => {
   Object.assign(defaultConfig, { followedMax: limit === "store" ? 4 : 1 });
   cluster = await MemoryCluster.of(1);
   Object.assign(defaultConfig, { followedMax });
@@ -233,7 +233,7 @@ test.for(["store", "relay"])("beyond the limit of a %s, lists and live values na
   expect([last.state, last.current]).toEqual(["live", "tea"]);
 });
 
-test("a keeping server lists all keys right after the tabs have closed, and names those that it lacks", async () => {
+test("a server that keeps data lists all keys right after the tabs close, and names unreached nodes", async () => {
   cluster = new MemoryCluster("test", {}, { dormantAfterMs: Infinity });
   cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:server" } : {});
   for (const n of [1, 2, 3, 4, 5]) await cluster.open(n);
@@ -250,7 +250,7 @@ test("a keeping server lists all keys right after the tabs have closed, and name
   expect([relayed.length, relayed.complete, relayed.unreached]).toEqual([50, false, tabs.map(nodeId)]);
 });
 
-test("a live page and a live value go on while their holders become dormant and return", async () => {
+test("a live page and a live value keep updating while their holders become dormant and return", async () => {
   cluster = new MemoryCluster("test");
   cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:server" } : {});
   for (const n of [1, 2, 3, 4, 5]) await cluster.open(n);

@@ -1,6 +1,6 @@
 /**
- * The keys behind one list or live list. A prefix with an "é" has several forms (`key-forms.ts`), which lie far apart
- * in the order of keys, so each form is followed as a window of its own.
+ * The keys behind one list or live list. A prefix that contains "é" has several Unicode forms (`key-forms.ts`), which
+ * sort far apart, so each form is followed as a separate window.
  */
 
 import type { BucketOptions, ListOptions, Live } from "../../api.ts";
@@ -12,15 +12,15 @@ export class ListedKeys {
   /** In the order of the list. */
   readonly windows: readonly FollowedKeys[];
 
-  /** Watch them at once; see `FollowedPrefixes.of`. */
+  /** The caller must call `watch` immediately; see `FollowedPrefixes.of`. */
   constructor(followed: FollowedPrefixes, bucket: string, keys: BucketOptions<unknown>["keys"], options: ListOptions) {
     const { all } = formsOf(bucket, options.prefix ?? "", keys);
     const prefixes = all.filter((form) => !all.some((other) => other !== form && form.startsWith(other))).sort();
     const { reverse = false } = options;
     const start = options.after === undefined ? "" : `${bucket}/${options.after}`;
-    // A text that is no key cannot be sent. The page is still cut there.
+    // A string that is not a valid key cannot be sent to the members. The page is still filtered by it locally.
     const after = isKey(start) ? start : undefined;
-    // With some spare keys, a live page need not be fetched again after each delete.
+    // Fetch a few extra keys, so that a live page need not be refetched after each delete.
     const limit = options.limit && options.limit + Math.max(4, options.limit >> 2);
     const order = after === undefined && limit === undefined ? {} : { after, reverse, limit };
     const ordered = reverse ? prefixes.reverse() : prefixes;
@@ -41,16 +41,16 @@ export class ListedKeys {
     return [...new Set(this.windows.flatMap(({ unreached }) => unreached))].sort();
   }
 
-  /** The first window behind whose end there may be more keys. */
+  /** The first window that may have more keys beyond its end. */
   get cutShort(): FollowedKeys | undefined {
     return this.windows.find(({ until }) => until !== undefined);
   }
 
-  /** The keys from the start of the list that have no gap between them, in no particular order. */
+  /** The keys from the start of the list up to the first gap, in no particular order. */
   addresses(): Key[] {
     const { windows, cutShort } = this;
     const gapless = cutShort === undefined ? windows : windows.slice(0, windows.indexOf(cutShort) + 1);
-    // A window may be shared with other lists, and then has the keys of other forms too.
+    // A window shared with other lists may also contain the keys of other forms, so remove duplicates.
     return [...new Set(gapless.flatMap(({ shown }) => [...shown.keys()]))];
   }
 

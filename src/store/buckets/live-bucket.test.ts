@@ -18,8 +18,8 @@ async function open(size: number): Promise<readonly [TabringStore, TabringStore,
 const during = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
 const keysOf = (entries: readonly Entry<unknown>[]): string[] => entries.map(({ key }) => key);
 
-/** What a live value has told, from its start. */
-function told<Value>(live: Live<Value>): Value[] {
+/** Collects every value that a live value emits from now on. */
+function emitted<Value>(live: Live<Value>): Value[] {
   const values: Value[] = [];
   live.subscribe((value) => values.push(value));
   return values;
@@ -42,12 +42,12 @@ test("a list has every key once, in order, by prefix and by pages, and no delete
   await expect(his.list({ limit: 10_001 })).rejects.toBeInstanceOf(InvalidArgumentError);
 });
 
-test("a change arrives in other stores by itself, and is there at once in its own", async () => {
+test("a change is pushed to other stores, and is visible immediately in the writer's store", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
-  const texts = told(his.live("today"));
-  const lists = told(his.live());
-  const mine = told(hers.live("today"));
+  const texts = emitted(his.live("today"));
+  const lists = emitted(his.live());
+  const mine = emitted(hers.live("today"));
   await cluster.clock.pass(3_000);
   expect([texts, mine]).toEqual([
     [undefined, undefined],
@@ -66,11 +66,11 @@ test("a change arrives in other stores by itself, and is there at once in its ow
   expect(bob.bucket("notes").live({ prefix: "t" })).toBe(his.live({ prefix: "t" }));
 });
 
-test("after any puts and deletes, a live page equals the page that is listed anew", async () => {
+test("after any puts and deletes, a live page equals a freshly listed page", async () => {
   const [ada] = await open(1);
   const todos = ada.bucket<number>("todos");
   const pages = [{}, { limit: 1 }, { limit: 3 }, { prefix: "b" }, { after: "a2", limit: 2 }];
-  const shown = pages.map((page) => told(todos.live(page)));
+  const shown = pages.map((page) => emitted(todos.live(page)));
   const change = fc.tuple(fc.constantFrom("a", "a1", "a2", "b", "b1", "b2", "c"), fc.nat(2));
   for (const changes of fc.sample(fc.array(change, { maxLength: 4 }), { numRuns: 80, seed: 1 })) {
     await during(Promise.all(changes.map(([key, value]) => (value === 0 ? todos.delete(key) : todos.put(key, value)))));
@@ -82,7 +82,7 @@ test("after any puts and deletes, a live page equals the page that is listed ane
 test("a change beyond the end of a live page is not read", async () => {
   const [ada, bob] = await open(2);
   const decode = vi.fn((bytes: Uint8Array) => json<string>().decode(bytes));
-  told(bob.bucket("notes", { codec: { ...json<string>(), decode } }).live({ limit: 1 }));
+  emitted(bob.bucket("notes", { codec: { ...json<string>(), decode } }).live({ limit: 1 }));
   await cluster.clock.pass(3_000);
   for (const key of ["b", "c", "a"]) await during(ada.bucket<string>("notes").put(key, key));
   await cluster.clock.pass(50);
@@ -93,7 +93,7 @@ test("a light client follows changes like a member", async () => {
   const [ada] = await open(3);
   const phone = await cluster.open(9, true);
   const notes = phone.bucket<string>("notes");
-  const texts = told(notes.live("today"));
+  const texts = emitted(notes.live("today"));
   await cluster.clock.pass(3_000);
   await during(ada.bucket<string>("notes").put("today", "tea"));
   await cluster.clock.pass(50);
@@ -101,14 +101,14 @@ test("a light client follows changes like a member", async () => {
   expect(keysOf(await during(notes.list()))).toEqual(["today"]);
 });
 
-test("with the others away a list shows what is here, and catches up when they are back", async () => {
+test("with the other nodes down, a list shows local data, and catches up when they return", async () => {
   const [ada, bob, eve] = await open(3);
   await during(ada.bucket<string>("notes").put("one", "tea"));
   await during(Promise.all([bob.close(), eve.close()]));
   await cluster.clock.pass(20_000);
   const notes = ada.bucket<string>("notes");
   const live = notes.live();
-  const lists = told(live);
+  const lists = emitted(live);
   expect(keysOf(await during(notes.list()))).toEqual(["one"]);
   expect(live.state).toBe("offline");
   const again = await cluster.open(2);
@@ -117,7 +117,7 @@ test("with the others away a list shows what is here, and catches up when they a
   expect([live.state, keysOf(lists.at(-1)!)]).toEqual(["live", ["one", "two"]]);
 });
 
-test("loops get each change without polling, and end with the store", async () => {
+test("`for await` loops get each change without polling, and end when the store closes", async () => {
   const [ada, bob] = await open(3);
   const notes = ada.bucket<string>("notes");
   await during(notes.put("today", "tea"));
@@ -143,8 +143,8 @@ test("loops get each change without polling, and end with the store", async () =
 test("a write replaces what a live value has shown", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
-  told(hers.live("today"));
-  told(his.live());
+  emitted(hers.live("today"));
+  emitted(his.live());
   for (const [i, notes] of [hers, his, hers, his].entries()) await during(notes.put("today", `${i}`));
   expect((await during(hers.get("today"))).values).toEqual(["3"]);
 });
@@ -153,17 +153,17 @@ test("a write that fails disappears from live values again", async () => {
   const [ada] = await open(1);
   const notes = ada.bucket<string>("notes");
   await during(notes.put("today", "tea"));
-  const texts = told(notes.live("today"));
+  const texts = emitted(notes.live("today"));
   await cluster.clock.pass(100);
   ada.faults.fillDisk(true);
   await expect(during(notes.put("today", "milk"))).rejects.toThrow(/disk/);
   expect(texts).toEqual(["tea", "tea", "milk", "tea"]);
 });
 
-test("changing a list changes no later one, and many writes in a row are told together", async () => {
+test("modifying a returned list affects no later list, and consecutive writes emit one update", async () => {
   const [ada] = await open(1);
   const todos = ada.bucket<{ done: boolean }>("todos");
-  const lists = told(todos.live());
+  const lists = emitted(todos.live());
   const puts = Promise.all(["a", "b", "c"].map((key) => todos.put(key, { done: false })));
   await Promise.resolve();
   expect(lists.map(keysOf)).toEqual([[], ["a", "b", "c"]]);
@@ -172,7 +172,7 @@ test("changing a list changes no later one, and many writes in a row are told to
   expect((await during(todos.list()))[0]!.value).toEqual({ done: false });
 });
 
-test("what cannot be listed never looks empty", async () => {
+test("a list that cannot be read fails instead of appearing empty", async () => {
   const [ada, bob, eve] = await open(3);
   const phone = await cluster.open(9, true);
   await during(Promise.all([bob.close(), eve.close()]));
@@ -183,7 +183,7 @@ test("what cannot be listed never looks empty", async () => {
   await expect(during(phone.bucket("notes").list())).rejects.toMatchObject(refused);
 });
 
-test("wrong arguments are refused at once", async () => {
+test("invalid arguments are rejected immediately", async () => {
   const [ada] = await open(1);
   const notes = ada.bucket<string>("notes");
   expect(() => notes.live("x".repeat(2_000))).toThrow(/over the limit/);
@@ -200,7 +200,7 @@ test("members with an older build are polled", async () => {
     ada.preferenceList(`notes/${key}`).some(({ node, role }) => node === ada.status.node && role !== "fallback");
   const key = "abcdefghijk".split("").find((each) => !isHers(each))!;
   const notes = ada.bucket<string>("notes");
-  const [texts, lists] = [told(notes.live(key)), told(notes.live())];
+  const [texts, lists] = [emitted(notes.live(key)), emitted(notes.live())];
   for (const text of ["tea", "milk"]) {
     await during(cluster.stores[1]!.bucket<string>("notes").put(key, text));
     await cluster.clock.pass(5_000);

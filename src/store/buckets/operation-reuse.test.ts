@@ -1,4 +1,4 @@
-/** An `operation` id belongs to one write of a key: a retry counts once, and a different write is refused. */
+/** An `operation` id belongs to one write of a key: a retry counts once, and a different write is rejected. */
 
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../../api.ts";
@@ -46,7 +46,7 @@ const update =
 const rawDelete: Write = (store, key) => store.delete(`b/${key}`, once);
 const remove: Write = (store, key) => store.bucket("b").delete(key, once);
 
-/** Each function makes the write anew, as a page does after a reload. */
+/** Each function builds a new, equal write, as a page does after a reload. */
 const PAIRS: Readonly<Record<string, readonly [first: () => Write, second: Write]>> = {
   "raw values": [() => rawPut("1"), rawPut("2")],
   "raw put, delete": [() => rawPut("1"), rawDelete],
@@ -68,7 +68,7 @@ const PAIRS: Readonly<Record<string, readonly [first: () => Write, second: Write
 };
 
 test.each(["the same tab", "another tab", "a light client", "a reloaded tab"])(
-  "in %s a retry counts once, and a different write is refused",
+  "in %s a retry counts once, and a different write is rejected",
   async (where) => {
     const cluster = await open(4);
     const stored = async (key: string) =>
@@ -97,7 +97,7 @@ test("an id may be used for several keys, and each write is stored", async () =>
   expect((await notes.list()).map(({ value }) => value)).toEqual(["a", "b"]);
 });
 
-test("of different writes that use one id at the same moment, exactly one succeeds and is stored", async () => {
+test("of several concurrent writes with the same id, exactly one succeeds and is stored", async () => {
   const cluster = await open();
   await cluster.add({ light: true });
   const stores = [...cluster.stores, cluster.stores[0]!];
@@ -109,7 +109,7 @@ test("of different writes that use one id at the same moment, exactly one succee
   for (const store of cluster.stores) expect((await store.get("key", { r: 1 })).values).toEqual(winners);
 });
 
-test.each([0, 1, 2])("node %i refuses a different write although it has missed the first one", async (away) => {
+test.each([0, 1, 2])("node %i rejects a reused id although it missed the first write", async (away) => {
   const cluster = await open();
   const writer = cluster.stores[(away + 1) % 3]!;
   cluster.stores[away]!.faults.fillDisk(true);
@@ -133,7 +133,7 @@ test("a tab remembers its ids after their writes were replaced, and a retry does
   expect((await bob.bucket("b", counter()).get("count")).value?.total).toBe(6);
 });
 
-test("a tab tells apart updates that captured different values, and accepts an impure retry", async () => {
+test("a tab distinguishes updates that captured different values, and accepts an impure retry", async () => {
   const [store] = (await open(1)).stores as [Store];
   const plus = (by: number) => update((n: number = 0) => n + by);
   await plus(1)(store, "pure");
@@ -150,7 +150,7 @@ test("a retried `create` says that it created the key", async () => {
   for (const store of [ada, ada, bob]) expect(await create(1)(store, "key")).toMatchObject({ created: true });
 });
 
-test("an id stays free if its write was refused, and is taken if its write may take effect", async () => {
+test("an id can be reused if its write definitely failed, but not if the write may take effect", async () => {
   const cluster = await open();
   const store = cluster.stores[0]!;
   cluster.cut([0]);
@@ -160,7 +160,7 @@ test("an id stays free if its write was refused, and is taken if its write may t
   await expect(store.put("key", Uint8Array.of(3), { ...once, w: 1 })).rejects.toThrow(OperationReusedError);
 });
 
-test("puts of one key keep their order although the first one is checked", async () => {
+test("puts to one key keep their order while the first put's id is being checked", async () => {
   const [store] = (await open()).stores as [Store];
   const policy = "last-write-wins";
   await Promise.all([
@@ -170,7 +170,7 @@ test("puts of one key keep their order although the first one is checked", async
   expect((await store.get("key")).values).toEqual([Uint8Array.of(2)]);
 });
 
-test("an id that is used again after its write was replaced leaves all replicas with the new value", async () => {
+test("reusing an id after its write was replaced leaves all replicas with the new value", async () => {
   const cluster = await open();
   await cluster.stores[0]!.bucket("b").put("key", 1, { ...once, w: 3 });
   await cluster.stores[1]!.bucket("b").put("other", 2, { ...once, w: 3 });
@@ -194,11 +194,11 @@ test("an id that is used again after its write was replaced leaves all replicas 
     ]);
 });
 
-test("a peer that reads only protocol 3 is refused too, with an error that it knows", async () => {
+test("a peer that reads only protocol 3 is rejected too, with an error that it understands", async () => {
   const cluster = await MemoryCluster.of(1);
   onTestFinished(() => cluster.close());
   const older = await cluster.open(2, true, { ...PROTOCOL, max: 3 });
-  // With this ending the store checks nothing itself, like an older build.
+  // With this suffix the store skips its own checks, as an older build does.
   const unchecked = { operation: operation.slice(0, 24) + SINGLE_USE };
   await cluster.clock.during(older.put("key", Uint8Array.of(1), unchecked));
   await expect(cluster.clock.during(older.put("key", Uint8Array.of(2), unchecked))).rejects.toMatchObject({

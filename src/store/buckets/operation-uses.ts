@@ -1,12 +1,12 @@
 /**
- * Finds operation ids that callers use for two different writes of one key. Three checks work together:
+ * Detects callers that reuse an operation id for two different writes to one key. Three checks work together:
  *
- *   1. This store remembers what it has written under each id.
- *   2. Before it first uses an id, it reads the key, because the coordinator may have missed the earlier write.
- *   3. The coordinator compares the put with its own record (`core/replica/mint.ts`). The put goes to the key's first
- *      owner, so that two simultaneous puts meet there.
+ * 1. This store remembers what it has written under each id.
+ * 2. Before the store first uses an id, it reads the key, because the coordinator may have missed the earlier write.
+ * 3. The coordinator compares the put with its own record (`core/replica/mint.ts`). The put is sent to the key's first
+ *    owner, so that two simultaneous puts have the same coordinator.
  *
- * Limits: USES_MAX ids, the oldest forgotten first; the last UPDATES_MAX of them that were updates can be replayed.
+ * Limits: USES_MAX ids, evicted oldest first. The last UPDATES_MAX updates can be replayed.
  */
 
 import type { BucketPutResult } from "../../api.ts";
@@ -26,12 +26,12 @@ const USES_MAX = 10_000;
 const UPDATES_MAX = 64;
 /** The read before a put takes at most this long, and at most a quarter of the put's time. */
 const READ_MS: Millis = 1_000;
-/** A put with less time could not go on to another coordinator if the first owner stays silent. */
+/** A put with less time than this could not fail over to another coordinator if the first owner does not reply. */
 const DETOUR_MS: Millis = 2_000;
-/** How much the deadlines of two attempts may differ if both were computed by this store's clock. */
+/** How much the expiry times of two attempts may differ if both were computed from this store's clock. */
 const OWN_CLOCK_MS: Millis = 1_000;
 
-/** What a write is compared by. */
+/** The properties by which two writes with the same id are compared. */
 export interface Use {
   /** The call, and a fingerprint of its value or its change. */
   readonly what: string;
@@ -50,7 +50,7 @@ export interface Put {
 
 /** The last attempt of an update. */
 export interface UpdateAttempt {
-  /** Whether this function is known to make another value out of what the attempt had read. */
+  /** Whether `change` is known to produce a different value from the state that the attempt read. */
   readonly differs: (change: never) => boolean;
   readonly bytes: Uint8Array;
   /** Set once the attempt was acknowledged. */
@@ -64,17 +64,17 @@ export interface OperationHost {
   read(key: Key, timeoutMs: Millis, signal: AbortSignal | undefined): Promise<{ set: DvvSet; report: RequestReport }>;
 }
 
-/** `create` stores a caller's id in this form, which marks the write as a first value. */
+/** `create` stores a caller's id in this form, which marks the write as an initial value. */
 export function creationId(operation: string): string {
   return COMMON + halfId(operation);
 }
 
-/** The start of the ids under which `update` stores the attempts of a caller's operation. */
+/** The common prefix of the ids under which `update` stores the attempts of a caller's operation. */
 export function updateFamily(operation: string): string {
   return halfId(operation);
 }
 
-/** Throws if one of these versions was written under the caller's id by another kind of call than `call`. */
+/** Throws if any of these versions was written under the caller's id by a kind of call other than `call`. */
 export function refuseOtherCalls(
   call: "put" | "create" | "update",
   operation: string,
@@ -94,7 +94,7 @@ function useOf({ value, at }: Pick<Sibling, "value" | "at">): Use {
   return { what, at, ...expiring(deadlineOf(value)) };
 }
 
-/** A retry either repeats `expiresMs`, which moves the deadline, or shortens it to keep the deadline. */
+/** A retry either repeats `expiresMs`, which moves the expiry time, or shortens it to keep the same expiry time. */
 function isRetry(first: Use, second: Use, toleranceMs: Millis): boolean {
   if (first.what !== second.what) return false;
   if (first.expiresAt === undefined || second.expiresAt === undefined) return first.expiresAt === second.expiresAt;
@@ -107,7 +107,7 @@ export class OperationUses {
   /** By id and key. */
   readonly #uses = new Map<string, Use>();
   readonly #updates = new Map<string, UpdateAttempt>();
-  /** For each key with a put that waits for its read: settles when the last put of the key has been sent. */
+  /** For each key with a put that is waiting for its read: settles when the key's last queued put has been sent. */
   readonly #unsent = new Map<Key, Promise<unknown>>();
 
   constructor(host: OperationHost) {
@@ -165,7 +165,7 @@ export class OperationUses {
     if (before === undefined && checked === undefined) return sendNow(put);
     const endsAt = this.#host.now() + (put.timeoutMs ?? defaultConfig.requestTimeoutMs);
     const waiting = within(this.#host, endsAt, Promise.allSettled([before, checked]), "an earlier write of the key");
-    // The answer is wrapped, so that the next put waits until this one is sent, and not until it is answered.
+    // Wrap the reply promise, so that the next put waits only until this put is sent, not until it is answered.
     const sent = waiting.then(async () => ({
       answer: sendNow({ ...((await checked) ?? put), timeoutMs: timeLeft(this.#host, endsAt) }),
     }));
@@ -176,7 +176,7 @@ export class OperationUses {
     return sent.then(({ answer }) => answer);
   }
 
-  /** Returns the put as it is to be sent. A failed read does not stop it, so that writes stay available. */
+  /** Returns the put to send. A failed read does not block the put, so that writes stay available. */
   async #readFirst(put: Put, use: Use): Promise<Put> {
     const { key, write, signal, timeoutMs = defaultConfig.requestTimeoutMs } = put;
     const got = await this.#host.read(key, Math.ceil(Math.min(READ_MS, timeoutMs / 4)), signal).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** Buckets without a codec: what a newcomer expects of a value, on real nodes in memory. */
+/** Buckets without a codec behave as a new user expects. Runs on real nodes in memory. */
 
 import { afterEach, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -26,7 +26,7 @@ async function heal(): Promise<void> {
   await cluster.clock.pass(40_000);
 }
 
-test("saving twice leaves the second value, also without waiting for the first", async () => {
+test("saving twice leaves the second value, even without waiting for the first save", async () => {
   const [store] = await open(3);
   const notes = store.bucket<string>("notes");
   await during(Promise.all([notes.put("today", "tea"), notes.put("today", "milk")]));
@@ -36,7 +36,7 @@ test("saving twice leaves the second value, also without waiting for the first",
   expect(await during(notes.get("today"))).toMatchObject({ value: "bread", values: ["bread"] });
 });
 
-test("of two simultaneous writes the last one is read, and the other stays until somebody writes", async () => {
+test("of two concurrent writes the later is read, and the other is kept until the next write", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
   await during(hers.put("today", "tea"));
@@ -50,7 +50,7 @@ test("of two simultaneous writes the last one is read, and the other stays until
   expect(await during(his.get("today"))).toMatchObject({ value: "all of it", values: ["all of it"] });
 });
 
-test("a deleted key is gone, also if another tab wrote it since this one looked", async () => {
+test("a deleted key is gone, even if another tab wrote it after this tab last read it", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
   await during(hers.put("today", "tea"));
@@ -61,13 +61,13 @@ test("a deleted key is gone, also if another tab wrote it since this one looked"
   await cluster.clock.pass(10);
   await during(hers.delete("today"));
   expect((await during(his.get("today"))).value).toBeUndefined();
-  // A delete that has read nothing before reads first.
+  // A delete of a key that this store has never read starts with a read.
   await during(his.put("tomorrow", "bread"));
   await during(hers.delete("tomorrow"));
   expect(await during(his.get("tomorrow"))).toMatchObject({ value: undefined, values: [] });
 });
 
-test("simultaneous updates all count: in one store, and on five devices and a phone on a slow network", async () => {
+test("concurrent updates are all applied, in one store and across six devices on a slow network", async () => {
   const [ada, bob] = await open(5);
   await cluster.open(9, true);
   const add = (count = 0) => count + 1;
@@ -88,7 +88,7 @@ test("updates on two sides of a partition are both kept", async () => {
   expect(await during(ada.bucket("notes").list())).toMatchObject([{ value: "milk", conflict: true }]);
 });
 
-test("updates at the same moment also count with a codec", async () => {
+test("concurrent updates are all applied in a bucket with a codec too", async () => {
   const [ada] = await open(3);
   const counts = ada.bucket("counts", { codec: json<number>() });
   const add = (count = 0) => count + 1;
@@ -100,15 +100,15 @@ test.each<readonly [string, unknown, RegExp]>([
   ["a Map", new Map([["a", 1]]), /The value is of type Map/],
   ["a Set in a field", { tags: new Set(["a"]) }, /`tags` in the value is of type Set/],
   ["a date", { at: new Date(0) }, /`at` in the value is of type Date/],
-  ["no number", [1, NaN], /`1` in the value is NaN/],
+  ["NaN", [1, NaN], /`1` in the value is NaN/],
   ["an infinite number", Infinity, /Infinity/],
   ["a large integer", { id: 1n }, /`id` in the value is a BigInt/],
-  ["nothing", undefined, /The value is undefined/],
-  ["a hole in a list", [undefined], /`0` in the value is undefined/],
+  ["undefined", undefined, /The value is undefined/],
+  ["undefined in an array", [undefined], /`0` in the value is undefined/],
   ["a function", { run: () => 1 }, /`run` in the value is a function/],
   ["bytes", { photo: new Uint8Array(2) }, /Uint8Array/],
-  ["an object of a class", new (class Person {})(), /of a class/],
-])("%s is refused by name, and nothing is stored", async (_, value, text) => {
+  ["a class instance", new (class Person {})(), /of a class/],
+])("%s is rejected with a descriptive error, and nothing is stored", async (_, value, text) => {
   const [store] = await open(1);
   const bucket = store.bucket<unknown>("things");
   await expect(during(bucket.put("one", value))).rejects.toThrow(text);
@@ -116,7 +116,7 @@ test.each<readonly [string, unknown, RegExp]>([
   expect((await during(bucket.get("one"))).siblings).toEqual([]);
 });
 
-test("everything that JSON keeps comes back as it was, and a missing field stays missing", async () => {
+test("every JSON value survives a round trip, and a missing field stays missing", async () => {
   const [store] = await open(1);
   const value = { text: "é\u0000\ud83d\ude00", list: [1.5, -2, null, true, []], note: undefined };
   const bucket = store.bucket<typeof value>("things");
@@ -124,7 +124,7 @@ test("everything that JSON keeps comes back as it was, and a missing field stays
   expect((await during(bucket.get("one"))).value).toEqual(value);
 });
 
-test("a key is found however its accent was typed, and an old one keeps its spelling", async () => {
+test("a key is found in either Unicode form, and an existing key keeps its form", async () => {
   const [store, other] = await open(3);
   const [composed, decomposed] = ["caf\u00e9", "cafe\u0301"];
   const places = store.bucket<string>("places");
@@ -138,7 +138,7 @@ test("a key is found however its accent was typed, and an old one keeps its spel
   expect((await during(store.bucket("old", { codec: json<string>() }).get(decomposed))).value).toBe("open");
 });
 
-test("with the others away values can be read and saved, and spread when they are back", async () => {
+test("with the other nodes down, reads and writes work, and the writes replicate when they return", async () => {
   const [store, second, third] = await open(3);
   const notes = store.bucket<string>("notes");
   await during(notes.put("today", "tea"));
@@ -158,7 +158,7 @@ test("with the others away values can be read and saved, and spread when they ar
   expect((await during(again.bucket<string>("notes").get("today"))).value).toBe("milk");
 });
 
-test("a first value is written once, and never hides one that others have", async () => {
+test("`create` writes once, and never hides a value that other nodes have", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
   const created = await during(Promise.all([hers.create("welcome", "Hello"), his.create("welcome", "Hello")]));
@@ -169,7 +169,7 @@ test("a first value is written once, and never hides one that others have", asyn
   expect((await during(his.get("welcome"))).value).toBe("Hello, Bob");
 });
 
-test("a first value neither returns after its delete, nor hides an edit that its tab could not see", async () => {
+test("`create` neither revives a deleted key, nor hides an edit that its tab could not see", async () => {
   const [ada, bob] = await open(3);
   const [hers, his] = [ada.bucket<string>("notes"), bob.bucket<string>("notes")];
   await during(hers.create("gone", "Hello"));
@@ -182,7 +182,7 @@ test("a first value neither returns after its delete, nor hides an edit that its
   expect(await during(hers.list())).toMatchObject([{ key: "welcome", value: "Hello, Bob" }]);
 });
 
-test("a write that was replaced before its store saw it spread does not come back", async () => {
+test("a write that was replaced before it was replicated does not come back", async () => {
   const [ada, bob] = await open(3);
   await cutOffFirst();
   await during(ada.bucket<string>("notes").put("today", "tea"));
@@ -193,7 +193,7 @@ test("a write that was replaced before its store saw it spread does not come bac
   expect((await during(bob.bucket("notes").get("today"))).values).toEqual(["milk"]);
 });
 
-test("saving again and again while alone replaces the own value, and keeps one that was never seen", async () => {
+test("repeated saves while partitioned replace the store's own value, and keep an unseen value", async () => {
   const [ada, bob] = await open(3);
   const hers = ada.bucket<string>("notes");
   await during(hers.put("today", "tea"));
@@ -203,14 +203,14 @@ test("saving again and again while alone replaces the own value, and keeps one t
   expect((await during(hers.get("today"))).values.toSorted()).toEqual(["bread", "milk"]);
 });
 
-test("a read follows the writes that were begun before it, also of a key with an accent", async () => {
+test("a read waits for earlier writes, even if they use another Unicode form of the key", async () => {
   const [ada] = await open(3);
   const places = ada.bucket<number>("places");
   for (const [i, key] of ["caf\u00e9", "cafe\u0301", "caf\u00e9"].entries()) void places.put(key, i);
   expect((await during(places.get("cafe\u0301"))).values).toEqual([2]);
 });
 
-test("both spellings stay reachable where an older program wrote both", async () => {
+test("both Unicode forms of a key stay readable if an older program wrote both", async () => {
   const [ada] = await open(1);
   const keys = ["cafe\u0301", "caf\u00e9"];
   for (const [i, key] of keys.entries()) await during(ada.put(`places/${key}`, utf8Encode(`${i}`)));

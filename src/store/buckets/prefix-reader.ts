@@ -1,22 +1,22 @@
-/** Reads all keys with a prefix once, partition by partition, from members that cannot be followed. */
+/** Reads all keys with a prefix, partition by partition. Used for members with older builds that cannot be followed. */
 
-import { PART_TIMEOUT_MS, atOnce } from "../backup/archive.ts";
+import { PART_TIMEOUT_MS, forEachConcurrently } from "../backup/archive.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import type { GatheredRecord } from "../../core/backup/partition-read.ts";
 import type { Driver } from "../../driver/driver.ts";
 
-const PARTITIONS_AT_ONCE = 32;
+const PARTITION_CONCURRENCY = 32;
 
 export async function readPrefix(driver: Driver, prefix: string, signal: AbortSignal): Promise<GatheredRecord[]> {
   const found: GatheredRecord[] = [];
   const partitions = driver.view?.claims.map((_, partition) => partition) ?? [];
-  await atOnce(PARTITIONS_AT_ONCE, partitions, async (partition) => {
+  await forEachConcurrently(PARTITION_CONCURRENCY, partitions, async (partition) => {
     const stores = ["hints", "records"] as const;
     const wanted = { partition, stores, prefix, moment: 0, w: undefined, timeoutMs: PART_TIMEOUT_MS };
     for await (const what of driver.gather(PartitionReader, wanted)) {
       signal.throwIfAborted();
-      if (what.outcome === "failed") throw new NotReadyError("The keys could not be read now. Nothing was changed.");
+      if (what.outcome === "failed") throw new NotReadyError("The keys could not be read. Nothing was changed.");
       if (what.outcome === "page") found.push(...what.records);
     }
   });

@@ -1,4 +1,4 @@
-/** `Bucket.update` and `Bucket.create`: writes that depend on a read, and start again if another device was faster. */
+/** `Bucket.update` and `Bucket.create`: writes that depend on a read, and retry if another device wrote first. */
 
 import type { BucketGetResult, BucketPutResult, GetResult, ReadSibling } from "../../api.ts";
 import { bytesEqual, toHex } from "../../base/bytes.ts";
@@ -22,23 +22,23 @@ import {
 import type { ReadOptions, Timed, WriteOptions } from "./request-host.ts";
 import { type VersionReader, commonOperation, halfId, isExpiry } from "./versions.ts";
 
-/** How often a change is tried while other devices write in between. The last try may leave a conflict. */
+/** The maximum number of attempts while other devices keep writing. The last attempt may leave a conflict. */
 const CHANGES_MAX = 30;
-/** Devices wait for a random time before they try again: up to this long, times the number of tries. */
+/** The random backoff before a retry is at most this long, multiplied by the number of attempts so far. */
 const CHANGE_AGAIN_MS: Millis = 25;
-/** In the id of an update, these digits announce six more that identify its change. Older builds write none. */
+/** In an update's id, this marker precedes six digits that identify the change function. Older builds omit both. */
 const INTENT_MARK = "c4a9";
 
 type RequestOptions = CallOptions & Timed;
 export type Write = WriteOptions & { readonly operation: string };
 type Change<Value> = ((value: Value | undefined) => Value) & { readonly [CHANGE_INTENT]?: unknown };
 
-/** What `bucket.ts` does for one key. */
+/** The single-key operations that `bucket.ts` provides. */
 export interface BucketSteps<Value> {
   readonly host: BucketHost;
   readonly versions: VersionReader<Value>;
   readonly encode: (value: Value) => Uint8Array;
-  /** The options for the read of one try, and when its write must end. Without `timeoutMs` each try has the default. */
+  /** The read options and write deadline for one attempt. Without `timeoutMs`, each attempt gets the default. */
   readonly timesOfTry: (given: RequestOptions) => Timed & { readonly read: ReadOptions };
   readonly look: (address: Key, asked: ReadOptions) => Promise<Kept<GetResult>>;
   readonly read: (address: Key, asked: ReadOptions) => Promise<BucketGetResult<Value>>;
@@ -86,9 +86,9 @@ async function beforeNextTry(host: BucketHost, tries: number, { endsAt = Infinit
 }
 
 /**
- * An update with a caller's operation id. A retry may write other bytes than the first attempt, and two values must
- * never share an id. So each attempt is stored under an id of its own: the family of the caller's id, the intent of the
- * change, and a hash of what was read and written.
+ * An update with a caller-supplied operation id. A retry may write different bytes than the first attempt, and two
+ * values must never share an id. So each attempt is stored under its own id, which has three parts: a prefix derived
+ * from the caller's id, a hash that identifies the change function, and a hash of what was read and written.
  */
 class NamedUpdate<Value> {
   readonly #steps: BucketSteps<Value>;
@@ -96,7 +96,7 @@ class NamedUpdate<Value> {
   readonly #change: Change<Value>;
   readonly #given: RequestOptions;
   readonly #operation: string;
-  /** The start of the ids of all attempts of this change. */
+  /** The common prefix of the ids of all attempts of this change. */
   readonly #start: string;
   readonly #use: Use;
   /** This store's last attempt before this call. */
@@ -106,7 +106,7 @@ class NamedUpdate<Value> {
   constructor(steps: BucketSteps<Value>, address: Key, change: Change<Value>, given: RequestOptions) {
     const { operations } = steps.host;
     const operation = parseOperation(given.operation);
-    // Only its source text can identify a function in another tab.
+    // Across tabs, a function can only be identified by its source code.
     const intent = halfId(change[CHANGE_INTENT] ?? String(change).replace(/\s/g, ""));
     this.#steps = steps;
     this.#address = address;
@@ -139,7 +139,7 @@ class NamedUpdate<Value> {
       };
     if (attempts.length > 0) throw new OperationReusedError(this.#operation);
     refuseOtherCalls("update", this.#operation, got.siblings);
-    // An acknowledged attempt that the key no longer has was replaced by a later write, which has built on it.
+    // If the key no longer has an acknowledged attempt, a later write has built on that attempt and replaced it.
     return this.#before?.result && { value: valueOf(this.#before.bytes), result: this.#before.result };
   }
 
@@ -157,8 +157,8 @@ class NamedUpdate<Value> {
         return false;
       }
     };
-    // Functions with one source text may have captured different values. A function that reads a clock or draws
-    // random numbers does not even repeat its own result, and then nothing can be concluded.
+    // Functions with the same source code may have captured different values, so compare their results. A function that
+    // reads a clock or uses random numbers does not even reproduce its own result, and then nothing can be concluded.
     const differs = (change: Change<Value>) =>
       change !== first && !(CHANGE_INTENT in change) && !gives(change) && gives(first);
     const attempt: UpdateAttempt = { differs, bytes };
@@ -181,7 +181,7 @@ export async function create<Value>(
   const use = useOf(steps.host, `create ${fingerprintOf(value)}`, given);
   operations.check(address, operation, use);
   return createAs(steps, address, value, given, { operation, use }).catch((error: unknown) => {
-    // The coordinator knows only the stored form of the id.
+    // The coordinator knows only the stored form of the id, so rethrow with the caller's id.
     throw error instanceof OperationReusedError ? new OperationReusedError(operation) : error;
   });
 }
@@ -206,20 +206,21 @@ async function createAs<Value>(
       return { ...(await repeat(steps, address, made, got, { ...given, endsAt })), created: true };
     const isVacant = siblings.length === 0 || (versions.shown(siblings).length === 0 && siblings.some(isExpiry));
     if (!isVacant) return { ...unwritten(got), created: false };
-    // After an expiry the id includes the clock, or an equal value would count as a retry of the expired one.
+    // After an expiry, the id must include the clock. Otherwise an equal value would count as a retry of the expired
+    // one.
     const operation = ownId ?? commonOperation(address, toHex(md5Of(value)), ...clock);
-    // Under last-write-wins it would replace what was written since the read.
+    // Force the "siblings" policy: last-write-wins would replace whatever was written since the read.
     const asked = { ...given, endsAt, context, operation, policy: "siblings" } as const;
     const make = tries < CHANGES_MAX ? steps.writeFirst : steps.write;
     const writing = steps.showing(address, value, asked, () => make(address, value, asked));
     const result = await (named ? host.operations.record(address, named.operation, named.use, writing) : writing);
     if (result !== undefined) return { ...result, created: true };
-    // Another first value was faster, or the delete of the expired one. The next read usually tells which.
+    // Another `create`, or the delete of the expired value, came first. The next read usually shows which.
     if (tries > 1) await beforeNextTry(host, tries, given);
   }
 }
 
-/** Has the version of an earlier attempt acknowledged, unless it has expired. */
+/** Resends the version from an earlier attempt to get it acknowledged, unless it has expired. */
 async function repeat<Value>(
   { write }: BucketSteps<Value>,
   address: Key,

@@ -1,4 +1,4 @@
-/** The requests of a store as its buckets make them: with options that are checked already, and with a deadline. */
+/** The store's requests as its buckets use them: with options that are already validated, and with a deadline. */
 
 import type { GetOptions, GetResult, PutOptions, PutResult } from "../../api.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -7,7 +7,7 @@ import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
 export type Got = Omit<Extract<ClientResult, { outcome: "got" }>, "outcome">;
 export type Acknowledged = Omit<Extract<ClientResult, { outcome: "put" }>, "outcome">;
 
-/** What only the store itself says about a write; see `ClientWrite`. */
+/** The write parameters that only the store sets, never the caller; see `ClientWrite`. */
 export interface WriteTerms {
   readonly at: Millis;
   readonly siblingsMax?: number | undefined;
@@ -15,17 +15,17 @@ export interface WriteTerms {
 
 /** All requests of one call share its time limit. */
 export interface Timed {
-  /** When the call must end, by `RequestHost.now`. It stands in place of `timeoutMs`. */
+  /** The call's deadline, measured by `RequestHost.now`. It takes the place of `timeoutMs`. */
   readonly endsAt?: Millis | undefined;
 }
 
 export interface ReadOptions extends GetOptions, Timed {}
 
-/** The checked options of a write, with what the store itself adds to them. */
+/** The validated options of a write, plus the fields that the store adds. */
 export interface WriteOptions extends PutOptions, Timed {
   /** The time when the value expires, in place of `expiresMs`. */
   readonly deadline?: Millis | undefined;
-  /** The caller has chosen `operation`, so it may have been used for a different write. */
+  /** The caller supplied `operation`, so the id may already have been used for a different write. */
   readonly isCallersId?: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface RequestHost {
   get(key: string, options: ReadOptions): Promise<GetResult>;
   read(key: Key, options: ReadOptions): Promise<Got>;
   resultOf(key: Key, got: Got): GetResult;
-  /** `prepare`, and then `send`. `value` is null for a delete. The store keeps these very bytes. */
+  /** `prepare`, and then `send`. `value` is null for a delete. The store keeps the bytes without copying them. */
   put(key: string, value: Uint8Array | null, options: WriteOptions, terms: WriteTerms): Promise<PutResult>;
   /** Throws if the write is not valid. */
   prepare(
@@ -53,10 +53,10 @@ export interface RequestHost {
   send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged>;
   self(): NodeId;
   now(): Millis;
-  /** The wall clock, which dates writes. */
+  /** The wall clock, which timestamps writes. */
   wall(): Millis;
   /** Returns a function that cancels the call. */
   after(ms: Millis, callback: () => void): () => void;
-  /** Aborts once the store is closed for good. */
+  /** Aborts when the store is closed permanently. */
   readonly closed: AbortSignal;
 }

@@ -1,7 +1,8 @@
 /**
- * What this store has read, shown or written of each key, for buckets whose writes replace it.
+ * Tracks which versions of each key this store has read, shown or written. Buckets with `overwrites: "seen"` use this
+ * as the context of their writes.
  *
- * Limits: KEYS_MAX keys. A forgotten key is read again before the next write.
+ * Limits: KEYS_MAX keys. An evicted key is read again before its next write.
  */
 
 import { SIBLINGS_MAX } from "../../base/limits.ts";
@@ -12,7 +13,7 @@ const KEYS_MAX = 20_000;
 
 interface Seen {
   readonly clock: Clock;
-  /** Own writes that the clock may not cover: they failed, or their dot was not reported. */
+  /** Ids of this store's writes that the clock may not cover, because they failed or their dot was not reported. */
   readonly unplaced: readonly string[];
 }
 
@@ -23,7 +24,7 @@ export class SeenVersions {
     return this.#keys.get(key);
   }
 
-  /** A read that began before the last write may end after it, so what was seen earlier stays seen. */
+  /** Merges instead of replacing, because a read that began before the last write may finish after it. */
   add(key: Key, clock: Clock, unplaced: readonly string[] = []): void {
     const before = this.#keys.get(key) ?? { clock: [], unplaced: [] };
     this.#keys.delete(key);
@@ -34,7 +35,7 @@ export class SeenVersions {
     if (this.#keys.size > KEYS_MAX) this.#keys.delete(this.#keys.keys().next().value!);
   }
 
-  /** Finds the unplaced writes among these siblings, so that the next write replaces them. Others stay unseen. */
+  /** Marks the `unplaced` writes among these siblings as seen, so that the next write replaces them and no others. */
   place(key: Key, siblings: readonly Sibling[]): void {
     const seen = this.#keys.get(key);
     if (seen === undefined) return;

@@ -39,7 +39,7 @@ test.each([
   const late: string[] = [];
   const calls = buckets.flatMap((bucket) =>
     Object.entries(CALLS).flatMap(([name, call]) =>
-      // The calls on one key wait for each other, and a key with an accent is looked for in both spellings.
+      // Calls on one key queue behind each other, and a key with an accent is looked up in both Unicode forms.
       [name, `${name} café`, "shared"].flatMap((key) =>
         [7_000, 300].map(async (timeoutMs) => {
           const { tookMs } = await cluster.timed(() => call(bucket, key, { timeoutMs }));
@@ -62,7 +62,7 @@ test("the put of an offline light client ends within the default limit", async (
   expect(tookMs).toBeLessThanOrEqual(15_000);
 });
 
-test("a call whose time is over before its turn is never made, and later calls keep their order", async () => {
+test("a call that times out while queued never runs, and later calls keep their order", async () => {
   const cluster = await OfflineCluster.of(3);
   const tab = cluster.tabs[0]!;
   const notes = tab.store.bucket<string>("notes");
@@ -75,7 +75,7 @@ test("a call whose time is over before its turn is never made, and later calls k
   expect((await cluster.during(notes.get("a"))).values).toEqual(["13"]);
 });
 
-test("code that loads on demand uses up the time of its call", async () => {
+test("loading a lazy chunk counts against the call's timeout", async () => {
   const clock = new LeapingClock();
   const loading = (ms: number) => new Promise((resolve) => void clock.after(ms, () => resolve("code")));
   expect(await clock.during(loadedWithin(clock, 1_000, loading(300)))).toEqual(["code", 700]);

@@ -1,4 +1,4 @@
-/** How a bucket makes one value of the versions of a key. */
+/** Resolves the versions of a key into the single value that a bucket returns. */
 
 import type { BucketOptions, Codec, Merge, ReadSibling } from "../../api.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
@@ -13,21 +13,21 @@ export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt"> &
   Partial<Pick<ReadSibling, "dots">> & { readonly operation: string };
 
 /**
- * Makes a merge for `openStore({ merges })` out of a codec and a function that reconciles values. Throws an
- * `InvalidArgumentError` if it is given something else.
+ * Creates a merge function for `openStore({ merges })` from a codec and a function that reconciles values. Throws an
+ * `InvalidArgumentError` if either argument has the wrong type.
  *
  * ```ts
  * const union = mergeOf(json<string[]>(), (lists) => [...new Set(lists.flat())].sort());
  * ```
  */
 export function mergeOf<Value>(codec: Codec<Value>, reconcile: (siblings: readonly Value[]) => Value): Merge {
-  const nothing = "No merge was made.";
+  const nothing = "No merge function was created.";
   parseArgument("The first argument of mergeOf", codec, CODEC, nothing);
   parseArgument("The second argument of mergeOf", reconcile, FUNCTION, nothing);
   return (siblings) => codec.encode(reconcile(siblings.map((bytes) => codec.decode(bytes))));
 }
 
-/** Half of an operation id that follows from these facts. */
+/** Derives half of an operation id (16 hexadecimal digits) from a hash of the arguments. */
 export function halfId(...facts: readonly unknown[]): string {
   return toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(16);
 }
@@ -35,8 +35,8 @@ export function halfId(...facts: readonly unknown[]): string {
 export const COMMON = "c0aa0a1d00000000";
 
 /**
- * The operation id of a write that many tabs make by themselves: a first value, or the delete of an expired one. Equal
- * writes count once, and any other write is shown before them, whatever the clocks say.
+ * The operation id for a write that many tabs may make independently: an initial value, or the delete of an expired
+ * value. Identical writes count once, and any other write takes precedence over them, regardless of timestamps.
  */
 export function commonOperation(...facts: readonly unknown[]): string {
   return COMMON + halfId(...facts);
@@ -47,7 +47,7 @@ export function isExpiry({ value, expiresAt, operation }: Version): boolean {
   return value === null && (expiresAt !== undefined || operation.startsWith(COMMON));
 }
 
-/** Orders versions from the oldest to the newest. The delete of an expired value comes first, then first values. */
+/** Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then the rest. */
 export function compareAge(a: Version, b: Version): number {
   const rank = ({ operation, value }: Version) => (!operation.startsWith(COMMON) ? 2 : value === null ? 0 : 1);
   return rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
@@ -74,7 +74,7 @@ export class VersionReader<Value> {
     this.#options = options;
   }
 
-  /** Nothing merges concurrent writes: the newest one is shown, and the others stay beside it. */
+  /** True if nothing merges concurrent writes: the newest is returned, and the others remain as siblings. */
   get showsNewest(): boolean {
     return this.#merging("") === "newest";
   }
@@ -83,17 +83,17 @@ export class VersionReader<Value> {
     return this.#merging("") === "last-write-wins";
   }
 
-  /** The versions of which the key's value is made; none if it has no value. */
+  /** The versions that make up the key's value; empty if the key has no value. */
   shown<One extends Version>(versions: readonly One[]): One[] {
     const live = versions.filter(({ value }) => value !== null);
     if (versions.length < 2 || live.length === 0) return live;
     const merging = this.#merging("");
     if (typeof merging === "function") return live;
-    // The last write decides, also if it was a delete.
+    // The last write wins, even if it was a delete.
     const [last, lastValue] = [newestOf(versions), newestOf(live)];
     if (last === lastValue) return [last];
-    // Under last-write-wins one coordinator never leaves two versions. If it has, the delete was made under the policy
-    // "siblings", where it spared this value.
+    // Under last-write-wins, a single coordinator never leaves two versions. If it did, the delete was made under the
+    // "siblings" policy and did not cover this value.
     const spared = last.dots?.some(({ actor }) => lastValue.dots?.some((dot) => dot.actor === actor));
     return merging === "last-write-wins" && spared === true ? [lastValue] : [];
   }
@@ -110,12 +110,12 @@ export class VersionReader<Value> {
     return { values, value, ...expiryOf(shown) };
   }
 
-  /** Each decoding gets its own bytes: codecs may keep or change them, and reconcilers may change their values. */
+  /** Decodes from copies, because codecs may keep or modify the bytes, and reconcilers may modify the values. */
   #decoded(live: readonly Version[]): Value[] {
     return live.map(({ value }) => this.#options.codec.decode(new Uint8Array(value!)));
   }
 
-  /** The bucket's own options come first, then what `setBucket` has set. */
+  /** The bucket's own options take precedence over the policy from `setBucket`. */
   #merging(address: string): ((live: readonly Version[]) => Value) | "newest" | "last-write-wins" {
     const { codec, policy, reconcile, conflicts } = this.#options;
     if (policy === "last-write-wins") return policy;

@@ -1,6 +1,6 @@
 /**
- * `Bucket.watch`: reads a key whenever the members tell of a change. It reads by the clock only while they cannot tell,
- * or while its reads fail or lag behind them.
+ * `Bucket.watch`: reads a key whenever the members report a change. It falls back to polling only while the members
+ * cannot report changes, or while its reads fail or return stale data.
  */
 
 import type { BucketGetResult } from "../../api.ts";
@@ -38,7 +38,7 @@ export async function* watchKey<Value>(
       const got = await get().catch((error: unknown) => {
         if (isOver() || PASSING_ERRORS.some((kind) => error instanceof kind)) return undefined;
         if (error instanceof TabringError) throw error;
-        // The codec or the reconciler has thrown. The next write may mend that.
+        // The codec or the reconciler threw. Keep watching, because the next write may fix the value.
         if (String(error) !== reported) reportAside(error);
         reported = String(error);
         return undefined;

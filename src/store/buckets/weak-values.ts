@@ -1,4 +1,4 @@
-/** Gives the same object for the same name, as long as anything holds on to it. Pages ask for them while they draw. */
+/** Returns the same object for the same name as long as the object is referenced. Pages call this while rendering. */
 export class WeakValues<Value extends object> {
   readonly #values = new Map<string, WeakRef<Value>>();
   readonly #collected = new FinalizationRegistry<string>((name) => {

@@ -1,4 +1,4 @@
-/** Previews of membership changes (`plan`). Pages load this file at the first one. */
+/** Previews of membership changes (`plan`). This lazy chunk is loaded at the first call. */
 
 import type { MembershipPlan, OperatorChange } from "../../api.ts";
 import { type LoadPlan, planForLoad } from "../../core/load/load-plan.ts";
@@ -42,7 +42,7 @@ async function movePlan(host: StoreHost, partitions: number, timeoutMs: Millis):
   return membershipPlan({ kind: "move" }, plan, sizes, refusal, { swaps, load });
 }
 
-/** Which tokens to swap, by the requests that each partition had in the last minute. Loads are per second. */
+/** Chooses tokens to swap, based on each partition's requests in the last minute. Loads are in requests per second. */
 function swapsFor(view: View, sizes: readonly PartitionSize[], slow: ReadonlySet<NodeId>): LoadPlan {
   const demand = view.claims.map(() => 0);
   for (const { partition, servedPerMinute } of sizes) demand[partition] = servedPerMinute;
@@ -55,13 +55,13 @@ function plannedChange(change: Exclude<OperatorChange, { kind: "move" }>, self: 
     const { capacity = 1, zone = "a new zone" } = change;
     const fault = configFault({ capacity, zone });
     if (fault !== undefined)
-      throw new InvalidClusterOptionsError(`The plan cannot be made: ${fault}. Nothing was changed.`);
+      throw new InvalidClusterOptionsError(`Cannot plan this change: ${fault}. Nothing was changed.`);
     return { kind: "join", capacity, zone };
   }
   return change.kind === "leave" ? { kind: "leave", node: self } : { kind: "remove", node: change.node as NodeId };
 }
 
-/** The plan in the form that callers get. */
+/** Converts the plan to its public form. */
 function membershipPlan(
   change: OperatorChange,
   plan: Plan,
@@ -71,7 +71,7 @@ function membershipPlan(
 ): MembershipPlan {
   const sizeOf = new Map(sizes.map((size) => [size.partition, size]));
   const moves = plan.moves.map(({ partition, to }) => ({ partition, to, size: sizeOf.get(partition) }));
-  const told = moves.flatMap(({ size }) => size ?? []);
+  const knownSizes = moves.flatMap(({ size }) => size ?? []);
   return {
     change,
     planned: plan.planned,
@@ -80,9 +80,9 @@ function membershipPlan(
     swaps,
     load,
     partitions: moves.length,
-    keys: told.reduce((sum, size) => sum + size.keys, 0),
-    bytes: told.reduce((sum, size) => sum + size.bytes, 0),
-    untold: moves.length - told.length,
+    keys: knownSizes.reduce((sum, size) => sum + size.keys, 0),
+    bytes: knownSizes.reduce((sum, size) => sum + size.bytes, 0),
+    untold: moves.length - knownSizes.length,
     refusal: refusal === undefined ? undefined : new MembershipChangeError(refusal),
   };
 }

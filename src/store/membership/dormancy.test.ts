@@ -1,4 +1,4 @@
-/** Dormant members as an application sees them, also beside the recorded build of protocol version 3. */
+/** Dormant members as an application sees them, including alongside the recorded build of protocol version 3. */
 
 import { afterEach, expect, test } from "vitest";
 import type { Store } from "../../api.ts";
@@ -47,7 +47,7 @@ test("a closed tab is absent, then dormant, and returns as itself without a `dep
   expect(infoOf(first, 3)).toMatchObject({ state: "dormant", label: "Ada's <phone>", tokens: 0, leaving: false });
   expect(Math.abs(infoOf(first, 3)!.lastContact! - heardAt)).toBeLessThan(15_000);
   expect(first.status).toMatchObject({ state: "online", members: 2, dormant: 1 });
-  expect(first.status.reason).toBe("All 2 nodes answer. 1 other member is dormant.");
+  expect(first.status.reason).toBe("All 2 nodes are reachable. 1 other member is dormant.");
   await run(notes(first).put("meanwhile", "tea"));
   expect(first.status.hintsOwed).toBe(0);
 
@@ -72,7 +72,7 @@ test("a member that returns is not `online` before it answers reads", async () =
   expect(back.status.state).toBe("online");
 });
 
-test("a member's own `dormantAfterMs` holds whoever misses it, also after all have restarted", async () => {
+test("all nodes honour a member's own `dormantAfterMs`, even after they have all restarted", async () => {
   cluster = new MemoryCluster("chosen");
   cluster.partsOf = (n) => (n === 2 ? { dormantAfterMs: Infinity } : n === 3 ? { dormantAfterMs: 5_000 } : {});
   for (const n of [1, 2, 3]) await cluster.open(n);
@@ -85,7 +85,7 @@ test("a member's own `dormantAfterMs` holds whoever misses it, also after all ha
 });
 
 test.each([{ label: "" }, { label: "x".repeat(65) }, { label: "\ud800" }, { dormantAfterMs: 999 }])(
-  "the option %j is refused",
+  "the option %j is rejected",
   async (options) => {
     cluster = new MemoryCluster("unused");
     const opening = openStore({ ...newCluster(), seeds: ["same-browser"], ...options });
@@ -93,19 +93,20 @@ test.each([{ label: "" }, { label: "x".repeat(65) }, { label: "\ud800" }, { dorm
   },
 );
 
-test("a keeper lists and exports while all tabs are closed, and names the members that it has not read", async () => {
+test("a server that keeps data lists and exports with all tabs closed, and names unread members", async () => {
   const [keeper, ...tabs] = await besideKeeper(3);
   for (const [i, tab] of tabs.entries()) await run(notes(tab).put(`${i}`, "kept"));
   await run(Promise.all(tabs.map((tab) => tab.close())));
   let dormant: readonly string[] = [];
   const archive = await run(archiveOf(keeper!, { onProgress: (progress) => (dormant = progress.dormant) }));
   const { records, parts } = await run(keeper!.verifyArchive(archive));
-  // The three tabs may have acknowledged a write without the keeper, so the manifest must not claim to cover that.
+  // The three tabs may have acknowledged a write without the server, so the manifest must not claim to cover such
+  // writes.
   expect([records, new Set(parts.map(({ coversW }) => coversW))]).toEqual([3, new Set([4])]);
   expect(dormant.toSorted()).toEqual([2, 3, 4].map(nodeId));
   expect(await run(notes(keeper!).list())).toHaveLength(3);
   expect(keeper!.status.state).toBe("online");
-  // These callers insist on more than the keeper alone can promise.
+  // These calls require more than the server alone can guarantee.
   await expect(run(archiveOf(keeper!, { w: 1 }))).rejects.toBeInstanceOf(IncompleteGatheringError);
   await expect(run(keeper!.put("raw/a", new Uint8Array(1), { pw: 2 }))).rejects.toBeInstanceOf(QuorumError);
   await expect(run(keeper!.get("raw/a", { pr: 2 }))).rejects.toBeInstanceOf(QuorumError);

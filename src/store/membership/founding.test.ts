@@ -1,4 +1,4 @@
-/** Several stores that all ask to found, and a server that says which nodes are in the room. */
+/** Several stores that all pass `found: true`, with a fake server that lists the nodes in the room. */
 
 import { afterEach, describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
@@ -75,8 +75,8 @@ function tab(n: number, parts: Partial<StoreParts> = {}, { founds = true, secret
 const valuesOf = async (store: TabringStore, key: string): Promise<string[]> =>
   (await clock.during(store.get(key))).values.map((value) => utf8Decode(value) ?? "");
 
-describe("a tab that is told to found", () => {
-  test("founds the cluster when the server says that the room is empty, and can be used at once", async () => {
+describe("a tab opened with `found: true`", () => {
+  test("creates the cluster when the server reports an empty room, and is usable immediately", async () => {
     const { store, opened } = tab(1);
     await opened;
     expect(store.status.members).toBe(1);
@@ -84,7 +84,7 @@ describe("a tab that is told to found", () => {
     expect(await valuesOf(store, "k")).toEqual(["v"]);
   });
 
-  test("can be used at once when it is opened again", async () => {
+  test("is usable immediately when it is reopened", async () => {
     const disk = new MemoryDisk();
     for (const key of ["today", "tomorrow"]) {
       const { store, opened } = tab(1, { storage: new MemoryStorage({ disk }) });
@@ -106,7 +106,7 @@ describe("a tab that is told to found", () => {
     expect(first.store.status.members).toBe(4);
   });
 
-  test("founds alone when several tabs open at the same moment, and the others join it", async () => {
+  test("is the only one to create the cluster when several tabs open simultaneously", async () => {
     const tabs = [3, 1, 4, 2].map((n) => tab(n));
     await clock.during(Promise.all(tabs.map(({ opened, store }) => opened.then(() => store.ready()))));
     await clock.pass(5_000);
@@ -116,7 +116,7 @@ describe("a tab that is told to found", () => {
     expect(Math.max(...versions)).toBeGreaterThan(1);
   });
 
-  test("founds when no node in the room knows the cluster", async () => {
+  test("creates the cluster when no node in the room knows it", async () => {
     const waiting = tab(1, {}, { founds: false });
     await waiting.opened;
     const founder = tab(2);
@@ -125,7 +125,7 @@ describe("a tab that is told to found", () => {
     expect([waiting.store.status.members, founder.store.status.members]).toEqual([2, 2]);
   });
 
-  test("founds after its time limit when the server does not answer, and not before", async () => {
+  test("creates the cluster only after a timeout when the server does not respond", async () => {
     serverIsUp = false;
     const { store, opened } = tab(1);
     await clock.pass(4_000);
@@ -135,7 +135,7 @@ describe("a tab that is told to found", () => {
     expect(store.status.members).toBe(1);
   });
 
-  test("does not found while another tab of its browser does, or has data of the cluster", async () => {
+  test("does not create the cluster while another tab of its browser is doing so or has its data", async () => {
     let mayFound = false;
     let released = 0;
     const claimFounding = () => Promise.resolve(mayFound ? () => Promise.resolve(void released++) : undefined);
@@ -151,7 +151,7 @@ describe("a tab that is told to found", () => {
     expect(released).toBe(1);
   });
 
-  test("does not found a second cluster beside one with other parameters, and says so", async () => {
+  test("does not create a second cluster if one with other parameters exists, and reports that", async () => {
     await tab(1).opened;
     const other = tab(2, { expects: { n: 5 } });
     await clock.during(other.opened);
@@ -159,14 +159,14 @@ describe("a tab that is told to found", () => {
     await expect(clock.during(other.store.ready())).rejects.toMatchObject({ code: "parameters-differ" });
   });
 
-  test("still founds when a node with another secret is in the room", async () => {
+  test("still creates the cluster when a node with a different secret is in the room", async () => {
     await tab(1).opened;
     const other = tab(2, {}, { secret: new Uint8Array(32).fill(1) });
     await clock.during(other.opened.then(() => other.store.ready()));
     expect(other.store.status.members).toBe(1);
   });
 
-  test("does not found beside a cluster with other parameters after a stranger has come too", async () => {
+  test("still reports differing parameters after a node with a different secret has appeared", async () => {
     await tab(1).opened;
     const other = tab(2, { expects: { n: 5 } });
     await clock.pass(500);
@@ -176,7 +176,7 @@ describe("a tab that is told to found", () => {
     await expect(clock.during(other.store.ready())).rejects.toMatchObject({ code: "parameters-differ" });
   });
 
-  test("does not found when it was closed while it looked", async () => {
+  test("does not create the cluster if it is closed while searching", async () => {
     serverIsUp = false;
     const { store, opened } = tab(1);
     await clock.pass(1_000);
@@ -187,8 +187,8 @@ describe("a tab that is told to found", () => {
   });
 });
 
-describe("a newcomer that a node with another secret has refused", () => {
-  /** Node 1 is a member whose link to the newcomer 3 does not come up. Node 2 has another secret, and dials both. */
+describe("a new node that was rejected by a node with a different secret", () => {
+  /** Node 1 is a member whose link to the new node 3 does not come up. Node 2 has a different secret and dials both. */
   async function besideSlowMember(parts: Partial<StoreParts> = {}) {
     await tab(1).opened;
     hub.cut(id(1), id(3));
@@ -222,16 +222,18 @@ describe("a newcomer that a node with another secret has refused", () => {
   test.each([undefined, id(1)])("reports a timeout if the member never answers (server's node: %s)", async (seed) => {
     seedNode = seed;
     const { outcome } = await besideSlowMember();
-    expect(await clock.during(outcome)).toMatch(/^NobodyThereError: No member answered in time: 1 of/);
+    expect(await clock.during(outcome)).toMatch(
+      /^NobodyThereError: No member responded in time: could not connect to 1 of/,
+    );
   });
 
   test("reports the missing server if the connection to it ends before the member answers", async () => {
     const { outcome } = await besideSlowMember();
     serverIsUp = false;
-    expect(await clock.during(outcome)).toMatch(/^NobodyThereError: No server answers/);
+    expect(await clock.during(outcome)).toMatch(/^NobodyThereError: No server responds/);
   });
 
-  test("asks the other members, and reports a wrong secret when all have refused it", async () => {
+  test("contacts the other members, and reports a wrong secret when all have rejected it", async () => {
     for (const n of [1, 2, 3, 4]) await clock.during(tab(n).store.ready());
     const { store, opened } = tab(5, {}, { founds: false, secret: OTHER_SECRET });
     await clock.during(opened);
@@ -239,7 +241,7 @@ describe("a newcomer that a node with another secret has refused", () => {
     await expect(clock.during(store.ready())).rejects.toMatchObject({ code: "wrong-secret" });
   });
 
-  test("reports a wrong secret if the server's node has refused it, whoever else is silent", async () => {
+  test("reports a wrong secret if the server's node rejects it, even if others do not reply", async () => {
     for (const n of [1, 2]) await clock.during(tab(n).store.ready());
     seedNode = id(1);
     hub.cut(id(2), id(3));

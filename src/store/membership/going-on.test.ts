@@ -1,4 +1,4 @@
-/** Without dormancy, a node whose peers are gone for good waits, says for which nodes, and continues when told to. */
+/** Without dormancy, a node whose peers are gone permanently waits, names them, and continues on `goOnWithout`. */
 
 import { afterEach, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -24,11 +24,11 @@ test("a node continues without members that will not come back, but only when it
   expect((await clock.during(second!.get("k"))).values).toEqual([utf8Encode("v")]);
 });
 
-test("a newcomer names the nodes that it waits for, and becomes a member when it goes on without them", async () => {
+test("a new node names the nodes that it waits for, and becomes a member after goOnWithout", async () => {
   cluster = await MemoryCluster.of(1, "test", {}, NEVER_DORMANT);
   const { clock, stores } = cluster;
   const [first] = stores;
-  // It accepts the newcomer, but never sends it any data.
+  // The first node accepts the new node, but never sends it any data.
   first!.on("membership", (nodes) => {
     if (nodes.length > 1) void first!.close();
   });
@@ -45,7 +45,7 @@ test("a newcomer names the nodes that it waits for, and becomes a member when it
   expect(second.inspector.view!.waitsFor).toEqual([]);
 });
 
-test("a node that has never met its cluster founds it anew when it is told to continue without anyone", async () => {
+test("a node that has never joined its cluster creates a new cluster on goOnWithout([])", async () => {
   cluster = new MemoryCluster("test");
   const alone = await cluster.open(2);
   await cluster.clock.pass(60_000);

@@ -44,7 +44,7 @@ function world(common: Partial<StoreParts> = {}) {
 test.each([
   [5, "from the start"],
   [5, "only later"],
-])("after %i browsers, fresh ones find all on each morning if the server keeps %s", async (count, since) => {
+])("after %i browsers, new ones find every key if the server keeps data %s", async (count, since) => {
   const { clock, open, browsers } = world();
   let server = await open(1, since === "only later" ? { zone: "seed", capacity: 0 } : KEEPER);
   const tabs = await browsers(count);
@@ -71,7 +71,7 @@ test.each([
   }
 });
 
-test("a keeper that is down for longer than removeAfterMs stays a member, unlike a tab", async () => {
+test("a data-keeping server that is down longer than removeAfterMs stays a member, unlike a tab", async () => {
   const { clock, open, browsers } = world({ removeAfterMs: 5_000 });
   const server = await open(1, KEEPER);
   const [stays, goes] = await browsers(5);

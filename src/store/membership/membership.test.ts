@@ -78,7 +78,7 @@ test("a plan for a newcomer cannot be committed; the newcomer joins instead", as
 });
 
 // Paper: D30.
-test("a member that is away can be removed; if it returns, it hands over its data and leaves", async () => {
+test("an unreachable member can be removed; if it returns, it hands over its data and leaves", async () => {
   const world = await filled(4);
   const [a, b, c, d] = world.stores;
   await expect(world.clock.during(a!.remove(id(4)))).rejects.toMatchObject({ reason: "still-reachable" });
@@ -102,7 +102,7 @@ test("with removeAfterMs a closed tab is removed; if it returns, it hands over w
   const removeAfterMs = 60_000;
   const world = await filled(4, { removeAfterMs });
   const [a, b, c, d] = world.stores;
-  // It took a last write while it was cut off, and was closed then.
+  // Node 4 accepts a last write during a network partition, and is then closed.
   for (const n of [1, 2, 3]) world.hub.cut(id(n), id(4));
   await world.clock.pass(10_000);
   await world.clock.during(d!.put("keys/late", bytes(7), { w: 1 }));
@@ -123,7 +123,7 @@ test("with removeAfterMs a closed tab is removed; if it returns, it hands over w
 });
 
 // Paper: D47.
-test("tokens move off a busy node by plan and commit; all keep their number, and no data is lost", async () => {
+test("plan and commit move tokens off a busy node; token counts are unchanged and no data is lost", async () => {
   const world = await filled(6);
   const [a, b] = world.stores;
   // Long after the last request no node is busy.
@@ -166,7 +166,7 @@ test("tokens move off a busy node by plan and commit; all keep their number, and
 });
 
 // Paper: D30.
-test("an unsafe or outdated change is refused with its reason, and changes nothing", async () => {
+test("an unsafe or outdated change is rejected with a reason, and changes nothing", async () => {
   const world = await filled(3);
   const [a, b, c] = world.stores;
   const before = a!.nodes();
@@ -184,7 +184,7 @@ test("an unsafe or outdated change is refused with its reason, and changes nothi
   await expect(a!.commit(stale)).rejects.toMatchObject({ reason: "outdated" });
   expect(a!.nodes().length).toBe(before.length + 1);
 
-  // Removing two of three copies is refused until other nodes have copied them.
+  // Removing two of three replicas is rejected until other nodes have copied the data.
   await d.close();
   await world.clock.pass(10_000);
   await a!.remove(id(3));

@@ -1,4 +1,4 @@
-/** Membership changes as an operator asks for them: gives them to the node. `change-plans.ts` previews them. */
+/** Validates an operator's membership changes and passes them to the node. `change-plans.ts` previews them. */
 
 import type { MembershipPlan, OperatorChange } from "../../api.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
@@ -63,7 +63,7 @@ export class StoreMembership {
   }
 
   async goOnWithout(given: readonly string[]): Promise<void> {
-    const nodes = parseArgument<string[]>("The list of nodes to go on without", given, TEXTS, NOTHING_CHANGED);
+    const nodes = parseArgument<string[]>("The argument of goOnWithout", given, TEXTS, NOTHING_CHANGED);
     this.#host.assertOpen();
     const node = this.#driver.inspect();
     if (node?.view === undefined && nodes.length === 0) {

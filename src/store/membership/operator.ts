@@ -1,4 +1,4 @@
-/** An operator's change as the node takes it, and the errors that refuse it and every call after a departure. */
+/** Converts an operator's change for the node. Defines the errors for rejected changes and for departed nodes. */
 
 import type { OperatorChange } from "../../api.ts";
 import { unreachable } from "../../base/assert.ts";
@@ -6,11 +6,11 @@ import { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { ChangeRefusal, MembershipChange } from "../../core/membership/membership-change.ts";
 
-/** A membership change was refused, and nothing was changed. `reason` is a stable code; the message is for people. */
+/** A membership change was rejected, and nothing was changed. `reason` is a stable code; the message is for people. */
 export class MembershipChangeError extends TabringError {
   readonly reason: ChangeRefusal["code"];
   constructor(refusal: ChangeRefusal) {
-    super("membership-change", textOf(refusal));
+    super("membership-change", messageOf(refusal));
     this.reason = refusal.code;
   }
 }
@@ -26,7 +26,7 @@ export class DepartedError extends TabringError {
   }
 }
 
-/** The change as the node takes it. The node itself refuses ids that no member has. */
+/** Converts the change to the node's format. The node itself rejects ids that belong to no member. */
 export function nodeChange(
   change: Exclude<OperatorChange, { kind: "join" | "move" }>,
   planned: number | undefined,
@@ -39,15 +39,15 @@ export function nodeChange(
 
 const short = (node: NodeId): string => node.slice(0, 6);
 
-function textOf(refusal: ChangeRefusal): string {
-  const nothing = "Nothing was changed and nothing is lost.";
+function messageOf(refusal: ChangeRefusal): string {
+  const nothing = "Nothing was changed and no data was lost.";
   switch (refusal.code) {
     case "not-ready":
-      return `This node is not a member of its cluster, or not yet. ${nothing} Use a node that is one.`;
+      return `This node is not currently a member of its cluster. ${nothing} Make the change on a member.`;
     case "unknown-node":
       return `There is no member ${short(refusal.node)} in this cluster. ${nothing} nodes() lists the members.`;
     case "already-departed":
-      return `The node ${short(refusal.node)} has left already, or was removed. ${nothing}`;
+      return `The node ${short(refusal.node)} has already left or been removed. ${nothing}`;
     case "drawn-tokens":
       return (
         "The tokens of this cluster were placed at random and cannot move. " +
@@ -62,18 +62,18 @@ function textOf(refusal: ChangeRefusal): string {
       const { partitions, holders, needed } = refusal;
       return (
         `Without that node, ${partitions} partition${partitions === 1 ? "" : "s"} would have too few copies: ` +
-        `one has only ${holders} on other nodes, but needs ${needed}. ${nothing} ` +
+        `one of them has only ${holders} on other nodes, but needs ${needed}. ${nothing} ` +
         "Wait until other nodes have finished copying, or bring the node back and let it leave. " +
         "With `force`, data that only this node holds is lost."
       );
     }
     case "still-reachable":
       return (
-        `The node ${short(refusal.node)} still answers, so it can leave by itself without losing data. ` +
-        `${nothing} Call leave() there, or remove it with \`force\`.`
+        `The node ${short(refusal.node)} is still reachable, so it can leave by itself without losing data. ` +
+        `${nothing} Call leave() on that node, or remove it with \`force\`.`
       );
     case "outdated":
-      return `The ring has changed since the plan was made. ${nothing} Make a new plan.`;
+      return `The ring has changed since the plan was made. ${nothing} Create a new plan.`;
     default:
       return unreachable(refusal);
   }

@@ -1,9 +1,10 @@
 /**
- * Decides why a node has not met its cluster. A refusal says only that two nodes disagree, not which of them is wrong:
- * anybody with a mistyped link can be in the room. So a refused secret counts only when no node that might accept it is
- * still unanswered. Otherwise a slow link to a real member would be reported as a wrong secret.
+ * Diagnoses why a node has not joined its cluster. A rejected handshake shows only that two nodes disagree, not which
+ * of them is wrong, because anybody with a mistyped invite link can be in the room. So a wrong secret is reported only
+ * once every node that might accept it has replied. Otherwise a slow link to a real member would be reported as a wrong
+ * secret.
  *
- * Limit: remembers the last {@link STRANGERS_MAX} nodes with another secret.
+ * Limit: remembers the last {@link STRANGERS_MAX} nodes that have a different secret.
  */
 
 import { ParametersDifferError, ProtocolVersionError, WrongSecretError } from "../../base/errors.ts";
@@ -19,7 +20,7 @@ export class Refusals {
   readonly #strangers = new Set<NodeId>();
   #wrongSecret: WrongSecretError | undefined;
   #otherVersion: ProtocolVersionError | undefined;
-  /** From a member that has proved the secret, so no other refusal outweighs it. */
+  /** Comes from a member that has proved that it knows the secret, so it takes precedence over other rejections. */
   otherParameters: ParametersDifferError | undefined;
 
   constructor(host: StoreHost) {
@@ -36,29 +37,29 @@ export class Refusals {
     for (const oldest of this.#strangers) if (this.#strangers.size > STRANGERS_MAX) this.#strangers.delete(oldest);
   }
 
-  /** Whether this node has refused the secret, and has not proved it since. */
+  /** Whether the given node has rejected the secret, and has not completed a handshake since. */
   isStranger(node: NodeId): boolean {
     return this.#strangers.has(node) && !this.#isLinked(node);
   }
 
-  /** Dials the nodes whose answer is missing for a verdict. A newcomer greets only a few by itself. */
+  /** Dials the nodes whose reply is still needed for a diagnosis. On its own, a new node contacts only a few. */
   askOthers(): void {
     if (this.#wrongSecret === undefined || this.#host.driver().view !== undefined) return;
     for (const node of this.#undecided()) this.#host.parts().transport.connect(node);
   }
 
-  /** The refusal that keeps this node out, if that is certain by now. */
+  /** The error that keeps this node out of the cluster, if that is already certain. */
   get verdict(): Error | undefined {
     return this.otherParameters ?? this.#wrongSecretUnless(() => true);
   }
 
-  /** The same when the wait is over. A tab that is linked and has not told of a cluster by now knows none. */
+  /** Like `verdict`, but after the timeout. By then, a connected tab that has reported no cluster knows of none. */
   get lastVerdict(): Error | undefined {
     const { seedNode } = this.#host.parts().transport;
     return this.otherParameters ?? this.#wrongSecretUnless((node) => node === seedNode || !this.#isLinked(node));
   }
 
-  /** Why no member was met, if there is no verdict. */
+  /** Explains why no member was reached, for cases in which there is no `verdict`. */
   get whyNobody(): string {
     const { loadError, seedState } = this.#host.parts().transport;
     if (loadError !== undefined) return loadError.message;
@@ -66,16 +67,16 @@ export class Refusals {
     const silent = this.#undecided().filter((node) => !this.#isLinked(node)).length;
     if (silent > 0)
       return (
-        `No member answered in time: ${silent} of the nodes that are there could not be linked. ` +
-        (this.#wrongSecret === undefined ? "" : "Others have another secret, so also check the invite link. ") +
-        "They may be busy or asleep; wait and try again."
+        `No member responded in time: could not connect to ${silent} of the nodes that are online. ` +
+        (this.#wrongSecret === undefined ? "" : "Other nodes use a different secret, so also check the invite link. ") +
+        "The nodes may be busy or asleep; wait and try again."
       );
     if (seedState === "connecting")
-      return "No server answers at the addresses in `seeds`. Check them, and whether the server runs.";
+      return "No server responds at the addresses in `seeds`. Check the addresses and that the server is running.";
     return seedState === "connected"
-      ? "The server answers, but no node of this cluster is there. " +
-          "Open a page that has its data, or found it with `found: true`."
-      : "No tab of this browser has this cluster open. Open one that has its data, or found it with `found: true`.";
+      ? "The server responds, but no node of this cluster is online. " +
+          "Open a page that has its data, or create it with `found: true`."
+      : "No tab of this browser has this cluster open. Open one that has its data, or create it with `found: true`.";
   }
 
   #wrongSecretUnless(mayAccept: (node: NodeId) => boolean): WrongSecretError | undefined {
@@ -85,12 +86,12 @@ export class Refusals {
     return isOpen ? undefined : this.#wrongSecret;
   }
 
-  /** The nodes that may still accept the secret. If the server has a node, that node's answer decides alone. */
+  /** The nodes that may still accept the secret. If the server runs a node, only that node's reply counts. */
   #undecided(): NodeId[] {
     const { transport, node: self } = this.#host.parts();
     const { seedNode, present = [] } = transport;
-    const judges = seedNode === undefined ? worthGreeting(self, [...present]) : [seedNode];
-    return judges.filter((node) => !this.isStranger(node));
+    const deciders = seedNode === undefined ? worthGreeting(self, [...present]) : [seedNode];
+    return deciders.filter((node) => !this.isStranger(node));
   }
 
   #isLinked(node: NodeId): boolean {

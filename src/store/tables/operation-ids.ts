@@ -1,17 +1,17 @@
 /**
- * The operation ids of a store's writes to tables. The leader remembers only the latest operations, so each write
- * names a log index from before its first try (`since`). If operations after that index have been forgotten, the
- * leader refuses an unknown id instead of applying the write a second time.
+ * The operation ids of a store's table writes. The leader remembers only recent operations, so each write carries a log
+ * index from before its first attempt (`since`). If the leader has forgotten operations after that index, it rejects an
+ * unknown id rather than risk applying the write twice.
  *
- * A generated id contains that index, so it is also safe to retry from another tab or after a reload. For ids that the
- * application chooses, the store remembers the index of the last REMEMBERED_MAX.
+ * A generated id contains that index, so it can also be retried safely from another tab or after a reload. For ids that
+ * the application chooses, the store remembers the indexes of the last REMEMBERED_MAX ids.
  */
 
 import { toHex } from "../../base/bytes.ts";
 import { parseOperation } from "../../driver/request.ts";
 
 const REMEMBERED_MAX = 65_536;
-/** Begins a generated id. A random id of the application's begins with it once in four billion times. */
+/** The prefix of generated ids. A random application id has this prefix with a probability of 1 in 4 billion. */
 const MARKER = "7ab1e0d5";
 const INDEX_DIGITS = 10;
 const RANDOM_BYTES = 7;
@@ -19,13 +19,13 @@ const RANDOM_BYTES = 7;
 export interface Operation {
   readonly operation: string;
   readonly since: number;
-  /** No earlier call can have applied it, as far as this store knows. */
+  /** As far as this store knows, no earlier call can have applied the operation. */
   readonly isNew: boolean;
 }
 
 export class OperationIds {
   readonly #random: (bytes: number) => Uint8Array;
-  /** `since` by id, oldest first; null if every try with the id has certainly failed. */
+  /** `since` by id, oldest first; null if every attempt with the id has definitely failed. */
   readonly #remembered = new Map<string, number | null>();
   /** The highest index that is known to be committed. */
   #committed = 0;
@@ -34,7 +34,7 @@ export class OperationIds {
     this.#random = random;
   }
 
-  /** Not the maximum, because a recovery or a restored backup can lower the index. */
+  /** Overwrites the index instead of keeping the maximum, because a recovery or a restored backup can lower it. */
   onCommitted(index: number): void {
     this.#committed = index;
   }
@@ -54,12 +54,12 @@ export class OperationIds {
     return { operation, since, isNew: earlier === undefined };
   }
 
-  /** No try of this operation has been applied, or can be. Its next call counts as its first. */
+  /** No attempt of this operation was applied or can still be applied, so the next call counts as its first. */
   onNotApplied({ operation, isNew }: Operation): void {
     if (isNew) this.#remember(operation, null);
   }
 
-  /** The operation is the entry with this index. */
+  /** The operation was applied as the log entry with this index. */
   onApplied({ operation }: Operation, index: number): void {
     if (this.#remembered.has(operation)) this.#remember(operation, index - 1);
   }
@@ -68,7 +68,7 @@ export class OperationIds {
     this.#remembered.delete(operation);
     this.#remembered.set(operation, since);
     if (this.#remembered.size <= REMEMBERED_MAX) return;
-    // Many at once, because a map finds its first entry slowly after deletes.
+    // Evict in batches, because a Map is slow to find its first entry after many deletes.
     for (const oldest of [...this.#remembered.keys()].slice(0, REMEMBERED_MAX / 64)) this.#remembered.delete(oldest);
   }
 }

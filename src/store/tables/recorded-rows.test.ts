@@ -1,6 +1,6 @@
 /**
- * Today's stores on rows of tables in format 1. `recorded-rows-1.tsv` has the store `meta` of three seats, by node and
- * key. Never record it anew: a later format gets a file of its own.
+ * The current build on table rows in format 1. `recorded-rows-1.tsv` holds the `meta` store of three voters, by node
+ * and key. Never re-record it: a later format gets its own file.
  */
 
 import { readFileSync } from "node:fs";
@@ -8,10 +8,10 @@ import { expect, test } from "vitest";
 import { MemoryDisk } from "../../driver/memory-storage.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
-/** Of a page that was read before the last transaction. */
+/** The cursor of a page that was read before the last transaction. */
 const CURSOR = "000001.98299999993999.00000000000000000000000000000001.0.0:9:0";
 
-// Node 1 has founded the tables; the others were sent a copy.
+// Node 1 created the tables; the others were sent a snapshot.
 test.each([
   [1, 2],
   [2, 3],

@@ -1,19 +1,19 @@
-/** A recovery plan as callers get it, with its price in words, and as they give it back. */
+/** Builds the public recovery plan, with a summary of the possible data loss, and validates a plan passed back in. */
 
 import type { RecoveryPlan } from "../../api.ts";
 import { InvalidTableRequestError } from "../../base/errors.ts";
 import type { RecoveryPlan as RecoveryFacts, Seat } from "../../core/tables/table-request.ts";
 import { FLAG, type Kinds, NUMBER, TEXT, kind, parseArgument } from "../../driver/arguments.ts";
 import { NOTHING, WHOLE } from "./table-arguments.ts";
-import { voteWords } from "./table-errors.ts";
+import { voteMessage } from "./table-errors.ts";
 
-const isSeat = (seat: Partial<Seat> | null | undefined): boolean =>
+const isVoter = (seat: Partial<Seat> | null | undefined): boolean =>
   typeof seat?.node === "string" && Number.isInteger(seat.votes);
-const SEATS = kind("a list of seats", (given) => Array.isArray(given) && given.every(isSeat));
+const VOTERS = kind("an array of voters", (given) => Array.isArray(given) && given.every(isVoter));
 const FACTS: Kinds<RecoveryFacts> = {
   needed: WHOLE,
-  reached: SEATS,
-  missing: SEATS,
+  reached: VOTERS,
+  missing: VOTERS,
   isNeeded: FLAG,
   era: TEXT,
   source: TEXT,
@@ -24,12 +24,12 @@ const FACTS: Kinds<RecoveryFacts> = {
 };
 
 export function recoveryPlan(facts: RecoveryFacts): RecoveryPlan {
-  const [mayLose, price] = priceOf(facts);
-  const summary = `${voteWords(facts)} ${price}`;
+  const [mayLose, loss] = lossOf(facts);
+  const summary = `${voteMessage(facts)} ${loss}`;
   return { ...facts, change: { kind: "recover" }, mayLose, summary, refusal: facts.isNeeded ? undefined : notNeeded() };
 }
 
-/** Throws if the plan is none, or says that no recovery is needed. */
+/** Throws if the argument is not a valid plan, or if the plan says that no recovery is needed. */
 export function factsOf(plan: Readonly<Record<string, unknown>>): RecoveryFacts {
   const taken = Object.entries(FACTS).map(([name, fits]) => [
     name,
@@ -41,19 +41,22 @@ export function factsOf(plan: Readonly<Record<string, unknown>>): RecoveryFacts 
 }
 
 function notNeeded(): Error {
-  return new InvalidTableRequestError("The tables need no recovery. Nothing was changed. Use them as they are.");
+  return new InvalidTableRequestError("The tables do not need recovery. Nothing was changed. Keep using them.");
 }
 
-function priceOf(facts: RecoveryFacts): [RecoveryPlan["mayLose"], string] {
+function lossOf(facts: RecoveryFacts): [RecoveryPlan["mayLose"], string] {
   if (!facts.isNeeded) return ["nothing", "No recovery is needed."];
-  const later = "If the missing come back, what only they have is listed as left behind.";
+  const later = "If the missing voters return, `leftBehind` lists the items that only they have.";
   if (facts.lastIndex === 0)
     return ["everything", `No copy of the tables can be reached. A recovery loses all tables and items. ${later}`];
-  const from = `A recovery goes on from the copy on ${facts.source.slice(0, 6)}`;
+  const from = `A recovery continues from the copy on ${facts.source.slice(0, 6)}`;
   if (facts.isDoubtful)
-    return ["anything", `${from}, which was damaged or went back in time: any write may be lost. ${later}`];
+    return ["anything", `${from}, which was corrupted or rolled back: any write may be lost. ${later}`];
   if (facts.isLastLeader)
-    return ["unless-they-went-on", `${from}, the last leader: nothing is lost, unless the missing went on. ${later}`];
+    return [
+      "unless-they-went-on",
+      `${from}, the last leader: nothing is lost, unless the missing voters accepted more writes. ${later}`,
+    ];
   const time = new Date(facts.lastWallMs).toLocaleString();
-  return ["after-last-entry", `${from}: writes that were answered after ${time} may be lost. ${later}`];
+  return ["after-last-entry", `${from}: writes acknowledged after ${time} may be lost. ${later}`];
 }

@@ -1,4 +1,4 @@
-/** One tab opens the nodes of closed ones while the tables need their votes. */
+/** One tab reopens the nodes of closed tabs while the tables need their votes. */
 
 import { expect, test } from "vitest";
 import { NoMajorityError } from "../../base/errors.ts";
@@ -8,7 +8,7 @@ import { TableCluster } from "./testing/table-cluster.ts";
 
 const A = { isbn: "a" };
 
-/** Closes all nodes at once. Those in `slots` lie in the browser of the node that is opened next. */
+/** Closes all nodes together. The nodes in `slots` are stored in the browser of the node that is opened next. */
 async function afterClosing(cluster: TableCluster, slots: readonly number[]) {
   await cluster.close();
   const browser = { spares: new Set<number>(), wanted: new Set<number>(), opened: 0 };
@@ -32,7 +32,7 @@ async function afterClosing(cluster: TableCluster, slots: readonly number[]) {
   return browser;
 }
 
-test.each([1, 2, 3, 4, 5])("after five tabs closed at once, tab %i alone reads, and gets the seat", async (n) => {
+test.each([1, 2, 3, 4, 5])("after all five tabs close, tab %i can read and becomes the only voter", async (n) => {
   const cluster = await TableCluster.stocked(5);
   await cluster.run(cluster.stock(1).put(A));
   const browser = await afterClosing(cluster, [1, 2, 3, 4, 5]);
@@ -44,7 +44,7 @@ test.each([1, 2, 3, 4, 5])("after five tabs closed at once, tab %i alone reads, 
   expect((await cluster.run(cluster.stock(n).put(A))).written).toBe(true);
 });
 
-test("with a server that restarts, a tab without a seat reads, and the spares close", async () => {
+test("after a server restart, a non-voting tab can read, and the spare nodes close", async () => {
   const cluster = await TableCluster.stocked(6, (n) => (n === 1 ? { zone: "seed", capacity: 0 } : {}));
   await cluster.run(cluster.stock(1).put(A));
   const { seats } = cluster.votes(1);
@@ -68,7 +68,7 @@ test("a tab that makes no request opens spares too", async () => {
   expect([cluster.votes(1).seats, browser.opened, browser.spares.size]).toEqual([[1], 1, 0]);
 });
 
-test("a plan asks for no recovery while closed tabs of this browser have the votes", async () => {
+test("no recovery is needed while closed tabs of this browser hold the missing votes", async () => {
   const cluster = await TableCluster.stocked(3);
   await afterClosing(cluster, [2, 3]);
   const store = await cluster.start(1);
@@ -76,7 +76,7 @@ test("a plan asks for no recovery while closed tabs of this browser have the vot
   expect(await cluster.run(store.plan({ kind: "recover" }))).toMatchObject({ isNeeded: false });
 });
 
-test("a write that is tried again for a spare stays in doubt, and ends within its time", async () => {
+test("a write retried with a spare node still reports mayTakeEffect, and ends within its timeout", async () => {
   const spares = { watch: () => undefined, open: async () => [nodeId(9)], close: async () => undefined };
   const cluster = await TableCluster.stocked(3, () => ({ spares: async () => spares }));
   const { leader } = cluster.votes(1);
@@ -86,7 +86,7 @@ test("a write that is tried again for a spare stays in doubt, and ends within it
   expect([error, cluster.clock.now() <= end]).toMatchObject([{ mayTakeEffect: true }, true]);
 });
 
-test("the first table is founded although most members are closed tabs of this browser", async () => {
+test("the first table is created although most members are closed tabs of this browser", async () => {
   const cluster = await TableCluster.bare(4);
   const browser = await afterClosing(cluster, [2, 3, 4]);
   await cluster.open(1);
@@ -95,7 +95,7 @@ test("the first table is founded although most members are closed tabs of this b
   expect([cluster.votes(1).seats, browser.spares.size]).toEqual([[1], 0]);
 });
 
-test("a spare that is not enough stays until a tab wants its slot, or the store closes", async () => {
+test("a spare that gives no majority stays open until a tab wants its slot or the store closes", async () => {
   const cluster = await TableCluster.stocked(5, (n) => (n === 1 ? { zone: "seed", capacity: 0 } : {}));
   const [, tab = 0, spare = 0] = cluster.votes(1).seats;
   const browser = await afterClosing(cluster, [spare]);

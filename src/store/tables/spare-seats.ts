@@ -1,52 +1,53 @@
 /**
- * A closed tab is no lost disk. While the tables lack votes whose data lies in this browser without a tab, this page
- * opens those nodes too. To the others they look like tabs that came back, but ask to be given no seat.
+ * Closing a tab does not lose its vote. While the tables lack a majority, this page opens any missing voters whose data
+ * is in this browser but has no tab. To other nodes, these spare nodes look like tabs that have come back, but they ask
+ * not to be made voters.
  *
- * A spare is open until the tables work without it, a tab wants its slot, or this page's own store closes.
+ * A spare node stays open until the tables work without it, a tab wants its slot, or this page's own store closes.
  * Limit: SPARES_MAX at a time.
  */
 
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { isEnough } from "../../core/tables/seats.ts";
+import { isEnough } from "../../core/tables/quorum.ts";
 import type { Seat, VoteCount } from "../../core/tables/table-request.ts";
 import type { Spares, StoreHost } from "../parts.ts";
 
 const SPARES_MAX = 32;
-/** A tab that reloads is back by then. */
+/** Long enough for a reloading tab to come back by itself. */
 const RELOAD_MS: Millis = 2_000;
-/** Well within the second for which a reloaded tab waits for its slot. */
-const LOOK_MS: Millis = 250;
-/** Searching opens each free database, and callers may fail many times a second. */
+/** The poll interval. It is well below the one second that a reloaded tab waits for its slot. */
+const POLL_MS: Millis = 250;
+/** Limits the rate of searches: each search opens every free database, and calls may fail many times a second. */
 const SEARCH_AGAIN_MS: Millis = 2_000;
 const ASK_MS: Millis = 2_000;
-/** How long spares stay that were opened to look for tables, if there are none. */
+/** How long to keep spare nodes that were opened to look for tables, if no tables are found. */
 const UNUSED_MS: Millis = 15_000;
 
 export interface Spare {
   readonly node: NodeId;
-  /** It has closed by itself, or a tab waits for its slot. */
+  /** Whether the node has closed by itself, or a tab is waiting for its slot. */
   isWanted(): Promise<boolean>;
   close(): Promise<void>;
 }
 
-/** Opens one of these nodes if its data lies in this browser without a tab. */
+/** Opens one of these nodes, if its data is in this browser and no tab is using it. */
 export type OpenSpare = (nodes: readonly NodeId[]) => Promise<Spare | undefined>;
 
 export class SpareSeats implements Spares {
   readonly #host: StoreHost;
   readonly #openSpare: OpenSpare;
   readonly #spares = new Map<NodeId, Spare>();
-  /** Spares open and close one after another. */
+  /** Serializes the opening and closing of spare nodes. */
   #turn: Promise<unknown> = Promise.resolve();
-  /** The missing nodes of the last status; empty if the votes sufficed. */
+  /** The missing nodes in the last status; empty if there were enough votes. */
   #lacking = "";
   #neededAt: Millis = 0;
-  /** The nodes that the last search did not find, and when. */
+  /** The nodes that the last search did not find, and the time of that search. */
   #notFound = { nodes: "", at: 0 };
   #isAsking = false;
   #isClosed = false;
   #cancelWait: (() => void) | undefined;
-  #cancelLook: (() => void) | undefined;
+  #cancelPoll: (() => void) | undefined;
 
   constructor(host: StoreHost, openSpare: OpenSpare) {
     this.#host = host;
@@ -66,7 +67,7 @@ export class SpareSeats implements Spares {
     return this.#inTurn(async () => {
       const opened = (): Seat[] => missing.filter(({ node }) => this.#spares.has(node));
       const lacksVotes = (): boolean => !isEnough({ ...votes, reached: [...reached, ...opened()] });
-      // Before the first table, all members count, and a browser may have many closed ones.
+      // Before the first table exists, every member counts as a voter, and a browser may hold many closed members.
       while (!this.#isClosed && this.#spares.size < SPARES_MAX && lacksVotes()) {
         const closed = missing.map(({ node }) => node).filter((node) => !this.#spares.has(node));
         const spare = await this.#search(closed);
@@ -74,7 +75,7 @@ export class SpareSeats implements Spares {
         this.#spares.set(spare.node, spare);
       }
       this.#neededAt = this.#host.parts().clock.now();
-      this.#lookLater();
+      this.#schedulePoll();
       return [...this.#spares.keys()];
     });
   }
@@ -82,41 +83,44 @@ export class SpareSeats implements Spares {
   close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelWait?.();
-    this.#cancelLook?.();
+    this.#cancelPoll?.();
     return this.#inTurn(async () => void (await Promise.all([...this.#spares.values()].map((it) => this.#close(it)))));
   }
 
   async #search(nodes: readonly NodeId[]): Promise<Spare | undefined> {
     const at = this.#host.parts().clock.now();
     if (nodes.join() === this.#notFound.nodes && at < this.#notFound.at + SEARCH_AGAIN_MS) return undefined;
-    // A slot that cannot be opened is as missing as before, and the caller's error says so.
+    // Ignore a slot that cannot be opened: its node stays missing, and the caller's error reports that.
     const spare = await this.#openSpare(nodes).catch(() => undefined);
     if (spare === undefined) this.#notFound = { nodes: nodes.join(), at };
     return spare;
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     if (this.#isClosed || this.#spares.size === 0) return;
-    this.#cancelLook?.();
-    this.#cancelLook = this.#host.parts().clock.after(LOOK_MS, () => void this.#inTurn(() => this.#look()));
+    this.#cancelPoll?.();
+    this.#cancelPoll = this.#host.parts().clock.after(POLL_MS, () => void this.#inTurn(() => this.#poll()));
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     for (const spare of this.#spares.values())
       if (!this.#isNeeded(spare.node) || (await spare.isWanted())) await this.#close(spare);
     if (this.#spares.size > 0) void this.#askForLeader();
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
   #isNeeded(node: NodeId): boolean {
     const tables = this.#host.driver().inspect()?.tables;
     if (tables === undefined) return this.#host.parts().clock.now() < this.#neededAt + UNUSED_MS;
     const { reached, missing, oldSeats } = tables;
-    const hasSeat = [...reached, ...missing].some((seat) => seat.node === node);
-    return hasSeat || oldSeats !== undefined || !isEnough(tables);
+    const isVoter = [...reached, ...missing].some((seat) => seat.node === node);
+    return isVoter || oldSeats !== undefined || !isEnough(tables);
   }
 
-  /** Only a leader moves seats, and only a request has one elected. Its answer tells this node of the new seats. */
+  /**
+   * Only a leader reconfigures the voters, and only a request triggers an election, so send an empty read. The reply
+   * also tells this node the new voters.
+   */
   async #askForLeader(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
@@ -127,7 +131,7 @@ export class SpareSeats implements Spares {
 
   async #close(spare: Spare): Promise<void> {
     this.#spares.delete(spare.node);
-    // Its slot is free even if closing fails.
+    // The slot is released even if closing fails.
     await Promise.allSettled([spare.close()]);
   }
 

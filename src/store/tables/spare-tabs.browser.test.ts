@@ -1,4 +1,4 @@
-/** Spare seats with the browser's own locks and databases. */
+/** Spare voters with the browser's real locks and databases. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { forgetCluster } from "../../browser/identity.ts";
@@ -6,7 +6,7 @@ import { newCluster, openStore } from "../../open/open-store.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 
-test("after three stores closed at once, one reads their table, and frees the other slots again", async () => {
+test("after three stores close together, one reads their table and releases the other slots again", async () => {
   const { cluster } = newCluster();
   const open = async () => {
     const store = await openStore({ cluster, shared: false });

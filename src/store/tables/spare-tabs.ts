@@ -1,4 +1,4 @@
-/** The spare seats of a page: nodes that run on the slots of this browser's closed tabs. */
+/** A page's spare voters: nodes that run on the storage slots of this browser's closed tabs. */
 
 import type { Store } from "../../api.ts";
 import type { Identity } from "../../browser/identity.ts";

@@ -1,6 +1,6 @@
 /**
- * The calls for tables, as far as every page loads them: they copy their arguments, and load the code in `tables/`
- * that checks and sends them. Calls keep their order while it loads.
+ * The part of the table API that every page loads. Each call copies its arguments, and loads the lazy chunk that
+ * validates and sends them (`table-calls.ts`). Calls keep their order while the chunk loads.
  */
 
 import type { Store } from "../../api.ts";
@@ -14,10 +14,13 @@ import type { TableCalls } from "./table-calls.ts";
 
 const tableCode = onDemand("tables", () => import("./table-calls.ts"));
 
-const NAME = kind(`text that matches ${TABLE_NAME}`, (given) => typeof given === "string" && TABLE_NAME.test(given));
-/** Deeper than any item within any argument. What lies below is refused later. */
+const NAME = kind(
+  `a string that matches ${TABLE_NAME}`,
+  (given) => typeof given === "string" && TABLE_NAME.test(given),
+);
+/** Deeper than any valid item in any argument. Anything nested more deeply is rejected later. */
 const COPY_DEPTH_MAX = 48;
-/** Which argument of a call has its options. */
+/** The position of the options argument in each call. */
 const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
   ...{ leftBehind: 0, planRecovery: 0, transact: 1, together: 1, recover: 1 },
   ...{ setTable: 2, get: 2, put: 2, delete: 2, query: 2, update: 3 },
@@ -43,7 +46,7 @@ export class StoreTables {
         throw error;
       },
     );
-    // The time limit includes the loading. A limit that is not valid stays for the checks to find.
+    // The timeout includes loading the chunk. An invalid timeout is left in place for validation to reject.
     const options = own[OPTIONS_AT[name] ?? -1];
     const timeoutMs = isPlain(options) ? (MILLIS.own(options["timeoutMs"], options) as number | undefined) : undefined;
     const [calls, leftMs] = await loadedWithin(this.#host.parts().clock, timeoutMs, this.#calls);
@@ -58,7 +61,7 @@ export class StoreTables {
   }
 }
 
-/** A class, so that a copy of a transaction keeps it as it is. */
+/** A class rather than a plain object, so that `copyOf` keeps a table's identity when it copies a transaction. */
 class StoreTable {
   readonly name: string;
   readonly owner: StoreTables;
@@ -71,7 +74,7 @@ class StoreTable {
   }
 
   changes(options: unknown): AsyncIterable<unknown> {
-    // It begins now, so that it has the writes that follow this call. The loop gets the error.
+    // Start now, so that the feed includes the writes that follow this call. Any error is thrown in the loop.
     const begun = this.owner.call<AsyncIterable<unknown>>("changes", this.name, options);
     begun.catch(() => undefined);
     return (async function* () {
@@ -80,7 +83,7 @@ class StoreTable {
   }
 }
 
-/** Copies lists and plain objects. Whatever else is there, and each cycle, stays for the checks to find. */
+/** Deep-copies arrays and plain objects. Other values and cycles are left in place for validation to reject. */
 function copyOf(given: unknown, copies: Map<unknown, unknown>, depth: number): unknown {
   if (typeof given !== "object" || given === null || !isJson(given) || depth > COPY_DEPTH_MAX) return given;
   if (!copies.has(given)) {

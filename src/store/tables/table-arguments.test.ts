@@ -1,4 +1,4 @@
-/** Wrong arguments to tables: each is refused by name before anything is sent. */
+/** Invalid arguments to table calls are rejected with a descriptive error before anything is sent. */
 
 import { expect, test } from "vitest";
 import { TableCluster } from "./testing/table-cluster.ts";
@@ -9,7 +9,7 @@ const key = { isbn: "a" };
 const nested = (levels: number, parts = 1): object =>
   Array.from({ length: levels }).reduce<object>((inner) => Array.from({ length: parts }, () => inner), {});
 
-test("wrong arguments get an error that names the fault, and no request reaches the node", async () => {
+test("invalid arguments get an error that names the problem, and no request reaches the node", async () => {
   const cluster = await TableCluster.bare(2);
   const store = cluster.at(1) as unknown as Calls;
   const table = cluster.stock(1) as unknown as Calls;
@@ -49,7 +49,7 @@ test("wrong arguments get an error that names the fault, and no request reaches 
     [table, "put", [key, { if: { left: { atLeast: undefined } } }], /`left` is undefined/],
     [table, "put", [key, { if: { left: {} } }], /`left` is empty/],
     [table, "put", [key, { if: { size: { pages: 9 } } }], /no test `pages`.*\{ is/],
-    [table, "put", [key, { if: { left: { atMost: null } } }], /`atMost`.*number or text/],
+    [table, "put", [key, { if: { left: { atMost: null } } }], /`atMost`.*number or a string/],
     [table, "put", [key, { if: { left: new Date() } }], /of type Date/],
     [table, "put", [key, { if: { left: { atLeast: 1, atMost: "9" } } }], /can never hold/],
     [table, "put", [key, { if: { ...Array(1_025).fill(1) } }], /1025 attributes/],
@@ -68,9 +68,9 @@ test("wrong arguments get an error that names the fault, and no request reaches 
     [table, "query", ["a", { index: "byPoints" }], /no `index`/],
     [store, "transact", [[]], /0 entries.*1 to 32/],
     [store, "transact", [Array(33).fill({ table, put: key })], /33 entries/],
-    [store, "transact", [{ table, put: key }], /must be a list/],
+    [store, "transact", [{ table, put: key }], /must be an array/],
     [store, "transact", [[{ table: "stock", put: key }]], /`table` is "stock"/],
-    [store, "transact", [[{ table: cluster.stock(2), put: key }]], /of this store/],
+    [store, "transact", [[{ table: cluster.stock(2), put: key }]], /returned by this store/],
     [store, "transact", [[{ table, put: key, delete: key }]], /exactly one/],
     [store, "transact", [[{ table, put: key, change: {} }]], /exactly one/],
     [store, "transact", [[{ table, check: key }]], /nothing to check/],
@@ -95,7 +95,7 @@ test("wrong arguments get an error that names the fault, and no request reaches 
   expect(asked).not.toContain("client-table");
 });
 
-test("items at the limits are stored, with half a surrogate pair and shared parts too", async () => {
+test("items at the limits are stored, including lone surrogates and shared references", async () => {
   const cluster = await TableCluster.stocked(3);
   const shared = { pages: 1 };
   const items = [

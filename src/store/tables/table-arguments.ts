@@ -1,6 +1,6 @@
 /**
- * Checks the arguments of calls to tables, and turns them into what the node takes. They are copies already. What needs
- * a table's settings, such as whether a key is complete, is checked by the node that answers.
+ * Validates the arguments of table calls, which are already copies, and converts them to the node's format. Checks that
+ * need the table's settings, such as whether a key is complete, are made by the node that serves the request.
  */
 
 import type { ChangesOptions, QueryOptions, ReadOptions, RequestOptions, TransactOptions } from "../../api.ts";
@@ -42,30 +42,30 @@ import { isJson } from "../json.ts";
 
 export const NOTHING = "Nothing was sent.";
 const ATTRIBUTE_LENGTH_MAX = 255;
-/** A cursor of a query has a whole key in it. */
+/** A query cursor contains a whole key. */
 const CURSOR_LENGTH_MAX = 8 * TABLE_KEY_BYTES_MAX;
 
-const isText = (given: unknown, lengthMax: number): given is string =>
+const isString = (given: unknown, lengthMax: number): given is string =>
   typeof given === "string" && given.length <= lengthMax;
 
 export const RECORD = kind("a plain object", (given) => isPlain(given) && isJson(given));
 export const WHOLE = kind("a whole number, 0 or more", (given) => Number.isSafeInteger(given) && Number(given) >= 0);
 export const KEY_PART = kind(
-  `a finite number, or text of up to ${TABLE_KEY_BYTES_MAX} bytes without U+0000`,
-  (given) => Number.isFinite(given) || (isText(given, TABLE_KEY_BYTES_MAX) && !given.includes("\0")),
+  `a finite number, or a string of up to ${TABLE_KEY_BYTES_MAX} bytes without U+0000`,
+  (given) => Number.isFinite(given) || (isString(given, TABLE_KEY_BYTES_MAX) && !given.includes("\0")),
 );
-const BOUND = kind("a finite number or text", (given) => Number.isFinite(given) || typeof given === "string");
+const BOUND = kind("a finite number or a string", (given) => Number.isFinite(given) || typeof given === "string");
 const ATTRIBUTE = kind(
   `the name of an attribute, with 1 to ${ATTRIBUTE_LENGTH_MAX} characters`,
-  (given) => isText(given, ATTRIBUTE_LENGTH_MAX) && given !== "",
+  (given) => isString(given, ATTRIBUTE_LENGTH_MAX) && given !== "",
 );
-const CURSOR = kind("a text that an earlier answer has given", (given) => isText(given, CURSOR_LENGTH_MAX));
+const CURSOR = kind("a cursor from an earlier result", (given) => isString(given, CURSOR_LENGTH_MAX));
 const LIMIT = kind(
   `a whole number from 1 to ${PAGE_ITEMS_MAX}`,
   (given) => Number.isInteger(given) && Number(given) >= 1 && Number(given) <= PAGE_ITEMS_MAX,
 );
 const LIST = kind(
-  `a list of 1 to ${TRANSACTION_ITEMS_MAX}`,
+  `an array of 1 to ${TRANSACTION_ITEMS_MAX} entries`,
   (given) => Array.isArray(given) && given.length >= 1 && given.length <= TRANSACTION_ITEMS_MAX,
 );
 
@@ -86,7 +86,7 @@ export const QUERY: Kinds<QueryOptions> = {
 };
 export const CHANGES: Kinds<ChangesOptions> = { since: CURSOR, signal: SIGNAL };
 export const TRANSACT: Kinds<TransactOptions> = { ...REQUEST, operation: ANY };
-/** `ANY`, so that null is refused instead of being left out. */
+/** Uses `ANY`, so that a null condition is rejected later instead of being treated as omitted. */
 const CONDITIONS: Kinds<Conditions> = { if: ANY, version: ANY };
 export const WRITE: Kinds<TransactOptions & Conditions> = { ...TRANSACT, ...CONDITIONS };
 
@@ -103,16 +103,16 @@ const TESTS = { is: ANY, not: ANY, atLeast: BOUND, atMost: BOUND, exists: FLAG }
 const WRITE_KINDS = ["put", "update", "delete", "check"] as const;
 const STEP = { table: ANY, put: ANY, update: ANY, change: ANY, delete: ANY, check: ANY, ...CONDITIONS };
 
-/** What programs for DynamoDB use, and tables lack. */
-const LACKING: Readonly<Record<string, string>> = {
-  indexes: "Keep the other order in a second table, and write both with `transact`.",
-  index: "Query a second table that has the other order.",
-  capacity: "Leave it out: a table takes as many requests as its leader can.",
+/** DynamoDB options that tables do not support, with advice for each. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
+  indexes: "Keep a second table with the other key, and write to both with `transact`.",
+  index: "Query a second table that has the other key.",
+  capacity: "Omit it: a table serves as many requests as its leader can.",
 };
 
-/** Refuses unknown names: a write whose condition is misspelt must not happen without it. */
+/** Rejects unknown options, because a write with a misspelt condition must not run unconditionally. */
 export function optionsOf<Options extends object>(call: string, given: unknown, kinds: Kinds<Options>): Options {
-  for (const [name, advice] of Object.entries(LACKING))
+  for (const [name, advice] of Object.entries(UNSUPPORTED))
     if (isPlain(given) && given[name] !== undefined)
       throw new InvalidArgumentError(`Tables have no \`${name}\`. ${NOTHING} ${advice}`);
   return parseOptions(call, given, kinds, NOTHING, "refused");
@@ -123,13 +123,13 @@ export function settingsOf(given: unknown): TableSettings {
   parseArgument("The setting `partition` of a table", settings.partition, ATTRIBUTE, NOTHING);
   const names = [settings.partition, settings.sort, settings.expires].filter((name) => name !== undefined);
   if (new Set(names).size < names.length)
-    throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Give each setting its own.`);
+    throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Use distinct attributes.`);
   if (settings.sort === undefined && settings.sortType !== undefined)
     throw new InvalidArgumentError(`The settings have a \`sortType\`, but no \`sort\`. ${NOTHING} Name the sort key.`);
   return settings;
 }
 
-/** Throws unless it is a plain object of JSON within the limits of an item. `what` begins the error's sentence. */
+/** Throws unless `given` is a plain JSON object within the item limits. `what` is the subject of the error message. */
 export function itemOf(what: string, given: unknown): Item {
   parseArgument(what, given, RECORD, NOTHING);
   assertJson(what, given);
@@ -151,18 +151,18 @@ function assertJson(what: string, value: unknown): asserts value is Json {
     throw new InvalidArgumentError(`${what}${place} ${fault}. ${NOTHING} ${advice}`);
   };
   const visit = (part: unknown): void => {
-    // A few objects that share their parts can stand for more JSON than fits into memory.
+    // A few objects with shared references can expand to more JSON than fits in memory.
     if (++parts > ITEM_BYTES_MAX) throw new ValueTooLargeError(parts, ITEM_BYTES_MAX);
-    if (part === undefined) refuse("is undefined", "Leave it out, or use null. An update deletes with `remove`.");
+    if (part === undefined) refuse("is undefined", "Omit it, or use null. To delete an attribute, use `remove`.");
     if (!isJson(part))
       refuse(
         `is ${typeof part === "bigint" ? "a BigInt" : describeValue(part).replace("type Object", "a class")}, ` +
           "which JSON would change or lose",
-        "Use text, finite numbers, lists and plain objects.",
+        "Use strings, finite numbers, arrays and plain objects.",
       );
     if (typeof part !== "object" || part === null) return;
-    if (around.includes(part)) refuse("contains itself", "Store a key in place of the object.");
-    if (around.push(part) > ITEM_DEPTH_MAX) refuse(`has more than ${ITEM_DEPTH_MAX} levels`, "Make it flatter.");
+    if (around.includes(part)) refuse("contains itself", "Replace the circular reference with a key.");
+    if (around.push(part) > ITEM_DEPTH_MAX) refuse(`has more than ${ITEM_DEPTH_MAX} levels`, "Reduce the nesting.");
     for (const [name, inner] of Array.isArray(part) ? part.entries() : Object.entries(part)) {
       names.push(String(name));
       visit(inner);
@@ -173,7 +173,7 @@ function assertJson(what: string, value: unknown): asserts value is Json {
   visit(value);
 }
 
-/** Other nodes would drop a request with more, and the call would end in a timeout. */
+/** Other nodes would drop a request with too many attributes, and the call would time out. */
 function assertFewAttributes(what: string, count: number): void {
   if (count > ATTRIBUTES_MAX)
     throw new InvalidArgumentError(
@@ -193,7 +193,7 @@ function changeOf(given: unknown): ItemChange {
   for (const name of [...Object.keys(set), ...Object.keys(add), ...new Set(remove)]) {
     if (names.has(name))
       throw new InvalidArgumentError(
-        `The change names \`${name}\` twice. ${NOTHING} Keep it in one of \`set\`, \`add\` and \`remove\`.`,
+        `The change names \`${name}\` twice. ${NOTHING} Use only one of \`set\`, \`add\` and \`remove\`.`,
       );
     names.add(name);
   }
@@ -215,9 +215,11 @@ function conditionOf(given: unknown): ItemWrite["condition"] {
     for (const [name, value] of tests) {
       if (!Object.hasOwn(TESTS, name))
         throw new InvalidArgumentError(`${what} has no test \`${name}\`. ${NOTHING} ${advice}`);
-      // To leave it out would let a write happen that the caller wants refused.
+      // Ignoring an undefined test could allow a write that the caller wants rejected.
       if (value === undefined)
-        throw new InvalidArgumentError(`${what} is undefined. ${NOTHING} Use \`{ exists: false }\` for a missing one.`);
+        throw new InvalidArgumentError(
+          `${what} is undefined. ${NOTHING} Use \`{ exists: false }\` to test for absence.`,
+        );
       assertJson(what, value);
       parseArgument(`\`${name}\` in the condition on \`${attribute}\``, value, TESTS[name as "is"], NOTHING);
     }
@@ -248,16 +250,16 @@ export function writeOf(
   return hasPath(write) ? { ...write, knowsPaths: true } : write;
 }
 
-/** `owner` is what the tables of this store have as theirs. A table of another store may be of another cluster. */
+/** `owner` identifies this store's tables. A table from another store is rejected, as it may be in another cluster. */
 function nameOf(table: unknown, owner: object): string {
-  const own = kind("what `table` of this store has returned", (given) => isPlain(given) && given["owner"] === owner);
+  const own = kind("a table returned by this store's `table()`", (given) => isPlain(given) && given["owner"] === owner);
   return parseArgument<{ name: string }>("The `table`", table, own, NOTHING).name;
 }
 
 function stepsOf(call: string, given: unknown): unknown[] {
   if (Array.isArray(given) && LIST.own(given, {}) === undefined)
     throw new InvalidArgumentError(
-      `The list of ${call} has ${given.length} entries, but must have 1 to ${TRANSACTION_ITEMS_MAX}. ${NOTHING}`,
+      `The array of ${call} has ${given.length} entries, but must have 1 to ${TRANSACTION_ITEMS_MAX}. ${NOTHING}`,
     );
   return Array.from(parseArgument<unknown[]>(`The first argument of ${call}`, given, LIST, NOTHING), (step) =>
     parseArgument(`An entry of ${call}`, step, RECORD, NOTHING),
@@ -286,7 +288,7 @@ export function readsOf(given: unknown, owner: object): { table: string; key: It
   });
 }
 
-/** A request travels in one message. */
+/** A request must fit in one message. */
 export function assertSendable(ask: unknown): void {
   assertSize(ask, PAGE_BYTES_MAX);
 }

@@ -30,7 +30,7 @@ test("an item is put, read, updated and deleted through different nodes, and its
   expect((await cluster.run(cluster.stock(1).get({ isbn }))).item).toBeUndefined();
 });
 
-test("a write happens only if its condition holds, and otherwise gets the item that is there", async () => {
+test("a write is applied only if its condition holds, and otherwise returns the current item", async () => {
   const cluster = await TableCluster.stocked(1);
   const [stock, item] = [cluster.stock(1), { isbn: "emma", left: 2, tags: ["a"], size: { pages: 9 } }];
   await cluster.run(stock.put(item));
@@ -58,7 +58,7 @@ test("a write happens only if its condition holds, and otherwise gets the item t
   expect((await cluster.run(Promise.all(twice))).map(({ written }) => written)).toEqual([true, false, true]);
 });
 
-test("of members and a light client that want the last copy at once, one gets it", async () => {
+test("when members and a light client race for the last copy of a book, exactly one gets it", async () => {
   const cluster = await TableCluster.stocked(4);
   await cluster.open(5, true);
   await cluster.run(cluster.stock(5).put({ isbn: "rare", left: 1 }));
@@ -70,7 +70,7 @@ test("of members and a light client that want the last copy at once, one gets it
   expect([cluster.at(5).status.tables, cluster.rowsOf(5)]).toEqual([undefined, []]);
 });
 
-test("a write that is repeated with its operation, through another node, adds once", async () => {
+test("an add that is retried with its operation id through another node is applied once", async () => {
   const cluster = await TableCluster.stocked(3);
   const add = (n: number) =>
     cluster.stock(n).update({ isbn: "a" }, { add: { left: 1 } }, { operation: "7".repeat(32) });
@@ -78,7 +78,7 @@ test("a write that is repeated with its operation, through another node, adds on
   expect(second).toMatchObject({ written: true, item: { left: 1 }, version: first.version });
 });
 
-test("a transaction writes all or nothing and names the write that was refused; together reads both", async () => {
+test("a transaction is atomic and names the write that failed; together reads from both tables", async () => {
   const cluster = await TableCluster.stocked(3);
   const store = cluster.at(2);
   await cluster.run(store.setTable("lines", { partition: "room", sort: "at" }));
@@ -133,7 +133,7 @@ test("a query pages through one partition key in order, within bounds and in rev
   expect(await pagesOf({ from: 5, to: 4, reads: "eventual" })).toEqual([[]]);
 });
 
-test("an item is gone when the time in its attribute has come", async () => {
+test("an item disappears when the time in its expiry attribute is reached", async () => {
   const cluster = await TableCluster.bare(1);
   await cluster.run(cluster.at(1).setTable("holds", { partition: "seat", expires: "until" }));
   const holds = cluster.at(1).table("holds");
@@ -143,7 +143,7 @@ test("an item is gone when the time in its attribute has come", async () => {
   expect((await cluster.run(holds.put({ seat: 1 }, { if: "absent" }))).written).toBe(true);
 });
 
-test("what does not fit the table is refused by name, and the same settings again are no error", async () => {
+test("requests that do not match the table are rejected, and repeating setTable is not an error", async () => {
   const cluster = await TableCluster.bare(2);
   const [store, stock] = [cluster.at(2), cluster.stock(2)];
   expect(await cluster.failure(stock.get({ isbn: "a" }))).toBeInstanceOf(NoTableError);
@@ -166,7 +166,7 @@ test("what does not fit the table is refused by name, and the same settings agai
   expect((await cluster.run(stock.get({ isbn: "a" }))).item).toEqual({ isbn: "a", title: "A" });
 });
 
-test("full tables refuse a write that adds, and take it after a delete", async () => {
+test("full tables reject a write that adds data, and accept it after a delete", async () => {
   const cluster = await TableCluster.stocked(1);
   const put = (isbn: number) => cluster.stock(1).put({ isbn: `${isbn}`, title: "x".repeat(260_000) });
   for (let isbn = 0; isbn < 64; isbn++) await cluster.run(put(isbn));
@@ -176,9 +176,9 @@ test("full tables refuse a write that adds, and take it after a delete", async (
   expect((await cluster.run(put(65))).written).toBe(true);
 });
 
-test("arguments are copied at the call, calls keep their order, and results are the caller's own", async () => {
+test("arguments are copied at the call, calls keep their order, and results are copies", async () => {
   const cluster = await TableCluster.stocked(2);
-  // The first call of this store, so its code is still to load.
+  // This is the store's first table call, so the lazy chunk is not loaded yet.
   const stock = cluster.stock(2);
   const item = { isbn: "a", tags: ["one"], ["__proto__"]: { left: 5 } };
   const options = { if: { tags: ["one"] } };
@@ -195,7 +195,7 @@ test("arguments are copied at the call, calls keep their order, and results are 
   expect([again.item?.tags, again.report.votes.length]).toEqual([["one"], 1]);
 });
 
-test("a call ends with its signal's reason, and is refused by a store that is closed or has met nobody", async () => {
+test("a call rejects with its signal's reason, and fails on a store that is closed or not joined", async () => {
   const cluster = await TableCluster.stocked(1);
   const signal = AbortSignal.abort(new RangeError("enough"));
   expect(await cluster.failure(cluster.stock(1).put({ isbn: "a" }, { signal }))).toBe(signal.reason);
@@ -206,7 +206,7 @@ test("a call ends with its signal's reason, and is refused by a store that is cl
   expect(await cluster.failure(cluster.stock(2).get({ isbn: "a" }))).toBeInstanceOf(NotReadyError);
 });
 
-test("in tabring/testing calls to tables need only be awaited, also those that wait for a time limit", async () => {
+test("in tabring/testing, awaiting a table call is enough, even if it waits for a timeout", async () => {
   await using cluster = await testCluster(3);
   await cluster.stores[0]!.setTable("stock", { partition: "isbn" });
   await cluster.stores[1]!.transact([{ table: stockOf(cluster.stores[1]!), put: { isbn: "a" } }]);
@@ -217,7 +217,7 @@ test("in tabring/testing calls to tables need only be awaited, also those that w
   expect((await stockOf(await cluster.restart(2)).get({ isbn: "a" }, { timeoutMs: 20_000 })).item).toBeDefined();
 });
 
-test("programs that name the types of plan and commit get those of membership changes", () => {
+test("the extracted types of plan and commit are those of membership changes", () => {
   expectTypeOf<Awaited<ReturnType<Store["plan"]>>>().toEqualTypeOf<MembershipPlan>();
   expectTypeOf<Parameters<Store["commit"]>[0]>().toEqualTypeOf<MembershipPlan>();
 });

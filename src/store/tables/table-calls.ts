@@ -1,6 +1,7 @@
 /**
- * The calls for tables: each checks its arguments, asks the node, and makes the caller's own result of the answer.
- * `api/tables.ts` says what they promise. Pages load this file at their first call (`store-tables.ts`).
+ * The table calls. Each validates its arguments, sends a request to the node, and copies the reply into a result for
+ * the caller. Their guarantees are documented in `api/tables.ts`. `store-tables.ts` loads this lazy chunk at the first
+ * call.
  */
 
 import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, Written } from "../../api.ts";
@@ -45,7 +46,7 @@ import { tableError } from "./table-errors.ts";
 
 /** How long one request waits for changes. */
 const CHANGES_WAIT_MS: Millis = 10_000;
-/** The longest that a server which stops waits for another to take its vote. Process managers often allow 10 s. */
+/** How long a stopping server waits for another node to take over its vote. Process managers often allow 10 s. */
 const RESIGN_MS: Millis = 5_000;
 const RETRY_MS: Millis = 250;
 const LOSS = oneOf("loss");
@@ -58,7 +59,7 @@ export class TableCalls {
   readonly #owner: { table(name: string): unknown };
   readonly #operations: OperationIds;
 
-  /** `over` aborts when the store is closed for good. */
+  /** `over` aborts when the store is closed permanently. */
   constructor(host: StoreHost, over: AbortSignal, owner: { table(name: string): unknown }) {
     this.#host = host;
     this.#over = over;
@@ -67,7 +68,7 @@ export class TableCalls {
   }
 
   async setTable(table: string, given: unknown, options: unknown): Promise<void> {
-    // It checks the name.
+    // Called only to validate the name.
     this.#owner.table(table);
     const operation = toHex(this.#host.parts().random(16));
     const ask = { kind: "define", table, settings: settingsOf(given), operation } as const;
@@ -123,7 +124,7 @@ export class TableCalls {
 
   changes(table: string, given: unknown): AsyncIterable<TableChange<unknown>> {
     const { since, signal } = optionsOf("changes", given, CHANGES);
-    // Asked now and not by the loop, so that the writes that follow this call are among the changes.
+    // Send the first request now, not in the loop, so that the feed includes the writes that follow this call.
     const first = since === undefined ? this.#ask<"changes">({ kind: "changes", table }, { signal }) : undefined;
     first?.catch(() => undefined);
     return this.#follow(table, since, first, signal);
@@ -132,7 +133,7 @@ export class TableCalls {
   async leftBehind(given: unknown): Promise<LeftItem[]> {
     const options = optionsOf("leftBehind", given, REQUEST);
     const all: LeftItem[] = [];
-    // All pages share a limit that the caller has set. By default each page has its own.
+    // An explicit timeout covers all pages together. The default timeout applies to each page.
     const end = options.timeoutMs === undefined ? undefined : this.#endOf(options);
     let after: string | undefined;
     do {
@@ -148,7 +149,7 @@ export class TableCalls {
     const end = this.#endOf(options);
     for (;;) {
       const { plan } = await this.#ask<"plan">({ kind: "plan-recovery" }, options, end);
-      // Nobody should give up what a closed tab of this browser has.
+      // Open this browser's closed tabs first, so that a recovery does not discard data that they still have.
       const spares = plan.isNeeded ? await this.#openSpares(plan, end) : [];
       if (!plan.missing.some(({ node }) => spares.includes(node))) return recoveryPlan(plainCopy(plan));
     }
@@ -156,16 +157,16 @@ export class TableCalls {
 
   async recover(plan: Readonly<Record<string, unknown>>, given: unknown): Promise<void> {
     const options = optionsOf<RequestOptions & { accept?: string }>("commit", given, { ...REQUEST, accept: LOSS });
-    parseArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read its \`summary\` first.`);
+    parseArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read the plan's \`summary\`.`);
     await this.#ask({ kind: "recover", plan: factsOf(plan) }, options);
   }
 
-  /** Not a call of applications: a server makes it before it stops. */
+  /** Internal: a server calls this before it stops, to hand over its vote. */
   async resign(): Promise<void> {
     await this.#host.driver().table({ kind: "resign" }, RESIGN_MS);
   }
 
-  /** Not a call of applications: the store makes it at each new status. */
+  /** Internal: the store calls this on every status change. */
   async watchVotes(): Promise<void> {
     const spares = await this.#host.spareSeats();
     const votes = this.#host.driver().tables?.status;
@@ -207,7 +208,7 @@ export class TableCalls {
     if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
       this.#operations.onNotApplied(begun);
       if (failure.code === "forgotten" && begun.isNew) {
-        // The write is new, and this store only had an old index, as after a long pause.
+        // The write is new, and only this store's index was stale, for example after a long pause. Retry.
         this.#operations.onCommitted(failure.index);
         return this.#writeOnce(writes, options, end);
       }
@@ -226,7 +227,7 @@ export class TableCalls {
     return result as Outcome<Name>;
   }
 
-  /** Asks again within the time limit while this page opens closed tabs that have missing votes. */
+  /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
   async #send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
     this.#host.assertOpen();
     const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
@@ -250,7 +251,10 @@ export class TableCalls {
     return this.#host.parts().clock.now() + timeoutMs;
   }
 
-  /** The spares that are open, after a moment for their links. None if the time is over; they open all the same. */
+  /**
+   * Returns the open spare nodes, after a short pause for their links to come up. Returns none if the deadline is too
+   * close, but the nodes still open in the background.
+   */
   async #openSpares(votes: VoteCount, end: Millis): Promise<readonly NodeId[]> {
     const { clock } = this.#host.parts();
     const opening = this.#host.spareSeats().then((spares) => spares?.open(votes) ?? []);
@@ -277,7 +281,7 @@ export class TableCalls {
         answer = await asked;
       } catch (error) {
         if (isOver()) return;
-        // A store is also not ready while its page is away.
+        // NotReadyError is retried too, because a store is not ready while the user has navigated away from its page.
         if (![NoMajorityError, NotReadyError, OverloadedError].some((each) => error instanceof each)) throw error;
         await this.#pause();
         continue;
@@ -295,7 +299,10 @@ export class TableCalls {
   }
 }
 
-/** A second try cannot say that nothing was written, unless the leader has decided on the operation. */
+/**
+ * If the first attempt may have taken effect, a failed retry must not claim that nothing was written, unless the leader
+ * has decided the operation.
+ */
 function stillInDoubt(first: TableFailure, next: TableResult): TableResult {
   if (next.outcome !== "failed") return next;
   const { failure } = next;

@@ -50,7 +50,7 @@ test("an attribute with a dot is still changed by its name, and is created only 
   expect(created.item).toEqual({ id: "b", "price.net": 1 });
 });
 
-test("a deadline in seconds is refused with its unit, and a transaction that has one writes nothing", async () => {
+test("an expiry time in seconds is rejected, and a transaction that contains one writes nothing", async () => {
   const { cluster, store, table, refusal } = await tableWith({ partition: "id", expires: "ttl" });
   const ttl = Math.floor(cluster.clock.wall() / 1_000) + 600;
   for (const call of [
@@ -66,7 +66,7 @@ test("a deadline in seconds is refused with its unit, and a transaction that has
 test.each([
   ["holds", {}],
   ["declares", { partitionType: "number", sortType: "number" }],
-] as const)("every call refuses a string for a key of which the table %s numbers", async (_, types) => {
+] as const)("every call rejects a string key where the table %s numbers", async (_, types) => {
   const { cluster, store, table, refusal } = await tableWith({ partition: "row", sort: "seat", ...types });
   if (!("sortType" in types)) await cluster.run(table.put({ row: 1, seat: 12 }));
   // A tab with older code declares nothing.
@@ -90,7 +90,7 @@ test.each([
       expect(await refusal(call()), String(call)).toMatch(/has the type number .* the string "12?"/);
 });
 
-test('of 12 and "12" put into an empty table at once, one is written', async () => {
+test('of the keys 12 and "12" put concurrently into an empty table, one is written', async () => {
   const { cluster, table } = await tableWith({ partition: "seat" });
   await cluster.clock.pass(5_000);
   const answers = await cluster.run(Promise.allSettled([12, "12"].map((seat) => table.put({ seat }))));
@@ -108,7 +108,7 @@ test("a balance of 0.3 pays 0.1 three times, and 100 less 88.3 is 11.7", async (
   expect(await refusal(table.update({ id: "a" }, { add: { large: 2 ** 53 } }))).toContain("cannot hold exactly");
 });
 
-test("a caller of version 3 is served by today's rules, and its setTable keeps declared types", async () => {
+test("a caller of version 3 is served by the current rules, and its setTable keeps declared types", async () => {
   const { cluster } = await tableWith({ partition: "id", partitionType: "number" });
   cluster.buildOf = () => version3;
   const old = await cluster.open(3, true);
@@ -121,7 +121,7 @@ test("a caller of version 3 is served by today's rules, and its setTable keeps d
   expect([sold.written, item]).toEqual([false, { id: 1, hold: { by: "ada" }, n: 11.7, "a.txt": 1 }]);
 });
 
-test("declared types survive a leader of version 3, and what it stored against them stays reachable", async () => {
+test("declared types survive a leader of version 3, and its mistyped items stay readable", async () => {
   const cluster = await TableCluster.bare(1);
   await cluster.run(cluster.at(1).setTable("t", { partition: "id", partitionType: "number" }));
   const reopen = async (build: typeof version3 | undefined) => {

@@ -1,4 +1,4 @@
-/** Turns the failure of a request to the tables into the caller's error, with its words. */
+/** Converts the failure of a table request into an error for the caller, including its message. */
 
 import { unreachable } from "../../base/assert.ts";
 import {
@@ -25,9 +25,13 @@ const NOTHING = "Nothing was changed.";
 const votesOf = (seats: readonly Seat[]): number => seats.reduce((sum, { votes }) => sum + votes, 0);
 
 /** For example "The tables need 2 of 3 votes, and this node reaches 1. Missing: 4f2a9c, 77b0e1." */
-export function voteWords({ needed, reached, missing }: VoteCount, who = "The tables need", by = "this node"): string {
+export function voteMessage(
+  { needed, reached, missing }: VoteCount,
+  who = "The tables need",
+  by = "this node",
+): string {
   const all = votesOf(reached) + votesOf(missing);
-  if (all === 0) return "No node that could answer for the tables was reached.";
+  if (all === 0) return "No node that can serve the tables was reached.";
   const names = missing.map(({ node, votes }) => node.slice(0, 6) + (votes === 1 ? "" : ` (${votes} votes)`));
   const count = `${who} ${needed} of ${all} vote${all === 1 ? "" : "s"}, and ${by} reaches ${votesOf(reached)}.`;
   return names.length === 0 ? count : `${count} Missing: ${names.join(", ")}.`;
@@ -39,7 +43,7 @@ export function tableError(failure: TableFailure, ask: TableAsk): Error {
       return noMajority(failure, ask);
     case "forgotten":
       return new OutcomeUnknownError(
-        "This write was first sent so many writes ago that the tables no longer remember whether it was applied. " +
+        "This retry is too old: the tables no longer remember whether its first attempt was applied. " +
           "It was not applied again. Read the item, and repeat the write with a new `operation` only if it is missing.",
         operationOf(ask)!,
       );
@@ -58,19 +62,19 @@ export function tableError(failure: TableFailure, ask: TableAsk): Error {
       );
     case "full":
       return new TablesFullError(
-        `The tables hold ${GROUP_BYTES_MAX / 1_048_576} MiB, which is their limit. ${NOTHING} ` +
+        `The tables have reached their size limit of ${GROUP_BYTES_MAX / 1_048_576} MiB. ${NOTHING} ` +
           "Delete items, or keep large values in a bucket.",
       );
     case "changes-gone":
       return new ChangesGoneError(
         "The log no longer has the changes after this cursor: they are too old, or the tables were recovered or " +
-          "restored since. The items are safe. Read them again with `query`, and go on from the `cursor` of its " +
+          "restored since. The items are safe. Read them again with `query`, and continue from the `cursor` of its " +
           "first page.",
       );
     case "overloaded":
       return new OverloadedError();
     case "not-ready":
-      return new NotReadyError(`This node has not met its cluster yet. ${NOTHING} Wait for \`ready()\`.`);
+      return new NotReadyError(`This node has not joined its cluster yet. ${NOTHING} Wait for \`ready()\`.`);
     default:
       return unreachable(failure);
   }
@@ -79,25 +83,27 @@ export function tableError(failure: TableFailure, ask: TableAsk): Error {
 const operationOf = (ask: TableAsk): string | undefined => ("operation" in ask ? ask.operation : undefined);
 
 function adviceFor({ kind }: TableAsk): string {
-  if (kind === "recover") return "Make a new plan.";
-  return kind === "define" ? "Keep a table's settings, or choose another name." : "Correct the request.";
+  if (kind === "recover") return "Create a new plan.";
+  return kind === "define" ? "Keep the table's existing settings, or choose another name." : "Correct the request.";
 }
 
 function noMajority(failure: TableFailure & { code: "no-majority" }, ask: TableAsk): NoMajorityError {
   const { needed, reached, missing, mayTakeEffect, hasTables, countedBy } = failure;
   const operation = ask.kind === "write" ? ask.operation : undefined;
   const isEnough = reached.length > 0 && votesOf(reached) >= needed;
-  const who = hasTables ? undefined : "This node knows of no tables. To find or create them it needs";
+  const who = hasTables ? undefined : "No tables are known yet. Finding or creating them needs";
   const happened = isEnough
-    ? "The tables did not answer within the time limit, although enough voters are connected. They may be electing " +
+    ? "The tables did not respond within the time limit, although enough voters are connected. They may be electing " +
       "a leader, or be overloaded."
-    : voteWords(failure, who, countedBy && `the node that was asked, ${countedBy.slice(0, 6)},`);
-  const safe = mayTakeEffect ? "The request may still take effect; what was answered before is safe." : NOTHING;
+    : voteMessage(failure, who, countedBy && `the contacted node, ${countedBy.slice(0, 6)},`);
+  const safe = mayTakeEffect ? "The request may still take effect; acknowledged writes are safe." : NOTHING;
   const retry = mayTakeEffect && operation !== undefined ? `Retry with \`operation: "${operation}"\`` : "Retry";
   const otherwise = hasTables
-    ? 'If they are gone for good, see `plan({ kind: "recover" })`.'
-    : "They may already have tables. If they are gone for good, remove them, or see " + '`plan({ kind: "recover" })`.';
-  const advice = isEnough || missing.length === 0 ? `${retry}.` : `${retry} when they are back. ${otherwise}`;
+    ? 'If they are gone permanently, see `plan({ kind: "recover" })`.'
+    : "They may already have tables. If they are gone permanently, remove them, or see " +
+      '`plan({ kind: "recover" })`.';
+  const advice =
+    isEnough || missing.length === 0 ? `${retry}.` : `${retry} when the missing nodes are back. ${otherwise}`;
   const facts = { needed, reached, missing, mayTakeEffect, operation };
   return new NoMajorityError(`${happened} ${safe} ${advice}`, facts);
 }

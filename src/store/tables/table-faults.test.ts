@@ -1,4 +1,4 @@
-/** Tables while nodes are cut off, reload, leave, have bad disks or older builds, and are gone for good. */
+/** Tables while nodes are partitioned, reload, leave, have bad disks or older builds, or are gone permanently. */
 
 import { expect, test } from "vitest";
 import type { Store, StoreEvents, StoreStatus, TableChange } from "../../api.ts";
@@ -12,7 +12,7 @@ const ALL = [1, 2, 3];
 const A = { isbn: "a" };
 const PATIENT = { timeoutMs: 20_000 };
 
-function heard<Name extends keyof StoreEvents>(store: Store, name: Name): StoreEvents[Name][] {
+function eventsOf<Name extends keyof StoreEvents>(store: Store, name: Name): StoreEvents[Name][] {
   const events: StoreEvents[Name][] = [];
   store.on(name, (event) => events.push(event));
   return events;
@@ -28,12 +28,12 @@ function following(feed: AsyncIterable<TableChange<Book>>) {
   return { changes, ended };
 }
 
-test("a leader that is cut off names the missing votes, and its write counts once when it is retried", async () => {
+test("a partitioned leader names the missing votes, and its write is applied once when retried", async () => {
   const cluster = await TableCluster.stocked(3);
   await cluster.run(cluster.stock(1).put({ ...A, left: 0 }));
   const { leader } = cluster.votes(1);
   const others = ALL.filter((n) => n !== leader);
-  const statuses = heard(cluster.at(leader), "status");
+  const statuses = eventsOf(cluster.at(leader), "status");
   const add = (n: number, options = {}) => cluster.stock(n).update(A, { add: { left: 1 } }, options);
   cluster.cutOff(leader);
   const unsure = await cluster.failure<NoMajorityError>(add(leader));
@@ -57,12 +57,12 @@ test("a leader that is cut off names the missing votes, and its write counts onc
   expect(statuses.at(-1)?.tables?.available).toBe(true);
 });
 
-test("the event status tells each copy of the leader and the votes, and whether they lie in one zone", async () => {
+test("the status event reports the leader, the votes, and whether the voters share one zone", async () => {
   for (const oneZone of [true, false]) {
     const cluster = await TableCluster.bare(3, () => (oneZone ? { zone: "browser" } : {}));
     await cluster.clock.pass(20_000);
     expect(cluster.stores.map(({ status }) => status.tables)).toEqual([undefined, undefined, undefined]);
-    const told: StoreStatus[][] = cluster.stores.map((store) => heard(store, "status"));
+    const told: StoreStatus[][] = cluster.stores.map((store) => eventsOf(store, "status"));
     await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
     await cluster.clock.pass(5_000);
     const { leader } = cluster.at(1).status.tables!;
@@ -72,7 +72,7 @@ test("the event status tells each copy of the leader and the votes, and whether 
   }
 });
 
-test("a leader whose computer slept, with its monotonic clock, does not answer by its lease", async () => {
+test("a leader whose monotonic clock stopped during sleep does not serve reads from its lease", async () => {
   const cluster = await TableCluster.stocked(3);
   const { leader } = cluster.votes(1);
   await cluster.run(cluster.stock(leader).put(A));
@@ -82,7 +82,7 @@ test("a leader whose computer slept, with its monotonic clock, does not answer b
   expect(await cluster.failure(cluster.stock(leader).get(A))).toBeInstanceOf(NoMajorityError);
 });
 
-test("changes come once and in order through a cut and a new leader, resume elsewhere, and end", async () => {
+test("changes arrive once and in order across a partition and a new leader, and can be resumed", async () => {
   const cluster = await TableCluster.stocked(3);
   const { leader } = cluster.votes(1);
   const other = ALL.find((n) => n !== leader)!;
@@ -112,7 +112,7 @@ test("changes come once and in order through a cut and a new leader, resume else
   await cluster.run(Promise.all([feeds[0]!.ended, resumed.ended]));
 });
 
-test("changes begin at the cursor of a page, or at the call; a cursor that the log has dropped is gone", async () => {
+test("changes start at a page's cursor or at the call; a cursor dropped from the log is an error", async () => {
   const cluster = await TableCluster.stocked(1);
   const stock = cluster.stock(1);
   await cluster.run(stock.put({ ...A, left: 1 }));
@@ -125,7 +125,7 @@ test("changes begin at the cursor of a page, or at the call; a cursor that the l
   expect(await cluster.failure(following(stock.changes({ since: cursor })).ended)).toBeInstanceOf(ChangesGoneError);
 });
 
-test("the first message about tables waits for their code, and is not lost", async () => {
+test("the first table message is queued while the table code loads, and is not lost", async () => {
   const cluster = await TableCluster.bare(2);
   const [sent, received]: [string[], string[]] = [[], []];
   const textOf = (message: Message) => (message.kind === "table-message" ? [message.text] : []);
@@ -141,7 +141,7 @@ test("the first message about tables waits for their code, and is not lost", asy
   expect([received.length > 0, received]).toEqual([true, sent]);
 });
 
-test("after all nodes have closed and opened again, they vote without a call of their own", async () => {
+test("after all nodes have closed and reopened, they vote without a local table call", async () => {
   const cluster = await TableCluster.stocked(3);
   const { version } = await cluster.run(cluster.stock(1).put(A));
   await cluster.close();
@@ -151,11 +151,11 @@ test("after all nodes have closed and opened again, they vote without a call of 
   expect(await cluster.run(cluster.stock(4).get(A))).toMatchObject({ item: A, version });
 });
 
-test("rows that cannot be read are no empty disk: the node reports it, and answers when it can read them", async () => {
+test("unreadable table rows are reported, not treated as an empty disk, and are retried later", async () => {
   const cluster = await TableCluster.stocked(1);
   await cluster.run(cluster.stock(1).put(A));
   await cluster.close();
-  /** The first look at the disk asks for one row. */
+  /** The first scan at startup requests one row. */
   let failsFrom = 1;
   cluster.storageOf = (n) => {
     const storage = new MemoryStorage({ disk: cluster.disks.get(n)! });
@@ -166,7 +166,7 @@ test("rows that cannot be read are no empty disk: the node reports it, and answe
   };
   await expect(cluster.open(1)).rejects.toThrow(StorageError);
   failsFrom = 2;
-  const refusals = heard(await cluster.start(1), "refused");
+  const refusals = eventsOf(await cluster.start(1), "refused");
   await cluster.clock.pass(6_000);
   expect(refusals.map(({ error }) => error.name)).toContain("StorageError");
   expect(await cluster.failure(cluster.at(1).setTable("stock", { partition: "isbn" }))).toBeInstanceOf(StorageError);
@@ -177,18 +177,18 @@ test("rows that cannot be read are no empty disk: the node reports it, and answe
   expect((await cluster.run(cluster.stock(1).get(A))).item).toEqual(A);
 });
 
-test("a node with a damaged row warns that it is doubtful, and the others answer", async () => {
+test("a node with a corrupt table row emits a `doubtful` warning, and the other nodes serve reads", async () => {
   const cluster = await TableCluster.stocked(3);
   await cluster.run(cluster.stock(1).put(A));
   await cluster.at(3).close();
   cluster.disks.get(3)!.stores.meta.get(cluster.rowsOf(3).at(-1)!)!.fill(7, 4, 6);
-  const warnings = heard(await cluster.start(3), "warning");
+  const warnings = eventsOf(await cluster.start(3), "warning");
   await cluster.clock.pass(5_000);
   expect(warnings).toMatchObject([{ kind: "doubtful" }]);
   expect((await cluster.run(cluster.stock(3).get(A, PATIENT))).item).toEqual(A);
 });
 
-test("seats that leave one after another hand the tables on, down to the last node", async () => {
+test("voters that leave one after another hand over the tables, down to the last node", async () => {
   const cluster = await TableCluster.stocked(4);
   await cluster.run(cluster.stock(1).put(A));
   const open = new Set([1, 2, 3, 4]);
@@ -203,10 +203,10 @@ test("seats that leave one after another hand the tables on, down to the last no
   expect(cluster.votes(last)).toEqual({ leader: last, seats: [last] });
 });
 
-test("an older build gets no seat and no message, and `writesProtocol` does not hold tables back", async () => {
+test("an older build gets no vote and no table message; `writesProtocol` does not block tables", async () => {
   const cluster = await TableCluster.bare(2, (n) => (n === 2 ? { writesProtocol: 2 } : {}));
   const older = await cluster.open(3, false, { min: 1, max: 2 });
-  const refusals = heard(older, "refused");
+  const refusals = eventsOf(older, "refused");
   await cluster.clock.pass(10_000);
   await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
   await cluster.run(cluster.stock(1).put(A));
@@ -218,7 +218,7 @@ test("an older build gets no seat and no message, and `writesProtocol` does not 
   expect((await cluster.run(cluster.at(1).bucket("notes").get("today"))).value).toBe("tea");
 });
 
-test("a recovery names its price, needs consent, and lists what the missing nodes bring back", async () => {
+test("a recovery states its possible loss, needs consent, and lists the items of returning nodes", async () => {
   const cluster = await TableCluster.stocked(3);
   const { leader } = cluster.votes(1);
   const [alone = 0, third = 0] = ALL.filter((n) => n !== leader);
@@ -241,7 +241,7 @@ test("a recovery names its price, needs consent, and lists what the missing node
     refusal: undefined,
   });
   expect(plan.missing.map(({ node }) => node).sort()).toEqual([leader, third].sort().map(nodeId));
-  expect(plan.summary).toContain(`answered after ${new Date(plan.lastWallMs).toLocaleString()} may be lost`);
+  expect(plan.summary).toContain(`acknowledged after ${new Date(plan.lastWallMs).toLocaleString()} may be lost`);
   await cluster.run(store.commit(JSON.parse(JSON.stringify(plan)) as typeof plan, { accept: "loss" }));
   const { era } = store.status.tables!;
   await cluster.run(store.commit(plan, { accept: "loss" }));
@@ -252,7 +252,7 @@ test("a recovery names its price, needs consent, and lists what the missing node
   expect(await cluster.failure(feed.ended)).toBeInstanceOf(ChangesGoneError);
 
   cluster.hub.heal();
-  const warnings = heard(await cluster.start(leader), "warning");
+  const warnings = eventsOf(await cluster.start(leader), "warning");
   await cluster.clock.pass(30_000);
   expect((await cluster.run(cluster.stock(leader).get({ isbn: "lost" }, PATIENT))).item).toBeUndefined();
   expect(warnings).toMatchObject([{ kind: "left-behind" }]);

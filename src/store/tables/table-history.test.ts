@@ -1,4 +1,4 @@
-/** Tables keep one history: late founders, reused and very late operation ids, and cursors across leaders. */
+/** Tables keep a single history despite late creation attempts, reused or very old operation ids, and new leaders. */
 
 import { expect, test } from "vitest";
 import {
@@ -14,7 +14,7 @@ import { tableError } from "./table-errors.ts";
 const A = { isbn: "a" };
 const PATIENT = { timeoutMs: 30_000 };
 const ID = "1".repeat(32);
-/** The tables then forget an operation after eight others, not after 16,384. */
+/** Makes the tables forget an operation after 8 later operations instead of 16,384. */
 const FORGETFUL = () => ({ tableOperationsMax: 8 });
 
 async function writeOthers(cluster: TableCluster, n: number, count: number): Promise<void> {
@@ -38,7 +38,7 @@ test("a member that missed the creation of the tables cannot create them again w
   expect((await cluster.run(cluster.stock(4).put(A, { if: "absent", ...PATIENT }))).written).toBe(false);
 });
 
-test("a different write under a used operation id is refused, and a retry in another order is not", async () => {
+test("a different write with a used operation id is rejected, but a reordered retry is accepted", async () => {
   const cluster = await TableCluster.stocked(2);
   const [one, two] = [cluster.stock(1), cluster.stock(2)];
   const options = { operation: ID };
@@ -55,14 +55,14 @@ test("a different write under a used operation id is refused, and a retry in ano
   expect((await cluster.run(one.get({ isbn: "b" }))).item).toBeUndefined();
 });
 
-test("of two different writes that are sent at once under one id, one is refused", async () => {
+test("of two different writes sent concurrently with one id, one is rejected", async () => {
   const cluster = await TableCluster.stocked(3);
   const puts = [1, 2].map((left) => cluster.stock(left).put({ ...A, left }, { operation: ID }));
   const statuses = (await cluster.run(Promise.allSettled(puts))).map(({ status }) => status);
   expect(statuses.sort()).toEqual(["fulfilled", "rejected"]);
 });
 
-test("an addition whose answer is lost is not added again after its outcome is forgotten", async () => {
+test("an add whose reply is lost is not applied again after its outcome is forgotten", async () => {
   const cluster = await TableCluster.bare(2, FORGETFUL);
   await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
   await cluster.clock.pass(5_000);
@@ -76,13 +76,13 @@ test("an addition whose answer is lost is not added again after its outcome is f
   const error = await cluster.failure<OutcomeUnknownError>(adding);
   expect([error.constructor, error.mayTakeEffect]).toEqual([OutcomeUnknownError, true]);
 
-  // The generated id says how old it is, so another store is refused too.
+  // A generated id encodes its age, so a retry from another store is rejected too.
   const again = cluster.stock(1).update(A, { add: { left: 5 } }, { operation: error.operation });
   expect(await cluster.failure(again)).toBeInstanceOf(OutcomeUnknownError);
   expect((await cluster.run(cluster.stock(1).get(A))).item?.left).toBe(5);
 });
 
-test("an id of the application's own is refused once it is forgotten, and new writes are not", async () => {
+test("an application-supplied id is rejected once it is forgotten, but new writes are accepted", async () => {
   const cluster = await TableCluster.stocked(2, FORGETFUL);
   const add = (n: number, operation?: string) => cluster.stock(n).update(A, { add: { left: 5 } }, { operation });
   await cluster.run(add(2, ID));
@@ -93,7 +93,7 @@ test("an id of the application's own is refused once it is forgotten, and new wr
   expect((await cluster.run(add(2, "2".repeat(32)))).item?.left).toBe(15);
 });
 
-test("a write that certainly failed can be repeated under its id however late", async () => {
+test("a write that definitely failed can be retried with its id at any later time", async () => {
   const cluster = await TableCluster.stocked(2, FORGETFUL);
   cluster.cutOff(2);
   await cluster.clock.pass(15_000);
@@ -105,7 +105,7 @@ test("a write that certainly failed can be repeated under its id however late", 
   expect((await cluster.run(cluster.stock(2).put(A, { operation: error.operation }))).written).toBe(true);
 });
 
-test("a cursor outlasts 1,500 writes and a leader that has the log only from a copy", async () => {
+test("a cursor survives 1,500 writes and a new leader that got its log from a snapshot", async () => {
   const cluster = await TableCluster.stocked(1);
   const { cursor } = await cluster.run(cluster.stock(1).query("a"));
   await cluster.run(cluster.stock(1).put(A));
@@ -116,7 +116,7 @@ test("a cursor outlasts 1,500 writes and a leader that has the log only from a c
   expect(first.value).toMatchObject({ item: A });
 });
 
-test("a request that an older leader would misread is refused by name, from members and light clients", async () => {
+test("a request that an older leader would misread is rejected, on members and light clients", async () => {
   const cluster = await TableCluster.bare(0);
   await cluster.open(1, false, { min: 1, max: 3 });
   await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
@@ -131,7 +131,7 @@ test("a request that an older leader would misread is refused by name, from memb
   expect((await cluster.run(cluster.stock(2).get(A))).item?.left).toBe(2);
 });
 
-test("tables whose only voter is doubtful say that they are unavailable, and name the recovery", async () => {
+test("tables whose only voter is untrusted report that they are unavailable, and suggest recovery", async () => {
   const cluster = await TableCluster.stocked(2);
   await cluster.at(1).close();
   cluster.disks.get(1)!.stores.meta.get("table/0/log/2")!.fill(7, 4, 6);
@@ -143,11 +143,11 @@ test("tables whose only voter is doubtful say that they are unavailable, and nam
   }
 });
 
-test("a timeout with enough votes is not worded as a lack of votes", () => {
+test("a timeout with enough votes is not reported as a lack of votes", () => {
   const seats = ["a", "b", "c", "d", "e"].map((name) => ({ node: name.repeat(32) as never, votes: 1 }));
   const count = { needed: 3, reached: seats.slice(0, 3), missing: seats.slice(3) };
   const failure = { code: "no-majority", mayTakeEffect: false, hasTables: true, ...count } as const;
   const { message } = tableError(failure, { kind: "get", keys: [], isEventual: false });
-  expect(message).toMatch(/^The tables did not answer within the time limit/);
+  expect(message).toMatch(/^The tables did not respond within the time limit/);
   expect(message).not.toMatch(/need 3 of 5|Missing/);
 });

@@ -1,4 +1,4 @@
-/** For tests: a cluster in memory with a table of stock, and what tests of tables do to it. */
+/** For tests: an in-memory cluster with a "stock" table, and helpers for table tests. */
 
 import { onTestFinished } from "vitest";
 import type { Store, Table } from "../../../api.ts";
@@ -25,7 +25,7 @@ export class TableCluster extends MemoryCluster {
     return cluster;
   }
 
-  /** With the table "stock", whose seats have been dealt. */
+  /** A cluster with the table "stock", after its voters have been assigned. */
   static async stocked(...given: Parameters<typeof TableCluster.bare>): Promise<TableCluster> {
     const cluster = await TableCluster.bare(...given);
     await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
@@ -54,20 +54,20 @@ export class TableCluster extends MemoryCluster {
     );
   }
 
-  /** Cuts these nodes off from all others, without a word. */
+  /** Partitions these nodes from all others, without notifying any node. */
   cutOff(...nodes: readonly number[]): void {
     const others = [...this.disks.keys()].filter((n) => !nodes.includes(n));
     for (const a of nodes) for (const b of others) this.hub.cut(nodeId(a), nodeId(b));
   }
 
-  /** The numbers of the leader and of all nodes with a seat, as node `n` sees them. */
+  /** The node numbers of the leader and of all voters, as node `n` sees them. */
   votes(n: number): { leader: number; seats: number[] } {
     const { leader = "0", reached, missing } = this.at(n).status.tables!;
     const seats = [...reached, ...missing].map(({ node }) => Number.parseInt(node, 16)).sort();
     return { leader: Number.parseInt(leader, 16), seats };
   }
 
-  /** The keys of the rows of tables on the disk of node `n`. */
+  /** The keys of the table rows on the disk of node `n`. */
   rowsOf(n: number): string[] {
     return (this.disks.get(n)?.stores.meta.keys() ?? []).filter((key) => key.startsWith("table/"));
   }
