@@ -139,8 +139,9 @@ export interface OpenStoreOptions {
   /**
    * Restricts this node to the features of an older protocol version, so that you can roll back to an older release.
    * Nothing is reaped, and nothing is stored in a format that the older release cannot read. Set it to the older
-   * version before an upgrade, and remove it once no node will be rolled back. {@link StoreStatus.protocol} and {@link
-   * NodeInfo.protocol} show the versions in use. By default, a node uses the newest version that all members can read.
+   * version before an upgrade, and remove it once no node will be rolled back. {@link StoreStatus.protocol} and
+   * {@link NodeInfo.protocol} show the versions in use. By default, a node uses the newest version that all members
+   * can read.
    */
   readonly writesProtocol?: number;
   /** Merge functions by name, for buckets with the policy `merge:NAME`. Use `mergeOf` to create them. */

@@ -414,8 +414,8 @@ export class WrongSecretError extends TabringError {
 }
 
 /**
- * The base class of errors for an archive that cannot be restored. Nothing was restored, except where a {@link
- * ChangedArchiveError} says otherwise.
+ * The base class of errors for an archive that cannot be restored. Nothing was restored, except where a
+ * {@link ChangedArchiveError} says otherwise.
  */
 export class ArchiveError extends TabringError {}
 
