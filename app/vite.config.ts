@@ -9,22 +9,23 @@ const here = fileURLToPath(new URL(".", import.meta.url));
 
 export default defineConfig({
   root: here,
-  // Relative addresses, so that the build works in any folder and behind a proxy with a path.
+  // Relative URLs let the build work in any folder, and behind a proxy that adds a path prefix.
   base: "./",
   plugins: [
     svelte({ configFile: fileURLToPath(new URL("svelte.config.js", import.meta.url)) }),
     offlineBuild(),
     supportedBrowsers(),
   ],
-  // Inline no assets, so that a strict Content-Security-Policy needs no exception.
   build: {
     outDir: "dist",
     emptyOutDir: true,
-    // With the browsers as target, private fields would become slow WeakMaps. `supportedBrowsers` checks the result.
+    // Targeting the minimum browsers would compile private fields to slow WeakMaps. Instead, `supportedBrowsers`
+    // checks that those browsers can run the output.
     target: "es2022",
     cssTarget: CSS_TARGET,
+    // Inlined assets would need an exception in a strict Content-Security-Policy.
     assetsInlineLimit: 0,
-    // The time that plugins take is no news to somebody who runs `npm start`.
+    // Warnings about slow plugins would only distract from the output of `npm start`.
     rolldownOptions: { checks: { bundlerTimings: false } },
     modulePreload: { polyfill: false },
   },

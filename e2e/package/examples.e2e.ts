@@ -1,4 +1,4 @@
-/** Four of the examples, each on a laptop and on a phone that comes by plain http. */
+/** Runs four of the examples, each on a laptop and on a phone that connects over plain HTTP. */
 
 import { expect, type Page } from "@playwright/test";
 import { expectOnline, test } from "./fixtures.ts";
@@ -43,7 +43,7 @@ test("form: what is typed without a network survives a reload and reaches the ph
   const { invite } = await serve("form");
   const [laptop, phone] = [await open(invite), await open(invite, "phone")];
   await expectOnline([laptop], 2);
-  // Keys that are pressed while the field is still loading go nowhere, and `pressSequentially` does not wait for it.
+  // The field ignores keystrokes while it is loading, and `pressSequentially` does not wait until it is enabled.
   await expect(phone.getByLabel("Address")).toBeEnabled();
   await phone.getByLabel("Address").pressSequentially("7 Elm Street");
   await expect(laptop.getByLabel("Address")).toHaveValue("7 Elm Street");

@@ -1,4 +1,4 @@
-/** The installed programs, and devices with tabs. A test fails if one of its pages leaves an error uncaught. */
+/** Fixtures that run the installed programs and open tabs. A test fails if any of its pages has an uncaught error. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -15,11 +15,11 @@ declare global {
   }
 }
 
-/** The browser takes this name for this machine, but does not trust it as it trusts localhost. */
+/** The browser resolves this name to loopback, but unlike localhost it is not a secure context. */
 const PLAIN_HOST = "laptop.test";
 
 export interface Program {
-  /** The first invite link that it has printed. */
+  /** The first invite link that the program printed. */
   readonly invite: string;
   stop(): Promise<void>;
 }
@@ -27,9 +27,9 @@ export interface Program {
 interface Fixtures {
   /** Runs an installed program until the test ends. */
   npx: (folder: string, ...args: string[]) => Promise<Program>;
-  /** Serves a built example by `npx tabring --keep`. A second call finds the data of the first. */
+  /** Serves a built example with `npx tabring --keep`. All calls within a test share one data folder. */
   serve: (example: string) => Promise<Program>;
-  /** Opens a tab and waits for its store. Tabs of one device share their storage. "phone" comes by plain http. */
+  /** Opens a tab and waits for its store. Tabs of one device share storage. The device "phone" uses plain HTTP. */
   open: (link: string, device?: string) => Promise<Page>;
 }
 
@@ -44,7 +44,7 @@ export const test = base.extend<Fixtures>({
   npx: async ({}, use) => {
     const stops: (() => Promise<void>)[] = [];
     await use(async (cwd, ...args) => {
-      // npx starts the program through a shell, so only a signal to the whole group reaches it.
+      // npx starts the program through a shell, so the signal must go to the whole process group.
       const child = spawn("npx", ["--no", "--", ...args], { cwd, env: USER_ENV, detached: true });
       let running = true;
       const interrupt = (): void => void (running && process.kill(-child.pid!, "SIGINT"));
@@ -62,7 +62,7 @@ export const test = base.extend<Fixtures>({
             const invite = /(http\S+secret=\S+)\s/.exec((output += text))?.[1];
             if (invite !== undefined) resolve({ invite, stop });
           });
-        closed.then(() => reject(new Error(`npx ${args.join(" ")} ended. It said:\n${output}`)), reject);
+        closed.then(() => reject(new Error(`npx ${args.join(" ")} exited with this output:\n${output}`)), reject);
       });
     });
     for (const stop of stops) await stop();
@@ -73,7 +73,7 @@ export const test = base.extend<Fixtures>({
     await use((example) => npx(outside("tarball"), "tabring", "--static", `site/examples/${example}`, ...flags));
   },
 
-  // It names `npx`, so that the tabs close before their server stops.
+  // Depending on `npx` makes Playwright close the tabs before it stops their server.
   open: async ({ browser, npx: _ }, use) => {
     const devices = new Map<string, BrowserContext>();
     const uncaught: string[] = [];
@@ -94,7 +94,7 @@ export const test = base.extend<Fixtures>({
   },
 });
 
-/** Waits until each tab is online in a cluster with so many members that keep data. */
+/** Waits until every tab is online and counts `members` members that keep data. */
 export async function expectOnline(tabs: readonly Page[], members: number): Promise<void> {
   for (const tab of tabs)
     await expect

@@ -1,4 +1,4 @@
-/** Where `run.ts` leaves what it has installed and built, and where the tests in tabs find it. */
+/** The temporary folder in which `run.ts` installs and builds, and from which the browser tests serve the results. */
 
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const POINTER = join(ROOT, "test-results", "package-folder");
 
-/** A path in the present run's folder, which is outside the repository. */
+/** A path in the current run's folder, which is outside the repository. */
 export function outside(...path: string[]): string {
   if (!existsSync(POINTER)) throw new Error('The package is not installed: run "npx tsx e2e/package/run.ts" first.');
   return join(readFileSync(POINTER, "utf8"), ...path);
@@ -25,7 +25,7 @@ export function makeFolder(): void {
   writeFileSync(POINTER, mkdtempSync(join(realpathSync(tmpdir()), "tabring-package-")));
 }
 
-/** The environment of a user's terminal: without what `npm test`, a git hook or Playwright adds about this project. */
+/** A user's environment: without the variables that `npm test`, a git hook or Playwright set for this project. */
 export const USER_ENV = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(

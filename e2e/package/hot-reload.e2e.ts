@@ -1,4 +1,4 @@
-/** The React example in Vite's development server, with the installed package and its Vite plugin. */
+/** Runs the React example in Vite's development server, with the installed package and its Vite plugin. */
 
 import { cpSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { expect } from "@playwright/test";
 import { expectOnline, test } from "./fixtures.ts";
 import { outside } from "./folders.ts";
 
-test("React in StrictMode is one member, and online, after ten hot reloads", async ({ npx, open }) => {
+test("after ten hot reloads, a React app in StrictMode is still a single online member", async ({ npx, open }) => {
   const folder = mkdtempSync(outside("tarball", "edited-"));
   cpSync(outside("tarball", "examples"), folder, { recursive: true });
   const file = join(folder, "form", "App.tsx");
@@ -20,7 +20,7 @@ test("React in StrictMode is one member, and online, after ten hot reloads", asy
   const before = await identities();
 
   for (let edit = 1; edit <= 10; edit++) {
-    // Every other edit makes React mount the components anew, the provider too.
+    // Every other edit makes React remount the components, including the provider.
     const reset = edit % 2 === 0 ? "// @refresh reset\n" : "";
     writeFileSync(join(folder, "edit"), reset + source.replace('"Address"', `"Address ${edit}"`));
     renameSync(join(folder, "edit"), file);

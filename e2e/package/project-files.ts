@@ -1,4 +1,4 @@
-/** The files of the projects that use the package, by their path. Each page runs `examples/first.ts`. */
+/** The files of the test projects that use the package, by path. Each page runs `examples/first.ts`. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ const strict = (options: object, include: string[]): string =>
     include,
   });
 
-/** No bundler, and nothing installed but the package. */
+/** A project without a bundler, in which only the package is installed. */
 export const PLAIN_PROJECT = {
   "site/script-tag/index.html": page(
     `<script type="module">${FIRST_JS.replace('"tabring"', '"./tabring.min.js"')}</script>`,
@@ -75,13 +75,13 @@ export const PLAIN_PROJECT = {
 
 const EVERY_ENTRY_POINT = ENTRY_POINTS.map((name, at) => `export * as entry${at} from "${name}";`).join("\n");
 
-/** These share the tools of `projects/package.json` with the examples. */
+/** Projects that use a bundler. Like the examples, they get their tools from `projects/package.json`. */
 export const BUNDLED_PROJECTS = {
   "first.ts": FIRST_TS,
   "first.js": FIRST_JS,
   "every.mts": EVERY_ENTRY_POINT,
   "every.cts": EVERY_ENTRY_POINT,
-  // The declarations of unstorage import packages that it does not install, so only they are left out.
+  // The declarations of unstorage import packages that it does not install, so they alone are not checked.
   "check-every.js": `
     import assert from "node:assert/strict";
     import ts from "typescript";
@@ -159,7 +159,7 @@ export const BUNDLED_PROJECTS = {
     import { sveltekit } from "@sveltejs/kit/vite";
     export default { plugins: [sveltekit()] };`,
   "sveltekit/src/app.html": page("%sveltekit.head%<div>%sveltekit.body%</div>"),
-  // So the page, with its import of the package, also runs on the server.
+  // Prerendering runs the page on the server too, including its import of the package.
   "sveltekit/src/routes/+page.js": "export const prerender = true;",
   "sveltekit/src/routes/+page.svelte": `
     <script>

@@ -1,4 +1,4 @@
-/** The first example in two tabs, as each kind of project has built it from the installed package. */
+/** Runs the first example in two tabs, once for each way of building it from the installed package. */
 
 import { expect } from "@playwright/test";
 import { test } from "./fixtures.ts";
@@ -22,7 +22,7 @@ for (const [source, projects] of Object.entries(PROJECTS))
         await second.evaluate(() => window.store.bucket<string>("notes").put("today", "buy tea"));
         await expect(first).toHaveTitle("buy tea");
 
-        // Archives are loaded on demand, which each bundler does in its own way.
+        // The archive code is a lazy chunk, and each bundler loads such chunks differently.
         const refusal = await first.evaluate(() =>
           window.store.verifyArchive(new Blob(["This text is not an archive."])).catch((error: Error) => error.name),
         );

@@ -1,9 +1,9 @@
 /**
  * Installs the package as users do, from a tarball and from a git URL, into fresh folders outside the repository.
- * Checks it there, and builds every kind of project and the examples. The Playwright project "package" then runs them.
- * The folders stay until the next run; `--clean` only removes them.
+ * Checks the installed package, and builds the examples and one project for each bundler, which the Playwright project
+ * "package" then runs. The folders remain until the next run; `--clean` removes them and does nothing else.
  *
- * Two lock files fix every version: the repository's for the package's dependencies, `projects/` for the tools.
+ * All versions are pinned: the package's dependencies by the repository's lock file, the tools by that of `projects/`.
  */
 
 import assert from "node:assert/strict";
@@ -14,6 +14,7 @@ import { pathToFileURL } from "node:url";
 import { publint } from "publint";
 import { makeFolder, outside, removeFolder, ROOT, USER_ENV } from "./folders.ts";
 import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
+import { assertFrames, TRACES } from "./stack-traces.ts";
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", "test-results"]);
 const ONLY_ON_REQUEST = ["lean-qr", "svelte", "yjs", "y-protocols", "react", "vite", "keyv", "unstorage", "typescript"];
@@ -41,7 +42,7 @@ function writeFiles(folder: string, files: Record<string, string>): void {
   }
 }
 
-/** Overrides fix the version of a dependency without installing it, so one that is not declared stays missing. */
+/** Overrides pin a dependency's version without installing it, so an undeclared dependency is still detected. */
 function install(folder: string, manifest: object, source: string): void {
   const { packages } = readJson(join(ROOT, "package-lock.json")) as {
     packages: Record<string, { version: string; dev?: true; devOptional?: true }>;
@@ -53,7 +54,7 @@ function install(folder: string, manifest: object, source: string): void {
   run(folder, "npm", "install", source);
 }
 
-/** A step that fails sets the exit code. The others still run. */
+/** A failed step sets the exit code, and the remaining steps still run. */
 async function step(title: string, go: () => unknown): Promise<void> {
   const startedMs = performance.now();
   try {
@@ -81,7 +82,7 @@ await step("installs from the tarball", () => {
 });
 
 await step("installs from a git URL", () => {
-  // A new repository has the uncommitted changes too, and needs no history, branch or identity of this one.
+  // A fresh repository includes uncommitted changes, and does not depend on this clone's history or git settings.
   const repository = outside("repository");
   copySources(ROOT, repository);
   const settings = ["user.name=Test", "user.email=test@example.org", "commit.gpgsign=false", "core.hooksPath=none"];
@@ -95,12 +96,12 @@ await step("installs from a git URL", () => {
 });
 if (process.exitCode === 1) process.exit();
 
-await step("both have the same files, with licences, and nothing of the demo or the tests", () => {
+await step("both installations have the same files, including licences but no demo or test code", () => {
   const filesIn = (folder: string): string[] =>
     readdirSync(join(folder, "node_modules/tabring/dist"), { recursive: true, encoding: "utf8" }).sort();
   assert.deepEqual(filesIn(fromGit), filesIn(fromTarball));
   assert.deepEqual(
-    filesIn(fromGit).filter((path) => /\.test\.|^(app|e2e|src.(sim|lab|paper))\b/.test(path)),
+    filesIn(fromGit).filter((path) => /\.test\.|^(sources.)?(app|e2e|src.(sim|lab|paper))\b/.test(path)),
     [],
   );
   assert.deepEqual(
@@ -112,6 +113,26 @@ await step("both have the same files, with licences, and nothing of the demo or 
     assert(licences.includes(`==== ${name} (`), name);
 });
 
+await step("the package includes the manual, and every page and image that the manual links to", () => {
+  const installed = join(fromTarball, "node_modules/tabring");
+  const manual = readdirSync(join(ROOT, "docs")).flatMap((name) => (name.endsWith(".md") ? `docs/${name}` : []));
+  const missing = ["README.md", "CHANGELOG.md", "SECURITY.md", ...manual].flatMap((page) =>
+    [...readFileSync(join(installed, page), "utf8").matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)]
+      .map(([, target]) => target!)
+      // Other pages may link to tests and other files that only the repository has. The README may not.
+      .filter((target) => page === "README.md" || /\.(md|webp|svg|png)$/.test(target))
+      .filter((target) => !existsSync(join(installed, dirname(page), target)))
+      .map((target) => `${page} links to ${target}`),
+  );
+  assert.deepEqual(missing, []);
+});
+
+for (const { title, program, frames } of TRACES)
+  await step(`a stack trace through ${title} points into the original TypeScript`, () => {
+    const args = ["--enable-source-maps", "--input-type=module", "--eval", program];
+    assertFrames(spawnSync(process.execPath, args, { cwd: fromGit, env: USER_ENV, encoding: "utf8" }).stderr, frames);
+  });
+
 await step("publint reports nothing", async () => {
   const { messages } = await publint({ pack: { tarball: new Uint8Array(readFileSync(tarball())).buffer } });
   assert.deepEqual(messages, []);
@@ -121,11 +142,11 @@ await step("arethetypeswrong reports nothing", () =>
 );
 await step("runs in Node without the optional peers", () => node(fromGit, "in-node.js"));
 await step("import and require load every entry point", () => node(fromTarball, "in-node.js"));
-await step("strict types by TypeScript 7, with nothing else installed", () =>
+await step("the types pass TypeScript 7 in strict mode, with nothing else installed", () =>
   node(fromGit, join(ROOT, "node_modules/@typescript/native/bin/tsc")),
 );
-await step("strict types of every entry point", () => node(fromTarball, "check-every.js"));
-await step("types of the examples", () =>
+await step("the types of every entry point pass in strict mode", () => node(fromTarball, "check-every.js"));
+await step("the examples pass the type check", () =>
   node(
     join(fromTarball, "examples"),
     tool("svelte-check/bin/svelte-check"),

@@ -1,4 +1,4 @@
-/** The todo list in three tabs and on a phone, beside `npx tabring --keep`. Times are printed, not judged. */
+/** Runs the todo list in three tabs and on a phone, with `npx tabring --keep`. Timings are printed, not asserted. */
 
 import { expect, type Page } from "@playwright/test";
 import { expectOnline, test } from "./fixtures.ts";
@@ -6,7 +6,7 @@ import { expectOnline, test } from "./fixtures.ts";
 const TIMED_ITEMS = 15;
 const MANY_ITEMS = 1_000;
 
-/** Submits the form, and returns when it did. */
+/** Submits the form and returns the time of submission. */
 const add = (page: Page, text: string): Promise<number> =>
   page.evaluate((typed) => {
     const at = Date.now();
@@ -30,7 +30,7 @@ const observe = (page: Page) =>
     const stop = window.store.inspector.observe({
       stored() {},
       stepped(event) {
-        // One holder sends the value and the others its version. That one holder may be the page's own node.
+        // One holder sends the value and the others only its version. The sender may be the page's own node.
         const message = event.kind === "message-received" ? event.message : undefined;
         if (message?.kind === "follow-news" || message?.kind === "follow-version") seen.pushed.add(message.key);
         if (["client-get", "client-gather", "client-follow"].includes(event.kind)) seen.reads++;
@@ -76,7 +76,7 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
         return { at: Object.fromEntries(seen.at), pushed: seen.pushed.size, reads: seen.reads };
       });
       expect(reads, "reads by a page that only watches").toBe(0);
-      // On a busy machine a link may break. Its items then come from the log of recent writes.
+      // On a busy machine a link may break. The missed items then arrive from the log of recent writes.
       expect(pushed, "items that were pushed").toBeGreaterThan(TIMED_ITEMS / 2);
       for (const [text, addedAt] of added) delays.push(at[text]! - addedAt);
     }

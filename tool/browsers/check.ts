@@ -1,11 +1,11 @@
-/** Fails a build whose scripts or styles use something that a browser of `minimum-versions.ts` lacks. */
+/** Fails a build if its scripts or styles use a feature that a browser in `minimum-versions.ts` lacks. */
 
 import type { Plugin } from "vite";
 import { parse } from "../package/syntax.ts";
 import { compatData, lackingIn } from "./minimum-versions.ts";
 import { type Use, entry, scriptFeatures } from "./script-features.ts";
 
-/** Features that the code works without, each with the reason. */
+/** Newer features that are allowed because the code works without them, each with the reason. */
 const OPTIONAL: Readonly<Record<string, string>> = {
   "Symbol.asyncDispose": "It only names a method, which nothing calls in a browser without `await using`.",
   "RegExp.escape": "Yjs's library lib0 has a fallback.",
@@ -13,11 +13,11 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   "CSS color-mix": "It tints backgrounds in the lab, whose borders carry the same information.",
   "CSS container": "It enlarges the labels of a narrow chart.",
   "CSS container-type": "It enlarges the labels of a narrow chart.",
-  "CSS overscroll-behavior": "Without it the page scrolls on at the end of a panel.",
+  "CSS overscroll-behavior": "Without it, scrolling past the end of a panel scrolls the page.",
   "CSS text-wrap": "It balances the lines of headings.",
 };
 
-/** `files` has the text of each built file by its name. Returns one line for each feature and file. */
+/** Takes the contents of built files by name. Returns one message for each unsupported feature in each file. */
 export function unsupportedIn(files: ReadonlyMap<string, string>): string[] {
   const scripts = [...files].filter(([name]) => name.endsWith(".js")).map(([name, text]) => parse(name, text));
   const usesIn = scriptFeatures(scripts);
@@ -43,7 +43,7 @@ export function assertSupported(files: ReadonlyMap<string, string>): void {
   );
 }
 
-/** Checks the output of a Vite build, and so also the packages that went into it. */
+/** A Vite plugin that checks the build's output, which includes the bundled dependencies. */
 export function supportedBrowsers(): Plugin {
   return {
     name: "supported-browsers",
@@ -60,7 +60,7 @@ export function supportedBrowsers(): Plugin {
   };
 }
 
-/** At-rules, properties, pseudo-classes and functions of minified CSS. */
+/** The at-rules, properties, pseudo-classes and functions that minified CSS uses. */
 function styleFeatures(text: string): Use[] {
   const { css } = compatData();
   const named = (pattern: RegExp, find: (name: string) => Use[1]): Use[] =>

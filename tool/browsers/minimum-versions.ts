@@ -1,9 +1,9 @@
-/** The oldest browsers that run the library, the shop and the lab. `docs/guarantees.md` states the same versions. */
+/** The oldest browsers supported by the library, the shop and the lab. `docs/guarantees.md` states the same versions. */
 
 import { createRequire } from "node:module";
 import type { CompatData, Identifier } from "@mdn/browser-compat-data";
 
-/** Safari has Web Locks since 15.4, Firefox lists its databases since 126, and Chrome has the unit dvh since 108. */
+/** Web Locks need Safari 15.4, `indexedDB.databases()` needs Firefox 126, and the `dvh` unit needs Chrome 108. */
 export const MINIMUM_VERSIONS = {
   chrome: 108,
   chrome_android: 108,
@@ -14,12 +14,12 @@ export const MINIMUM_VERSIONS = {
 } as const;
 
 const { chrome, edge, firefox, safari, safari_ios: ios } = MINIMUM_VERSIONS;
-/** For Vite, which then rewrites newer CSS syntax and adds vendor prefixes. */
+/** Vite's `cssTarget`. Vite rewrites newer CSS syntax and adds vendor prefixes for these browsers. */
 export const CSS_TARGET = [`chrome${chrome}`, `edge${edge}`, `firefox${firefox}`, `safari${safari}`, `ios${ios}`];
 
 let loaded: CompatData | undefined;
 
-/** MDN's compatibility data. It has 20 MB, so only a check loads it. */
+/** MDN's compatibility data. It is 20 MB, so it is loaded on first use. */
 export const compatData = (): CompatData =>
   (loaded ??= createRequire(import.meta.url)("@mdn/browser-compat-data") as CompatData);
 
@@ -41,7 +41,7 @@ export function lackingIn(feature: Identifier | undefined): string | undefined {
   return undefined;
 }
 
-/** MDN writes "≤37" for an unknown version up to 37, "preview" for an unreleased one, and false for none. */
+/** MDN writes "≤37" for an unknown version up to 37, "preview" for an unreleased one, and false for no support. */
 function isAfter(version: string | false, minimum: number): boolean {
   return version === false || !(Number.parseFloat(version.replace("≤", "")) <= minimum);
 }

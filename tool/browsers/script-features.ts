@@ -1,26 +1,26 @@
 /**
- * Finds the features in built scripts that MDN's data lists: regular expression syntax, globals, static members and
- * method calls. Bundlers pass all of these through, whatever their target is.
+ * Finds the features that built scripts use and MDN's compatibility data lists: regular expression syntax, globals,
+ * static members and method calls. Bundlers leave all of these unchanged, regardless of their target.
  *
- * Limits: built code has no types. So a method counts only if every interface with a method of that name is too new
- * and the scripts define no such name themselves. Properties of instances and option names are not checked.
+ * Built code has no types, so a method call is reported only if the method is too new on every interface that has one
+ * of that name, and the scripts do not define the name themselves. Instance properties and options are not checked.
  */
 
 import type { Identifier } from "@mdn/browser-compat-data";
 import { type Node, type Source, nameOf, nodesOf } from "../package/syntax.ts";
 import { compatData, lackingIn } from "./minimum-versions.ts";
 
-/** A feature's name for people, and its entry in MDN's data. */
+/** A feature's display name and its entry in MDN's data. */
 export type Use = readonly [name: string, feature: Identifier | undefined];
 
-/** Looks only at own keys, because scripts also use names such as `constructor`. */
+/** Follows `path` through MDN's data. Inherited keys are ignored, because scripts use names such as `constructor`. */
 export function entry(parent: object | undefined, ...path: string[]): Identifier | undefined {
   let found = parent;
   for (const name of path) found = found && Object.hasOwn(found, name) ? (found as Identifier)[name] : undefined;
   return found as Identifier | undefined;
 }
 
-/** Returns the function that lists the uses in one of these scripts, which together form a program. */
+/** Takes all scripts of a program, and returns a function that lists the features used by any one of them. */
 export function scriptFeatures(scripts: readonly Source[]): (script: Source) => Use[] {
   const methods = newMethods();
   for (const { nodes } of scripts) for (const node of nodes) methods.delete(definedName(node));
@@ -33,7 +33,7 @@ export function scriptFeatures(scripts: readonly Source[]): (script: Source) => 
   };
 }
 
-/** The names of instance members that some minimum browser has on no interface at all. */
+/** The names of instance members that are not supported by all minimum browsers on any interface. */
 function newMethods(): Map<string, Identifier> {
   const { api, javascript } = compatData();
   const builtins = entry(javascript, "builtins") ?? {};
@@ -53,14 +53,14 @@ function definedName(node: Node): string {
   return "key" in node ? nameOf(node.key) : "";
 }
 
-/** A script that has `typeof a.name` is trusted to work without that member. */
+/** A script that checks `typeof a.name` is assumed to have a fallback for that member. */
 function testedMember(node: Node): string {
   if (node.type !== "UnaryExpression" || node.operator !== "typeof") return "";
   const member = node.argument.type === "ChainExpression" ? node.argument.expression : node.argument;
   return member.type === "MemberExpression" ? nameOf(member.property) : "";
 }
 
-/** A name is taken for a global unless the script declares it, or tests for it with `typeof`. */
+/** A name is treated as a global unless the script declares it, or tests for it with `typeof`. */
 function globalsOf({ nodes }: Source): (name: string) => boolean {
   const others = new Set<string>();
   for (const node of nodes) {
@@ -76,15 +76,12 @@ function globalsOf({ nodes }: Source): (name: string) => boolean {
   return (name) => name !== "" && !others.has(name);
 }
 
-/** Before Safari 16, such an initializer can fail to find variables of the enclosing scope. */
+/** Before Safari 16, a field initializer with parentheses can fail to resolve variables of the enclosing scope. */
 const SAFE_FIELDS = { __compat: { support: { safari: { version_added: "16" } } } } as Identifier;
 
 function hasParentheses(value: Node): boolean {
-  const outsideFunctions = nodesOf(value, (child) => !child.type.includes("Function"));
-  // The package's compiler puts inlined constants in parentheses, and bundlers fold those.
-  return outsideFunctions.some(
-    (node) => node.type === "ParenthesizedExpression" && nodesOf(node).some((each) => each.type === "Identifier"),
-  );
+  const outsideFunctions = nodesOf(value, (node) => !node.type.includes("Function"));
+  return outsideFunctions.some((node) => node.type === "ParenthesizedExpression");
 }
 
 function syntaxAt(node: Node): Use[] {
@@ -96,7 +93,7 @@ function syntaxAt(node: Node): Use[] {
     return [[`parentheses in the initializer of the field ${name} (WebKit bug 236843)`, SAFE_FIELDS]];
   }
   if (node.type === "Literal" && "regex" in node) return regexFeatures(node.regex.pattern, node.regex.flags);
-  // Bundlers turn a literal that is too new into such a call, which then throws when it runs.
+  // Bundlers rewrite a regex literal that is too new as a `RegExp` call, which then throws at run time.
   if ((node.type === "NewExpression" || node.type === "CallExpression") && nameOf(node.callee) === "RegExp")
     return regexFeatures(textOf(node.arguments[0]), textOf(node.arguments[1]));
   return [];
@@ -130,7 +127,7 @@ function apiAt(node: Node, isGlobal: (name: string) => boolean, methods: Readonl
     const feature = entry(builtins, owner, member) ?? entry(api, owner, `${member}_static`);
     return [...global(owner), [`${owner}.${member}`, feature]];
   }
-  // An optional call tests for the function.
+  // An optional call is safe where the function is missing.
   if (node.type !== "NewExpression" && (node.type !== "CallExpression" || node.optional)) return [];
   const { callee } = node;
   if (callee.type !== "MemberExpression" || callee.computed) return global(nameOf(callee));
@@ -138,7 +135,7 @@ function apiAt(node: Node, isGlobal: (name: string) => boolean, methods: Readonl
   return [[`.${name}()`, isIterator(callee.object) ? entry(builtins, "Iterator", name) : methods.get(name)]];
 }
 
-/** Iterators have only lately got methods such as `map`, whose names arrays have always had. */
+/** Iterator helpers such as `map` are recent, but share their names with much older array methods. */
 function isIterator(node: Node): boolean {
   if (node.type !== "CallExpression" || node.callee.type !== "MemberExpression") return false;
   const name = nameOf(node.callee.property);

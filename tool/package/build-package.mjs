@@ -1,20 +1,22 @@
 /**
- * Builds the published package into `dist`, unless it is up to date. npm runs this after `npm install`, before it
- * packs, and twice for a git dependency.
+ * Builds the published package into `dist`, unless it is up to date. npm runs this script after `npm install`, before
+ * it packs, and twice when it installs the package from git.
  *
- * - `src/`, `signaling/`: one module and one declaration for each source file; see `package/compile.ts`.
- * - `tabring.min.js`: one file for a script tag. `browser/`: files for an import map, which load the rest on demand.
- * - `deep/`: what imports such as `tabring/src/index.ts` lead to.
+ *   src/, signaling/   one module, source map and declaration file for each source file; see `compile.ts`
+ *   tabring.min.js     the whole library in one file, for a script tag
+ *   browser/           bundles for an import map, which load rarely used code on demand
+ *   deep/              the targets of deep imports such as `tabring/src/index.ts`
+ *   sources/           the original files, which all source maps point to
  */
 
 import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, posix } from "node:path";
+import { dirname, join, posix, relative, resolve } from "node:path";
 import { licencesOf } from "./licences.mjs";
 import { root, runTool } from "../packages.mjs";
 
 const LICENCES = "THIRD-PARTY-LICENSES.txt";
-const STAMP = "dist/.sources";
+const STAMP = "dist/.digest";
 
 const read = (path) => readFileSync(join(root, path), "utf8");
 const manifest = JSON.parse(read("package.json"));
@@ -34,13 +36,13 @@ function digestOfSources() {
   return hash.digest("hex");
 }
 
-/** Node loads ES modules by `require` too, so both kinds of programs share one copy of each class. */
+/** Node can `require` ES modules, so thin wrappers suffice, and CommonJS and ESM share one copy of each class. */
 function writeCommonJs() {
   for (const { require: target } of Object.values(manifest.exports)) {
     if (target === undefined) continue;
     const from = `"./${posix.basename(target, ".cjs")}.js"`;
     const hasDefault = /^export default /m.test(read(target.replace(/cjs$/, "d.ts")));
-    // Tools that only read the file must see the default export.
+    // The default export is spelled out for tools that analyse the file without running it.
     const withDefault = `exports.__esModule = true;\nexports.default = require(${from}).default;\n`;
     write(
       target,
@@ -61,10 +63,12 @@ function writeDeepImports(all) {
   }
 }
 
-/** Returns the files that went into the bundle. */
+/** Bundles modules of `dist/src` for browsers. Returns Rolldown's chunks, whose maps name files from the root. */
 async function bundle(names, output, plugins = []) {
   const { build } = await import("vite");
-  const postBanner = `/*! Tabring ${manifest.version}, MIT. Bundled code of others: see tabring/dist/${LICENCES} */`;
+  const postBanner = `/*! Tabring ${manifest.version}, MIT. Third-party licences: see tabring/dist/${LICENCES} */`;
+  const sourcemapPathTransform = (source, mapPath) =>
+    relative(root, resolve(dirname(mapPath), source)).replaceAll("\\", "/");
   const [result] = await build({
     configFile: false,
     root,
@@ -73,12 +77,16 @@ async function bundle(names, output, plugins = []) {
     plugins,
     build: {
       lib: { entry: names.map((name) => join(root, "dist", "src", `${name}.js`)), formats: ["es"] },
-      emptyOutDir: false,
+      write: false,
+      sourcemap: "hidden",
       target: "es2022",
-      rolldownOptions: { checks: { bundlerTimings: false }, output: { minify: true, postBanner, ...output } },
+      rolldownOptions: {
+        checks: { bundlerTimings: false },
+        output: { minify: true, postBanner, sourcemapPathTransform, ...output },
+      },
     },
   });
-  return result.output.flatMap((chunk) => chunk.moduleIds);
+  return result.output.filter(({ type }) => type === "chunk");
 }
 
 const digest = digestOfSources();
@@ -89,13 +97,15 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { register } = await import("tsx/esm/api");
   const unregister = register();
   const { compile } = await import("./compile.ts");
+  const { filesOf, generated, traced } = await import("./source-maps.ts");
   const { DEEP } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   await unregister();
   const modules = await compile();
-  // The clock of `memory-cluster` is for tests in Node.
-  assertSupported(new Map([...modules].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
-  for (const [path, text] of modules) write(`dist/${path}`, text);
+  const files = filesOf(modules);
+  // The clock of `memory-cluster` is exempt, because it is meant for tests in Node.
+  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
+  for (const [path, text] of files) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   writeCommonJs();
@@ -107,6 +117,13 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
     entryFileNames: "browser/[name].js",
     chunkFileNames: "browser/[name]-[hash].js",
   });
-  write(`dist/${LICENCES}`, licencesOf([...whole, ...split]));
+  const chunks = [...whole, ...split];
+  const inputOf = (source) => modules.get(source.replace(/^dist\//, ""));
+  const bundles = chunks.map(({ fileName, code, map }) => [
+    fileName,
+    map ? traced(code, map, inputOf) : generated(code),
+  ]);
+  for (const [path, text] of filesOf(new Map(bundles))) write(`dist/${path}`, text);
+  write(`dist/${LICENCES}`, licencesOf(chunks.flatMap((chunk) => chunk.moduleIds)));
   write(STAMP, digest);
 }

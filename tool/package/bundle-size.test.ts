@@ -1,6 +1,6 @@
 /**
- * The package's modules: what a page loads of them with Vite, in gzipped bytes, and that they do what the source does.
- * `docs/design.md` has the figures.
+ * Checks the compiled modules of the package: how many gzipped bytes a page built with Vite loads, and that the modules
+ * behave like the source. `docs/design.md` lists the sizes.
  */
 
 import { createHash } from "node:crypto";
@@ -12,23 +12,24 @@ import { gzipSync } from "node:zlib";
 import { type Rolldown, build } from "vite";
 import { afterAll, expect, test } from "vitest";
 import { compile } from "./compile.ts";
+import { filesOf } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 
 type Chunk = Rolldown.OutputChunk;
 
-const files = await compile();
+const files = filesOf(await compile());
 const folder = mkdtempSync(join(tmpdir(), "tabring-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");
 copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
 for (const [path, text] of files)
-  for (const copy of path.endsWith(".late.js") ? ["dist"] : ["dist", "offline"]) {
+  for (const copy of path.endsWith(".lazy.js") ? ["dist"] : ["dist", "offline"]) {
     mkdirSync(dirname(join(folder, copy, path)), { recursive: true });
     writeFileSync(join(folder, copy, path), text);
   }
 
-/** Node loads it, not Vitest. The copy "offline" lacks the files that are loaded on demand. */
+/** Loads the compiled code through Node, bypassing Vitest. The "offline" copy has no lazy chunks. */
 function builtCluster(copy: "dist" | "offline"): typeof MemoryCluster {
   const path = join(folder, copy, "src/memory-cluster.js");
   return (createRequire(path)(path) as { MemoryCluster: typeof MemoryCluster }).MemoryCluster;
@@ -51,7 +52,7 @@ async function chunksOf(name: string): Promise<Chunk[]> {
   return output.filter((file) => file.type === "chunk");
 }
 
-/** The entry, the chunks with these modules, and all that they import at once. */
+/** The entry chunk, the chunks that contain these modules, and everything that they import statically. */
 function loadedWith(chunks: readonly Chunk[], ...modules: readonly string[]): Chunk[] {
   const isWanted = (id: string): boolean => modules.some((module) => id.endsWith(module));
   const loaded = new Set(chunks.filter(({ isEntry, moduleIds }) => isEntry || moduleIds.some(isWanted)));
@@ -66,7 +67,7 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
   const start = loadedWith(chunks, "core/node.js");
   const bytes = {
     start: bytesOf(start),
-    linked: bytesOf(loadedWith(chunks, "core/node.js", "webrtc-transport.late.js", "simplepeer.min.js")),
+    linked: bytesOf(loadedWith(chunks, "core/node.js", "webrtc-transport.lazy.js", "simplepeer.min.js")),
     all: bytesOf(chunks),
   };
   await annotate(JSON.stringify(bytes));
@@ -76,19 +77,19 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(150_000);
   expect(bytes.linked).toBeLessThanOrEqual(200_000);
-  // So they cannot wait for a top-level await of the page.
-  const late = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
-  expect(late.length).toBeGreaterThan(0);
-  expect(late.flatMap(({ imports }) => imports)).toEqual([]);
+  // A lazy chunk without imports cannot deadlock on the page's top-level await.
+  const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
+  expect(lazy.length).toBeGreaterThan(0);
+  expect(lazy.flatMap(({ imports }) => imports)).toEqual([]);
 });
 
-test("json alone has less than 1 kB", async ({ annotate }) => {
+test("a page that imports only json loads less than 1 kB", async ({ annotate }) => {
   const bytes = bytesOf(loadedWith(await chunksOf("json")));
   await annotate(`${bytes}`);
   expect(bytes).toBeLessThan(1_000);
 });
 
-/** Calls what is loaded on demand. Returns the results, and a digest of all steps of all nodes. */
+/** Exercises the features that load on demand. Returns their results and a digest of every step of every node. */
 async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
   const cluster = await Cluster.of(2, "built", {}, { history: { notes: { keepMs: 3_600_000 } } });
   const { clock, stores } = cluster;
@@ -119,7 +120,7 @@ async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
   ];
   expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
   await cluster.close();
-  // Names in the JSON of tables must be the same in every build. The steps have those of the messages.
+  // Tables store JSON, whose keys must be the same in every build. The digest covers the field names of messages.
   const rows = [...cluster.disks.values()].flatMap(({ stores: { meta } }) =>
     meta.keys().flatMap((key) => (key.startsWith("table/") ? key + Buffer.from(meta.get(key)!).toString() : [])),
   );
@@ -141,7 +142,7 @@ test("with reapAfterMs, the built code loads its reaper and drops a tombstone", 
   await cluster.close();
 });
 
-test("without the late files a member works, and calls that need them reject by name and change nothing", async () => {
+test("without the lazy chunks a member works, and calls that need one reject with NotReadyError", async () => {
   const cluster = await builtCluster("offline").of(1);
   const [{ clock }, store] = [cluster, cluster.stores[0]!];
   const notes = store.bucket<string>("notes");

@@ -1,58 +1,55 @@
-/** Compiles the source into the package's modules: one for each source file, written so that bundles get small. */
+/**
+ * Compiles each source file into one module of the package. Besides removing types, it makes two changes that reduce
+ * what a page loads: dynamic imports go through lazy chunks, and the `memory` getters are removed.
+ */
 
 import { readFileSync } from "node:fs";
+import MagicString from "magic-string";
 import { transformWithOxc } from "vite";
-import { inlinedConstants } from "./constants.ts";
 import { ENTRIES } from "./entries.ts";
-import { lateFiles, lateImports, loadedWith } from "./late-modules.ts";
-import { shortNames, shortened } from "./short-names.ts";
-import { type Edit, ROOT, type Source, type Sources, edited, importOf, nameOf, parse, replacing } from "./syntax.ts";
+import { buildLazyChunk, redirectDynamicImports, staticImportsOf } from "./lazy-chunks.ts";
+import { type Mapped, traced, withEdits } from "./source-maps.ts";
+import { ROOT, type Source, importOf, nameOf, parse } from "./syntax.ts";
 
-/** The text of each module, by its path in `dist`. */
-export async function compile(): Promise<Map<string, string>> {
-  const modules = await readModules(ENTRIES.map((entry) => entry.replace(/ts$/, "js")));
-  const names = shortNames(await readModules(ENTRIES), ENTRIES);
-  const files = new Map<string, string>();
-  const allLate = new Set<string>();
-  for (const module of modules.values()) {
-    const { late, edits } = lateImports(modules, module);
-    for (const path of late) allLate.add(path);
-    files.set(
-      module.path,
-      edited(module.text, [
-        ...edits,
-        ...withoutMemory(module),
-        ...inlinedConstants(modules, module),
-        ...shortened(names, module),
-      ]),
-    );
+/** Returns every module by its path in `dist`. */
+export async function compile(): Promise<Map<string, Mapped>> {
+  const sources = await transpile(ENTRIES.map((entry) => entry.replace(/ts$/, "js")));
+  const modules = new Map<string, Mapped>();
+  const lazyEntries = new Set<string>();
+  for (const source of sources.values()) {
+    const edits = new MagicString(source.text);
+    for (const path of redirectDynamicImports(sources, source, edits)) lazyEntries.add(path);
+    removeMemoryGetters(source, edits);
+    modules.set(source.path, withEdits(source.transpiled, edits));
   }
-  const atStart = loadedWith(modules, "src/index.js");
-  for (const late of allLate) for (const [path, text] of await lateFiles(files, atStart, late)) files.set(path, text);
-  return files;
+  const atStart = staticImportsOf(sources, "src/index.js");
+  for (const entry of lazyEntries)
+    for (const [path, module] of await buildLazyChunk(modules, atStart, entry)) modules.set(path, module);
+  return modules;
 }
 
-/** The entries and all that they import. A path that ends in `.js` is read without its types. */
-async function readModules(entries: readonly string[]): Promise<Sources> {
-  const modules = new Map<string, Source>();
+type Transpiled = Source & { readonly transpiled: Mapped };
+
+/** Removes the types from the entries and from every file that they import. All paths end in `.js`. */
+async function transpile(entries: readonly string[]): Promise<Map<string, Transpiled>> {
+  const sources = new Map<string, Transpiled>();
   const paths = new Set(entries);
-  const options = { target: "es2022", sourcemap: false, typescript: { rewriteImportExtensions: true } };
+  const options = { target: "es2022", sourcemap: true, typescript: { rewriteImportExtensions: true } };
   for (const path of paths) {
-    const file = ROOT + path.replace(/js$/, "ts");
-    const text = readFileSync(file, "utf8");
-    const module = parse(path, path.endsWith(".ts") ? text : (await transformWithOxc(text, file, options)).code);
-    modules.set(path, module);
-    for (const node of module.nodes) {
+    const file = path.replace(/js$/, "ts");
+    const { code, map } = await transformWithOxc(readFileSync(ROOT + file, "utf8"), ROOT + file, options);
+    const source = parse(path, code);
+    sources.set(path, { ...source, transpiled: traced(code, { ...map!, sources: [file] }, () => undefined) });
+    for (const node of source.nodes) {
       const from = importOf(node, path) ?? "";
       if (/^(src|signaling)\//.test(from)) paths.add(from);
     }
   }
-  return modules;
+  return sources;
 }
 
-/** Only the explorer of small worlds reads the `memory` of a node and its parts. Bundlers keep unused getters. */
-function withoutMemory({ nodes }: Source): Edit[] {
-  return nodes.flatMap((node) =>
-    node.type === "MethodDefinition" && nameOf(node.key) === "memory" ? [replacing(node, "")] : [],
-  );
+/** Only the simulator's exhaustive explorer reads these getters, but bundlers never remove an unused getter. */
+function removeMemoryGetters({ nodes }: Source, edits: MagicString): void {
+  for (const node of nodes)
+    if (node.type === "MethodDefinition" && nameOf(node.key) === "memory") edits.remove(node.start, node.end);
 }

@@ -1,8 +1,8 @@
-/** The source files that programs can import from the package. */
+/** The source files that applications can import from the package. */
 
 import { ENTRY_POINTS } from "./entry-points.ts";
 
-/** The modules of `src/reconcile` that are public. A new file there is private until it is listed here. */
+/** The public modules of `src/reconcile`. A new file in that folder stays private until it is listed here. */
 const RECONCILERS = [
   "canonical-json",
   "cart",
@@ -21,7 +21,10 @@ const RECONCILERS = [
   "yjs-cart",
 ].map((name) => `reconcile/${name}`);
 
-/** Source files that programs imported before the package had entry points, and the modules with their exports. */
+/**
+ * Deep imports such as `tabring/src/core/errors`, which applications used before the package had entry points. Each
+ * path maps to the modules that provide its exports now.
+ */
 export const DEEP: Readonly<Record<string, readonly string[]>> = {
   index: ["index"],
   api: ["api"],

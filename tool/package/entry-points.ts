@@ -1,4 +1,4 @@
-/** For tests and tools: the source of each entry point of the package, from the repository's root. */
+/** The source file of each entry point of the package, relative to the repository's root. */
 export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   tabring: "src/index.ts",
   "tabring/crdt": "src/crdt.ts",

@@ -1,10 +1,10 @@
-/** The licences of the packages whose code is in the bundles for plain pages. */
+/** Collects the licences of the third-party packages that are included in the prebuilt browser bundles. */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 
-/** The prebuilt file of simple-peer contains these, although it does not depend on them. */
+/** The prebuilt file of simple-peer contains these packages, although it does not declare them as dependencies. */
 const UNDECLARED = { "simple-peer": ["events", "process"] };
 
 function folderOf(name, dependent) {
@@ -14,13 +14,13 @@ function folderOf(name, dependent) {
   return folder;
 }
 
-/** One text for the packages of these files and for their dependencies. Throws if one names no licence. */
+/** The licence texts of the packages that own `files`, and of their dependencies. Throws if a package has no licence. */
 export function licencesOf(files) {
   const folders = new Set(files.flatMap((file) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(file) ?? []));
   const texts = new Set();
   for (const folder of folders) {
     const { name, license, author, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-    if (license === undefined) throw new Error(`${name} names no licence, so it must not be bundled.`);
+    if (license === undefined) throw new Error(`${name} declares no licence, so it must not be bundled.`);
     for (const other of [...Object.keys(dependencies), ...(UNDECLARED[name] ?? [])])
       folders.add(folderOf(other, folder));
     const file = readdirSync(folder).find((each) => /^licen[sc]e/i.test(each));
@@ -31,7 +31,7 @@ export function licencesOf(files) {
     texts.add(`==== ${name} (${license})\n\n${text.trim()}\n`);
   }
   return [
-    "tabring.min.js and the files in browser/ contain code of these packages.\n",
+    "tabring.min.js and the files in browser/ and sources/third-party/ contain code from these packages.\n",
     ...[...texts].sort((a, b) => (a < b ? -1 : 1)),
   ].join("\n");
 }

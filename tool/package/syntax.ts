@@ -1,4 +1,4 @@
-/** Modules as syntax trees, and edits of their text. */
+/** Parses JavaScript modules into syntax trees, for the package build and the browser support check. */
 
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,28 +9,28 @@ export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 export type Node = ESTree.Node;
 
 export interface Source {
-  /** From the repository's root. */
+  /** Relative to the repository's root. */
   readonly path: string;
   readonly text: string;
   readonly program: ESTree.Program;
   readonly nodes: readonly Node[];
 }
 
-/** Sources by their path. */
+/** Parsed modules by path. */
 export type Sources = ReadonlyMap<string, Source>;
 
-/** A node and all below it, parents first. */
-export function nodesOf(root: Node, enters: (child: Node, parent: Node) => boolean = () => true): Node[] {
+/** A node and its descendants, parents first. A subtree is skipped if `enters` returns false for its root. */
+export function nodesOf(root: Node, enters: (node: Node) => boolean = () => true): Node[] {
   const nodes: Node[] = [];
-  const add = (value: unknown, parent: Node): void => {
+  const add = (value: unknown): void => {
     if (typeof value !== "object" || value === null) return;
-    if (Array.isArray(value)) for (const item of value) add(item, parent);
-    else if ("type" in value && enters(value as Node, parent)) {
+    if (Array.isArray(value)) for (const item of value) add(item);
+    else if ("type" in value && enters(value as Node)) {
       nodes.push(value as Node);
-      for (const child of Object.values(value)) add(child, value as Node);
+      for (const child of Object.values(value)) add(child);
     }
   };
-  add(root, root);
+  add(root);
   return nodes;
 }
 
@@ -46,27 +46,8 @@ function stringOf(node: Node | null): string | undefined {
   return node?.type === "Literal" && typeof node.value === "string" ? node.value : undefined;
 }
 
-/** What a node of this file imports or exports from: a path from the root, or a package. */
+/** The module that an import or re-export in the file `path` names: a path from the root, or a package name. */
 export function importOf(node: Node, path: string): string | undefined {
   const from = "source" in node ? stringOf(node.source) : undefined;
   return from?.startsWith(".") === true ? posix.join(posix.dirname(path), from) : from;
-}
-
-export interface Edit {
-  readonly start: number;
-  readonly end: number;
-  readonly text: string;
-}
-
-export const replacing = ({ start, end }: Node, text: string): Edit => ({ start, end, text });
-
-/** An edit that lies within another one is dropped. */
-export function edited(text: string, edits: readonly Edit[]): string {
-  let [result, at] = ["", 0];
-  for (const edit of edits.toSorted((a, b) => a.start - b.start || b.end - a.end)) {
-    if (edit.start < at) continue;
-    result += text.slice(at, edit.start) + edit.text;
-    at = edit.end;
-  }
-  return result + text.slice(at);
 }

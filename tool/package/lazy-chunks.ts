@@ -1,0 +1,123 @@
+/**
+ * Turns the code behind each dynamic `import()` into a lazy chunk: a file that imports no other module of this package
+ * and receives its dependencies as arguments instead.
+ *
+ * Older versions of Rollup, which Vite 5 to 7 build with, move shared code into the page's entry chunk. A chunk that
+ * imported the code from there would wait for the page's top-level `await`, which may itself be waiting for that chunk.
+ * Self-contained chunks also keep bundlers from splitting the code that a page needs at startup into many small files.
+ *
+ * For `import("./a.js")` there are two files:
+ *
+ *   a.lazy.js   `a.js`, bundled with those of its imports that a page has not loaded at startup
+ *   a.load.js   imports `a.lazy.js` on demand and passes it the remaining dependencies
+ */
+
+import { dirname, posix, relative, resolve } from "node:path";
+import MagicString from "magic-string";
+import { type Rolldown, build } from "vite";
+import { type Mapped, generated, traced, withEdits } from "./source-maps.ts";
+import { type Source, type Sources, importOf, nameOf, parse } from "./syntax.ts";
+
+/** A page uses little or none of these modules at startup. They are stateless, so each lazy chunk gets its own copy. */
+const COPIED = new Set([
+  "src/core/backup/partition-reader.js",
+  "src/core/load/load-plan.js",
+  "src/core/membership/membership-plan.js",
+  "src/core/statistics/statistics.js",
+  "src/core/tombstones/reaping.js",
+]);
+
+const withSuffix = (path: string, suffix: "load" | "lazy"): string => path.replace(/js$/, `${suffix}.js`);
+const specifier = (from: string, to: string): string => `"./${posix.relative(posix.dirname(from), to)}"`;
+
+/** Replaces each `import()` of one of our modules with a call of its loader. Returns the paths of those modules. */
+export function redirectDynamicImports(sources: Sources, { path, nodes }: Source, edits: MagicString): string[] {
+  const calls = nodes.filter((node) => node.type === "ImportExpression" && sources.has(importOf(node, path) ?? ""));
+  return calls.map((call, i) => {
+    const entry = importOf(call, path)!;
+    edits.update(call.start, call.end, `load$${i}()`);
+    edits.append(`import { load as load$${i} } from ${specifier(path, withSuffix(entry, "load"))};\n`);
+    return entry;
+  });
+}
+
+/** The paths of `entry` and of every module that it imports statically, directly or indirectly. */
+export function staticImportsOf(sources: Sources, entry: string): Set<string> {
+  const paths = new Set([entry]);
+  for (const path of paths)
+    for (const statement of sources.get(path)!.program.body) {
+      const from = importOf(statement, path);
+      if (from !== undefined && sources.has(from)) paths.add(from);
+    }
+  return paths;
+}
+
+/** Returns the loader and the lazy chunk for the module at `path`. `atStart` has the modules loaded at startup. */
+export async function buildLazyChunk(
+  modules: ReadonlyMap<string, Mapped>,
+  atStart: ReadonlySet<string>,
+  path: string,
+): Promise<[path: string, module: Mapped][]> {
+  const isPassed = (id: string): boolean => !COPIED.has(id) && (atStart.has(id) || id.endsWith(".load.js"));
+  const bundled = await bundle(modules, path, isPassed);
+  const { text, program } = parse(path, bundled.code);
+  const edits = new MagicString(text);
+  const loaderImports: string[] = [];
+  const packageImports: string[] = [];
+  const passed: string[] = [];
+  const returned: string[] = [];
+  for (const statement of program.body) {
+    if (statement.type === "ExportNamedDeclaration")
+      returned.push(...statement.specifiers.map(({ exported, local }) => `${nameOf(exported)}: ${nameOf(local)}`));
+    else if (statement.type !== "ImportDeclaration") continue;
+    else if (!isPassed(statement.source.value)) packageImports.push(text.slice(statement.start, statement.end));
+    else if (statement.specifiers.length > 0) {
+      const clause = text.slice(statement.start, statement.source.start);
+      loaderImports.push(`${clause}${specifier(path, statement.source.value)};`);
+      passed.push(...statement.specifiers.map(({ local }) => local.name));
+    }
+    edits.remove(statement.start, statement.end);
+  }
+  const [chunk, parameters] = [withSuffix(path, "lazy"), passed.join(", ")];
+  edits.trim().prepend([...packageImports, `export default (${parameters}) => {\n`].join("\n"));
+  edits.append(`\nreturn { ${returned.join(", ")} };\n};`);
+  const load = `export const load = () => import(${specifier(path, chunk)}).then((lazy$) => lazy$.default(${parameters}));`;
+  return [
+    [withSuffix(path, "load"), generated([...loaderImports, load].join("\n"))],
+    [chunk, withEdits(bundled, edits)],
+  ];
+}
+
+/** Bundles `input` with its imports, except for other packages and the modules that the loader passes in. */
+async function bundle(
+  modules: ReadonlyMap<string, Mapped>,
+  input: string,
+  isPassed: (id: string) => boolean,
+): Promise<Mapped> {
+  // Rolldown treats module ids as paths from the working directory and rewrites them. This restores the ids.
+  const sourcemapPathTransform = (source: string, mapPath: string): string =>
+    relative(".", resolve(dirname(mapPath), source)).replaceAll("\\", "/");
+  const { output } = (await build({
+    configFile: false,
+    logLevel: "warn",
+    plugins: [
+      {
+        name: "modules",
+        enforce: "pre",
+        resolveId(from, importer = "") {
+          const id = from.startsWith(".") ? posix.join(posix.dirname(importer), from) : from;
+          return { id, external: isPassed(id) || !modules.has(id), moduleSideEffects: false };
+        },
+        load: (id) => modules.get(id)?.code,
+      },
+    ],
+    build: {
+      write: false,
+      minify: false,
+      sourcemap: "hidden",
+      target: "es2022",
+      rolldownOptions: { input, preserveEntrySignatures: "strict", output: { sourcemapPathTransform } },
+    },
+  })) as Rolldown.RolldownOutput;
+  return traced(output[0].code, output[0].map!, (id) => modules.get(id));
+}
