@@ -9,6 +9,7 @@
  * RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` per page.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { FollowPage, FollowRenew, FollowRenewed, FollowRequest, FollowedWindow } from "../protocol/message.ts";
@@ -133,6 +134,7 @@ export class FollowRelay {
       this.#byRequest.delete(request);
       this.#follower.onAbandoned(request);
     }
+    assert(this.#relayed.size > 0 || this.#leases === 0, "the relay counts leases but has no windows");
   }
 
   #hasRoom(relayed: Relayed | undefined, node: NodeId, asked: FollowedWindow): boolean {

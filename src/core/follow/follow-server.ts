@@ -9,6 +9,7 @@
  * ends once it has KEYS_PER_PAGE_MAX keys or `transferPageBytesMax` bytes.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import {
@@ -254,7 +255,8 @@ export class FollowServer {
 
   #end(ticket: Ticket, { to, epoch, asked, records, upTo, next }: Page, outcome: FollowPage["outcome"]): void {
     const { ring } = this.#env;
-    this.#pages.delete(ticket);
+    const wasOpen = this.#pages.delete(ticket);
+    assert(wasOpen, "a follow page ended twice");
     if (!asked.isOneKey) this.#rangePages--;
     const page = { ...emptyPage(asked, outcome), log: this.#log.id };
     if (outcome !== "page" || ring === undefined) return this.#node.reply(to, page, epoch);

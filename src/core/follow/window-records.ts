@@ -6,6 +6,7 @@
  * leave too few keys, the caller starts following again.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Key } from "../protocol/identifiers.ts";
 import { type DvvSet, equal, isDeleted, sync } from "../replica/dvvset.ts";
 import { type Followed, type KeyWindow, type WantedKeys, contains, isBeyond } from "./followed.ts";
@@ -47,6 +48,7 @@ export class WindowRecords implements KeyWindow {
     const { limit = Infinity } = this;
     if (this.until === undefined ? this.present < limit : this.present <= factor * limit) return;
     const keys = [...this.known].flatMap(([key, set]) => (presence(set) === 1 ? [key] : [])).sort();
+    assert(keys.length === this.present, "a window's count of non-deleted keys is wrong");
     this.endAt(keys.at(this.reverse ? -limit : limit - 1));
   }
 

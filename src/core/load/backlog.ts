@@ -10,6 +10,7 @@
  * Limits: constant memory.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Config } from "../protocol/config.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 
@@ -87,6 +88,7 @@ export class Backlog {
   onEnded(now: Millis, tookMs?: Millis): void {
     const window = this.#window;
     const config = this.#config;
+    assert(this.#size > 0, "more requests ended than began");
     this.#size--;
     if (window === undefined) return;
     if (tookMs !== undefined) {

@@ -7,6 +7,7 @@
  * replies lower it. States of a request: waiting, then started or rejected. Limits: the node's `requestsMax`.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Config } from "../protocol/config.ts";
 import type { Millis, RequestId } from "../protocol/identifiers.ts";
 import type { Timer, TimerTable } from "../protocol/timers.ts";
@@ -71,6 +72,7 @@ export class RequestQueue {
     const { now, timers, config } = this.#env;
     timers.stop(this.#waiting.get(request));
     if (this.#waiting.delete(request)) return;
+    assert(this.#begun > 0, "a request left the queue that was neither waiting nor started");
     const isLong = this.#begun-- > BACKLOG_MIN || this.#waiting.size > 0;
     if (!isLong) this.#fastestMs = Infinity;
     else if (tookMs !== undefined) {

@@ -12,6 +12,7 @@
  * memory, so a member that has not run recently has no entry and counts as absent. Limit: ENTRIES_MAX entries.
  */
 
+import { assert } from "../../base/assert.ts";
 import { EPOCHS_PER_INCARNATION } from "../membership/epochs.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { type Epoch, MEMBERS_MAX, type Millis, type NodeId } from "../protocol/identifiers.ts";
@@ -162,7 +163,8 @@ export class Liveness {
   onTick(): void {
     const { now, random } = this.#env;
     for (const [node, at] of this.#reportedAt) {
-      const row = this.#rows.get(node)!;
+      const row = this.#rows.get(node);
+      assert(row !== undefined && row.entry.epoch <= 0, "a report of absence outlived its liveness entry");
       if (row.epoch > 0 && now - at >= REFUTE_MS) this.#lose(row);
       if (now - at < FORGET_MS) continue;
       this.#rows.delete(node);

@@ -9,6 +9,7 @@
  * Limits: 585 numbers per non-empty partition; a few concurrent observations.
  */
 
+import { assert } from "../../base/assert.ts";
 import { HASH52_END, hash52 } from "../../base/hash52.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import { pointOf } from "../ring/address.ts";
@@ -175,6 +176,7 @@ export class MerkleForest {
     const left = this.#pending.get(leaf)! - 1;
     if (left > 0) this.#pending.set(leaf, left);
     else this.#pending.delete(leaf);
+    assert(this.#pending.size <= this.#stores.size, "a leaf is pending without a write in flight");
     if (outcome === "stored") return;
     this.#fail(leaf);
     this.doubt(leaf);

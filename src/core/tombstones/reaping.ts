@@ -11,6 +11,7 @@
  * direct link between every two members, so a ring that routes messages reaps nothing.
  */
 
+import { assert } from "../../base/assert.ts";
 import { keyOfRecord } from "../ring/address.ts";
 import { type Clock, type DvvSet, isDeleted, spareEntries } from "../replica/dvvset.ts";
 import type { ReapObstacle, ScannedRecord } from "../protocol/effect.ts";
@@ -188,6 +189,7 @@ export class Reaping {
     round.phase = "proving";
     round.tries = 0;
     for (const node of round.members) round.missing.add(node);
+    assert(round.watches.size === round.missing.size, "the proof began before all members were watching");
     for (const node of round.members) this.#ask(round, node);
     this.#env.timers.set("reap", this.#env.now + RESEND_MS);
   }

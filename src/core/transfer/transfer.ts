@@ -13,6 +13,7 @@
  * with a timeout of `transferTimeoutMs`.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import type { TransferPage, TreeReply } from "../protocol/message.ts";
 import { holds, lacksAMember, memberOf } from "../membership/membership.ts";
@@ -322,6 +323,7 @@ export class Transfer {
     const bytesMax = this.#env.config.transferPageBytesMax;
     const asked = { kind: "transfer-request", request, partition, after, bytesMax } as const;
     if (!this.#env.send(source, asked, "background")) return false;
+    assert(copy.request === undefined, "a partition has two page requests in flight");
     copy.request = request;
     copy.askedAt = this.#env.now;
     copy.state = "reading";
