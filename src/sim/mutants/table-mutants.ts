@@ -196,7 +196,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: STUCK,
       bug: "Learners are promoted to voters before they have caught up.",
       ...by("newcomers-without-a-copy"),
-      find: "seats.every(({ node }) => leader.hasCaughtUp(node))",
+      find: "voters.every(({ node }) => leader.hasCaughtUp(node))",
       replace: "true",
     },
   },
