@@ -1,21 +1,19 @@
-/** Reads what the entry points export, with the doc comments, and compiles the examples in them. */
+/** Reads the doc comments of everything that the entry points export, and type-checks example code. */
 
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { ENTRY_POINTS } from "../../package/entry-points.ts";
 
-export const ROOT = fileURLToPath(new URL("../../..", import.meta.url)).replaceAll("\\", "/");
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url)).replaceAll("\\", "/");
 
-export interface Documented {
+interface Documented {
   readonly name: string;
-  /** The declaration without its body. */
-  readonly signature: string;
   readonly doc: string;
   readonly isCall: boolean;
   readonly members: readonly Documented[];
 }
 
-export interface Export extends Documented {
+interface Export extends Documented {
   readonly entry: string;
   readonly isDefault: boolean;
 }
@@ -32,7 +30,7 @@ const OPTIONS: ts.CompilerOptions = {
   paths: Object.fromEntries(Object.entries(ENTRY_POINTS).map(([name, path]) => [name, [ROOT + path]])),
 };
 
-/** Both programs share the files that were parsed. */
+/** Parsed files, cached so that the entry points and the examples do not each parse the whole library. */
 const sources = new Map<string, ts.SourceFile | undefined>();
 
 function programOf(paths: readonly string[]): ts.Program {
@@ -58,31 +56,17 @@ export function readExports(): Export[] {
 }
 
 function documented(node: ts.Declaration): Documented {
-  const hasMembers = ts.isInterfaceDeclaration(node) || ts.isClassDeclaration(node);
-  const { body, initializer } = node as { body?: ts.Node; initializer?: ts.Node };
-  const end = hasMembers ? node.members.pos : ((body ?? initializer)?.pos ?? node.end);
-  const signature = node
-    .getSourceFile()
-    .text.slice(node.getStart(), end)
-    .replace(/\/\*[\s\S]*?\*\/|^(export |async |readonly |override )+|\s*[{=;]$/g, "")
-    .replace(/\s+/g, " ")
-    .replace(/\( /g, "(")
-    .replace(/,? \)/g, ")");
-  const doc = (ts.getJSDocCommentsAndTags(node).at(-1)?.getText() ?? "")
-    .replace(/^\/\*\*|\*\/$/g, "")
-    .replace(/^ *\* ?/gm, "")
-    .replace(/\{@link\s+([^}]+)\}/g, "`$1`")
-    .trim();
+  const members = ts.isInterfaceDeclaration(node) || ts.isClassDeclaration(node) ? [...node.members] : [];
+  const comment = ts.getJSDocCommentsAndTags(node).at(-1)?.getText() ?? "";
   return {
     name: ts.getNameOfDeclaration(node)?.getText() ?? "constructor",
-    signature,
-    doc,
+    doc: comment.replace(/^\/\*\*|\*\/$|^ *\*(?!\/) ?/gm, "").trim(),
     isCall: ts.isFunctionDeclaration(node) || ts.isMethodSignature(node) || ts.isMethodDeclaration(node),
-    members: hasMembers ? [...node.members].map(documented).filter(({ name }) => !name.startsWith("#")) : [],
+    members: members.map(documented).filter(({ name }) => !name.startsWith("#")),
   };
 }
 
-/** The compiler's complaints about modules, given by name. */
+/** Type-checks modules, given as source text by name, and returns the error messages. */
 export function compile(modules: ReadonlyMap<string, string>): string[] {
   const pathOf = (name: string): string => `${ROOT}${name.replaceAll("/", "-")}.tsx`;
   for (const [name, code] of modules)

@@ -1,10 +1,10 @@
-/** The reference is up to date, every call has an example, and the examples compile. */
+/** Checks the doc comments from which `tool/site/reference.ts` generates the API reference. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { codeBlocks } from "../page-snippets.ts";
+import { ENTRY_POINTS } from "../../package/entry-points.ts";
 import { compile, readExports } from "./exports.ts";
-import { PAGE, referencePage } from "./page.ts";
 
 const exported = readExports();
 const all = exported.flatMap((one) => [
@@ -12,7 +12,7 @@ const all = exported.flatMap((one) => [
   ...one.members.map((member) => ({ ...member, entry: one.entry, name: `${one.name}.${member.name}` })),
 ]);
 
-/** What examples may use without making it, besides the exports of "tabring" and of their own entry point. */
+/** Variables that an example may use without declaring them. Exports of "tabring" and its entry point are imported. */
 const GIVEN = {
   store: "Store",
   notes: "Bucket<string>",
@@ -33,11 +33,15 @@ function moduleOf(entry: string, code: string): string {
   return [...imports, ...given, code, "export {};"].join("\n");
 }
 
-test("the page is what `npm run docs:reference` writes", () => {
-  expect(readFileSync(PAGE, "utf8") === referencePage(exported)).toBe(true);
+test("docs/reference.md lists every entry point and its functions", () => {
+  const rows = readFileSync(new URL("../../../docs/reference.md", import.meta.url), "utf8").split("\n");
+  const rowOf = (entry: string): string => rows.find((row) => row.startsWith(`| [\`${entry}\`]`)) ?? "";
+  expect(Object.keys(ENTRY_POINTS).filter((entry) => rowOf(entry) === "")).toEqual([]);
+  const unlisted = exported.filter(({ entry, name, isCall }) => isCall && !rowOf(entry).includes(`\`${name}\``));
+  expect(unlisted.map(({ name }) => name)).toEqual([]);
 });
 
-test("every call is explained; functions and the methods of stores and buckets have an example", () => {
+test("every function and method has a doc comment; functions and methods of Store and Bucket have an example", () => {
   const calls = all.filter(({ isCall }) => isCall);
   expect(calls.map(({ name }) => name)).toContain("Bucket.live");
   const isLacking = (name: string, doc: string) =>

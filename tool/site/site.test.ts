@@ -1,0 +1,53 @@
+import { describe, expect, test } from "vitest";
+import { deadLinks } from "./dead-links.ts";
+import { assertListed } from "./sidebar.ts";
+import { sourceUrl } from "./source-links.ts";
+
+test("a page of the manual that the sidebar does not list is an error", () => {
+  expect(() => assertListed(["docs/api.md", "docs/lab.webp"])).not.toThrow();
+  expect(() => assertListed(["docs/api.md", "docs/new.md"])).toThrow("does not list docs/new.md");
+});
+
+describe("the link check", () => {
+  const check = (html: string): string[] =>
+    deadLinks(new Map(Object.entries({ "a/page.html": `<h2 id="own">${html}`, "b/index.html": '<h2 id="é">' })));
+
+  test.each(["#own", "../b/", "../b/index.html#%C3%A9", "../b/#/lab", "https://example.org/#x"])(
+    "accepts %s",
+    (url) => {
+      expect(check(`<a class="link" href="${url}">`)).toEqual([]);
+    },
+  );
+
+  test.each([
+    ['<a href="#other">', "no such anchor"],
+    ['<a href="../b/#own">', "no such anchor"],
+    ['<a href="./missing.html">', "does not exist"],
+    ['<img alt="" src="missing.webp">', "does not exist"],
+    ['<a href="/b/">', "subfolder"],
+  ])("rejects %s", (html, problem) => {
+    expect(check(html)).toEqual([expect.stringContaining(problem)]);
+  });
+});
+
+describe("a link to a source file", () => {
+  const GITHUB = { GITHUB_SERVER_URL: "https://github.com", GITHUB_REPOSITORY: "ada/ring", GITHUB_SHA: "abc" };
+
+  test("leads to the built commit on GitHub when the workflow names a repository", () => {
+    expect(sourceUrl("docs/api.md", "../src/store.ts#L3", GITHUB)).toBe(
+      "https://github.com/ada/ring/blob/abc/src/store.ts#L3",
+    );
+  });
+
+  test("leads to a copy on the site otherwise", () => {
+    expect(sourceUrl("docs/api.md", "../src/store.ts#L3", {})).toBe("../source/src/store.ts.txt");
+  });
+
+  test("is an error if the file does not exist", () => {
+    expect(() => sourceUrl("docs/api.md", "../src/missing.ts", GITHUB)).toThrow("does not exist");
+  });
+
+  test.each(["errors.md#codes", "../src/core/README.md", "#top", "https://example.org/"])("is not %s", (href) => {
+    expect(sourceUrl("docs/api.md", href, GITHUB)).toBeUndefined();
+  });
+});
