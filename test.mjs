@@ -27,8 +27,13 @@ import {
 
 const BACKGROUND = { background: true };
 
+/** Slow tests that rarely break. The long checks run them, in the parts `unit` and `full`. */
+const WITHOUT_SLOW_UNIT_TESTS = "--exclude=src/paper/figures/**";
+const WITHOUT_SLOW_BROWSER_TESTS = "--grep-invert=(class|rare-book|visitors)\\.e2e\\.ts.*@full";
+
 const check = (script, args, env = {}) => tool(script, args, { ...BACKGROUND, env });
-const seeds = (first, count, ...flags) => simulator(first, count, flags, { ...BACKGROUND, minutes: 45 });
+const seeds = (first, count, ...flags) =>
+  simulator(first, count, [...flags, "--browser", "--jobs", "1"], { ...BACKGROUND, minutes: 45 });
 
 function checkComponentTypes() {
   // The cache would still contain components that have been deleted.
@@ -49,13 +54,14 @@ const installPackage = () => (installation ??= program(["e2e/package/run.ts"], B
 
 async function browserTests() {
   await installPackage();
-  const result = await playwright(["shops", "lab", "stores", "package", "site"].map((name) => `--project=${name}`));
+  const projects = ["shops", "lab", "stores", "package", "site"].map((name) => `--project=${name}`);
+  const result = await playwright([...projects, WITHOUT_SLOW_BROWSER_TESTS]);
   await program(["e2e/package/run.ts", "--clean"]);
   return result;
 }
 
 const FOREGROUND_STEPS = [
-  ["unit", "unit, property and contract tests", () => vitest([])],
+  ["unit", "unit, property and contract tests", () => vitest([WITHOUT_SLOW_UNIT_TESTS])],
   ["e2e", "build of the demo", buildDemo],
   ["e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
   ["e2e", "tests in real tabs", browserTests],
@@ -80,7 +86,7 @@ const BACKGROUND_STEPS = [
 async function runChecks(parts) {
   const isSelected = selectParts([...BACKGROUND_STEPS, ...FOREGROUND_STEPS], parts);
   await installPackages();
-  if (FOREGROUND_STEPS.some(isSelected))
+  if (parts.length === 0 || parts.some((part) => part !== "check"))
     await requireChromium().catch((error) => {
       console.error(error.message);
       process.exit(1);

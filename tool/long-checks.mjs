@@ -40,7 +40,7 @@ async function seeds(first, count, ...flags) {
   return simulator(first, count, [...flags, "--all", "--browser"], HOURS);
 }
 
-async function propertyTests() {
+async function unitTests() {
   await requireChromium();
   console.log(`To repeat a failure: PROPERTY_SEED=${DAILY_SEED} npx vitest run FILE`);
   return vitest([], { env: { PROPERTY_SEED: String(DAILY_SEED) } });
@@ -67,7 +67,7 @@ const STEPS = [
   ["seeds", `simulator, ${FRESH_SEEDS} fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED, FRESH_SEEDS)],
   ["tables", "simulator, 24 fixed seeds with tables", () => seeds(1, 24, "--tables")],
   ["tables", `simulator, ${FRESH_SEEDS} fresh seeds with tables`, () => seeds(DAILY_SEED, FRESH_SEEDS, "--tables")],
-  ["properties", `unit tests with property seed ${DAILY_SEED}`, propertyTests],
+  ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],
   ["mutants", "all mutants of buckets and tables", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],
   ["worlds", "all explored worlds", () => program(["src/sim/exhaustive/run-explore.ts"], HOURS)],
   ["world-mutants", "mutants of the worlds", () => program(["src/sim/exhaustive/run-explored-mutants.ts"], HOURS)],

@@ -19,7 +19,7 @@ jobs:
         include:
           - { part: seeds, minutes: 330 }
           - { part: tables, minutes: 330 }
-          - { part: properties, minutes: 40 }
+          - { part: unit, minutes: 40 }
           - { part: mutants, minutes: 330 }
           - { part: worlds, minutes: 330 }
           - { part: world-mutants, minutes: 330 }

@@ -1,5 +1,5 @@
 /**
- * Tests tagged `@full` run at a reduced size in `npm test`. `npm run test:long -- full` and `npm run e2e:classroom` run
+ * By default, tests tagged `@full` run at a reduced size. `npm run test:long -- full` and `npm run e2e:classroom` run
  * them at full size, such as a class of thirty phones.
  */
 

@@ -1,10 +1,9 @@
 /**
- * A process of the simulator's pool that runs its seeds in Chromium, which needs 60% of the time of Node 20 and writes
- * the same transcripts. Its argument is the path of `seed-order.ts`, which may lie in a mutant's copy of the source.
+ * The worker behind `npm run sim -- --browser`. It runs seeds in Chromium, which produces the same transcripts as Node
+ * in about half the CPU time of Node 20. Its argument is the path of `seed-order.ts`, which may be in a mutant's copy
+ * of the source.
  */
 
-import { writeFile } from "node:fs/promises";
-import { getPriority } from "node:os";
 import { type Page, chromium } from "@playwright/test";
 import { build } from "esbuild";
 import type { SeedOrder, SeedReport } from "../../src/sim/seed-order.ts";
@@ -24,15 +23,12 @@ async function openSimulator(entry: string): Promise<Page> {
   const browser = await chromium.launch({
     ...launch,
     args: [...args, "--js-flags=--min-semi-space-size=64"],
-    // The pool has the only time limit, and ends this process by a signal. The browser ends with its pipe.
+    // The pool enforces the time limit by killing this process. The browser then exits because its pipe closes.
     timeout: 0,
     handleSIGTERM: false,
   });
   const page = await browser.newPage();
   await page.addScriptTag({ content: outputFiles[0]!.text });
-  // Linux divides the processor by sessions, and the browser has its own. Other systems lack the file.
-  const { processInfo } = await (await browser.newBrowserCDPSession()).send("SystemInfo.getProcessInfo");
-  await writeFile(`/proc/${processInfo[0]!.id}/autogroup`, String(getPriority())).catch(() => undefined);
   return page;
 }
 

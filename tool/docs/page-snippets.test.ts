@@ -121,7 +121,7 @@ describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
   const text = textOf(page);
 
   test("every code block is run or checked", () => {
-    const known = [SHELL, ...RUN.browser, ...RUN.node];
+    const known = [SHELL, "mermaid", ...RUN.browser, ...RUN.node];
     for (const { language, line, code } of codeBlocks(page, text)) {
       // A block marked `file=` quotes a file that is tested elsewhere.
       const file = / file=(\S+)$/.exec(language)?.[1];

@@ -30,9 +30,9 @@ const BLOCK = "virtual:page-snippet/";
 /** The languages of the blocks that are run, grouped by where they run. */
 export const RUN = { browser: ["ts", "js"], node: ["ts node"] };
 
-/** README.md and the pages under docs/. The reference is generated, and has a test of its own. */
+/** Returns the paths of README.md and of the pages under docs/. */
 export function pages(): readonly string[] {
-  const docs = readdirSync(`${ROOT}docs`).filter((name) => name.endsWith(".md") && name !== "reference.md");
+  const docs = readdirSync(`${ROOT}docs`).filter((name) => name.endsWith(".md"));
   return ["README.md", ...docs.sort().map((name) => `docs/${name}`)];
 }
 
