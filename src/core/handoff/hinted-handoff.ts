@@ -12,6 +12,7 @@
  * `hintsInFlightMax` deliveries per target, `hintsMax` hints, and `transferTimeoutMs` for a reply.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { HintIndex } from "./hint-index.ts";
 import { parseHintAddress } from "../ring/address.ts";
@@ -154,6 +155,7 @@ export class HintedHandoff {
     if (origin.kind !== "handoff") return;
     const delivery = this.#inFlight.get(origin.target)?.get(origin.key);
     if (delivery === undefined) return;
+    assert(delivery.waiting > 0, "a hint delivery got an unexpected completion");
     delivery.waiting--;
     if (delivery.over) this.#end(delivery);
     else if (completion.kind === "read") {
@@ -295,6 +297,7 @@ export class HintedHandoff {
   }
 
   #drop(delivery: Delivery, set: DvvSet): void {
+    assert(delivery.tally?.outcome() === "met" && delivery.waiting === 0, "a hint is dropped before it is delivered");
     this.#end(delivery);
     this.#env.note({ what: "hint-delivered", key: delivery.key, target: delivery.target });
     this.#replica.dropHint(delivery.key, delivery.target, set);

@@ -13,6 +13,7 @@
  * Limits: VERDICTS_MAX members at a time. The timer runs only while a member is unreachable.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { ProbeReply } from "../protocol/message.ts";
@@ -227,6 +228,7 @@ export class Dormancy {
     if (members.length === 0) return;
     const verdicts = members.map((member) => {
       const { node } = member;
+      assert(node !== this.#env.self, "a node declares itself dormant");
       const { silentMs, since } = this.#absences.get(node)!;
       this.#absences.delete(node);
       this.#probes.delete(node);

@@ -12,7 +12,7 @@
  * Limits: one metadata write per step; BUCKETS_MAX pending bucket changes; one pending departure per member.
  */
 
-import { unreachable } from "../../base/assert.ts";
+import { assert, unreachable } from "../../base/assert.ts";
 import { type Acquaintance, acquaintanceOf, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
@@ -662,6 +662,7 @@ export class LocalMembership {
   #setView(view: View): void {
     const before = this.#ring?.view;
     if (view === before) return;
+    assert(before === undefined || view.parameters === before.parameters, "the cluster parameters changed");
     if (view.buckets !== before?.buckets)
       for (const entry of view.buckets)
         if (before === undefined || bucketNamed(before.buckets, entry.name) !== entry)

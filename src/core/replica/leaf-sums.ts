@@ -6,6 +6,7 @@
  * Without a ring there are no partitions or leaves, so nothing is tracked.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { StoredRecord, Write } from "../protocol/effect.ts";
 import type { Key, Position } from "../protocol/identifiers.ts";
 import { leafOf, partitionOfLeaf, recordDigest, subtractDigests } from "../repair/merkle-forest.ts";
@@ -63,6 +64,7 @@ export class LeafSums {
 
   /** The record has changed in memory, and its store begins now. */
   begin(state: Counted): LeafChange {
+    assert(state.digest !== UNKNOWN_DIGEST, "a leaf sum is updated without the previous digest");
     const leaf = this.leafOf(state);
     const digest = digestOf(state);
     const delta = subtractDigests(digest, state.digest);

@@ -425,6 +425,7 @@ export class Replica {
   }
 
   #load(state: State): void {
+    assert(state.storesInFlight === 0, "a key is loaded while a store of it is in flight");
     const ticket = this.#env.nextTicket();
     const targets = [...this.#hints.targetsOf(state.key)];
     const reads: RecordRead[] = [
@@ -439,6 +440,8 @@ export class Replica {
   }
 
   #perform(state: State, work: Work): void {
+    // A write to a key that is not loaded would overwrite the stored record instead of merging with it.
+    assert(state.waiting === undefined, "work on a key began before the key was loaded");
     switch (work.kind) {
       case "read": {
         const set = state.damaged ? EMPTY : known(state);

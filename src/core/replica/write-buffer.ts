@@ -11,6 +11,7 @@
  * for the disk, so a slow disk applies backpressure.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Write } from "../protocol/effect.ts";
 import type { Ticket } from "../protocol/identifiers.ts";
 
@@ -45,6 +46,7 @@ export class WriteBuffer {
   }
 
   add(ticket: Ticket, writes: readonly Write[], bytes: number): void {
+    assert(this.hasRoomFor(bytes), "the write buffer exceeds its limit");
     this.#waiting.set(ticket, { writes, bytes });
     this.#bytes += bytes;
   }

@@ -11,8 +11,9 @@
  * Limits: `requestsMax` requests, each with a timeout.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { ClientRequests } from "./client-requests.ts";
-import type { ForwardedRequest, ForwardingPlan } from "./forwarded-request.ts";
+import { type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
@@ -85,6 +86,7 @@ export class Forwarding {
 
   start(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void {
     const { prefer, tried = [], countsHere = false, hops } = plan;
+    assert(hops <= HOPS_MAX, "a request is forwarded too many times");
     const forwarded: Forwarded = {
       request,
       what,

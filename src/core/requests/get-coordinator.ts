@@ -9,6 +9,7 @@
  * Limits: `requestsMax` gets, each with a timeout.
  */
 
+import { assert } from "../../base/assert.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../replica/dvvset.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -407,6 +408,7 @@ export class GetCoordinator {
     const outcome = outcomeOf(get);
     if (!get.answered) {
       if (outcome === "met") {
+        assert(get.replies.size >= get.tally.needed, "a get succeeded with fewer replies than its quorum");
         get.answered = true;
         const { request, merged: set, first = this.#env.self } = get;
         this.#clients.onAnswer(request, { outcome: "got", set, first, report: this.#report(get) });

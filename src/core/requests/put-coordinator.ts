@@ -213,6 +213,7 @@ export class PutCoordinator {
     if (put === undefined) return;
     switch (completion.kind) {
       case "minted":
+        assert(put.set === undefined, "a put was minted twice");
         put.set = completion.set;
         put.dot = completion.dot;
         this.#replicate(put);
@@ -491,6 +492,7 @@ export class PutCoordinator {
     const outcome = bothOf(bothOf(this.#outcomeOf(put), put.owners.outcome()), put.strict.outcome());
     if (!put.answered) {
       if (outcome === "met") {
+        assert(put.answeredBy.size >= Math.min(put.w, put.counted.size), "a put succeeded on fewer than W nodes");
         put.answered = true;
         const clock = contextAfter(put.write, put.set, put.dot);
         const siblings = put.set.siblings.length;
