@@ -9,6 +9,7 @@
  * Limits: ATTEMPTS_MAX pre-votes for each call of `schedule`.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { isNewer } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
@@ -88,6 +89,7 @@ export class Election {
    */
   becomeCandidate(isTransfer = false): void {
     const replica = this.#replica;
+    assert(replica.log.hasRows && !replica.isDoubtful, "a candidate must have a trusted replica");
     replica.enterTerm(replica.term + 1);
     replica.vote = replica.host.self;
     this.#isTransfer = isTransfer;

@@ -10,6 +10,7 @@
  * Limits: one follower for each voter and learner; BATCH_WEIGHT per message.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Entry } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
@@ -75,6 +76,7 @@ export class Leader {
   #waitingRoundAt: Millis = 0;
 
   constructor(replica: Replica, oldLeaseEndsAt: Millis) {
+    assert(replica.role === "standing", "only a candidate may become the leader");
     this.#replica = replica;
     this.term = replica.term;
     this.#oldLeaseEndsAt = oldLeaseEndsAt;
@@ -115,6 +117,7 @@ export class Leader {
 
   /** Appends an entry in this term and returns its index. */
   append(entry: Omit<Entry, "term" | "wall">): number {
+    this.#assertLeads();
     const { log, host } = this.#replica;
     log.append({ ...entry, term: this.term, wall: Math.max(1, host.wall) });
     return log.last.index;
@@ -245,6 +248,7 @@ export class Leader {
    * if no quorum is responsive, so that the others can elect a new leader (Raft thesis, 6.2).
    */
   evaluate(): void {
+    this.#assertLeads();
     const replica = this.#replica;
     const { host, log } = replica;
     const answers = (node: NodeId): boolean => host.reachable(node) && !this.isUnresponsive(node);
@@ -268,6 +272,7 @@ export class Leader {
 
   /** Sends to each follower that is behind and has nothing in flight, or whose reply is overdue. */
   send(): void {
+    this.#assertLeads();
     const replica = this.#replica;
     const { host, log } = replica;
     const { now, wall } = host;
@@ -294,6 +299,10 @@ export class Leader {
       else if (inFlight === undefined && sentCommitIndex < log.commitIndex)
         this.#noticeAt = Math.min(this.#noticeAt, now + COMMIT_NOTICE_MS);
     }
+  }
+
+  #assertLeads(): void {
+    assert(this.#replica.leads && this.#replica.term === this.term, "a leader must not act after stepping down");
   }
 
   #sendTo(node: NodeId, follower: Progress, round: Round): void {

@@ -8,6 +8,7 @@
  * Limits: committed entries beyond LOG_WEIGHT_MAX are compacted. The leader limits the uncommitted ones.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Shape } from "../protocol/shapes.ts";
 import { type Entry, type LogPosition, type Page, entryWeight, batchesOf } from "./entry.ts";
 import * as shapes from "./group-message.ts";
@@ -139,12 +140,14 @@ export class Log {
   }
 
   append(entry: Entry): void {
+    assert(this.hasRows, "a log without a snapshot must not take entries");
     this.#push(entry);
     this.#disk.set(`log/${this.last.index}`, JSON.stringify(entry));
   }
 
   /** Deletes the entries from this index on, none of which may be committed. */
   truncate(from: number): void {
+    assert(from > this.commitIndex, "a committed entry must not be truncated");
     for (let index = this.last.index; index >= from; index--) this.#disk.set(`log/${index}`, null);
     const kept = this.#entries.slice(0, from - this.base.index - 1);
     this.#entries = [];

@@ -10,6 +10,7 @@
  * Limits: one change at a time.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { GroupMember } from "./group-host.ts";
 import type { Leader } from "./leader.ts";
@@ -116,6 +117,7 @@ export class Reconfiguration {
     const wanted = [...voters.map(({ node }) => node), ...learners];
     for (const node of wanted) leader.add(node);
     if (!sameVoters(voters, log.config.now)) {
+      assert(voters.length > 0, "a configuration must have a voter");
       if (voters.every(({ node }) => leader.hasCaughtUp(node)))
         leader.append({ rows: [], seats: { now: voters, old: log.config.now } });
       return;
@@ -137,6 +139,7 @@ export class Reconfiguration {
 
   #dismiss(node: NodeId): void {
     const { log } = this.#replica;
+    assert(!votersOf(log.config).includes(node), "a voter must not be dismissed");
     const at = { index: log.commitIndex, term: log.termAt(log.commitIndex)! };
     this.#leader.remove(node);
     const { config: seats, history } = log;
@@ -174,6 +177,8 @@ export class Reconfiguration {
   }
 
   #sendTimeoutNow(target: NodeId): void {
+    // The target will not wait for old leases, so this leader must have waited them out.
+    assert(this.#replica.role === "leading", "only a serving leader may transfer leadership");
     this.#replica.follow();
     this.#replica.sendNow(target, { type: "stand" });
   }

@@ -11,6 +11,7 @@
  * Limits: one incoming snapshot at a time.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Shape } from "../protocol/shapes.ts";
 import { type LogPosition, type Page, batchesOf } from "./entry.ts";
@@ -235,7 +236,9 @@ export class Replica {
     this.leader = leader;
   }
 
+  /** Terms only grow within an era. A new era starts again at term 0. */
   enterTerm(term: number): void {
+    assert(term >= this.term || term === 0, "the term must not decrease");
     this.follow();
     this.term = term;
     this.vote = undefined;
@@ -416,6 +419,7 @@ export class Replica {
       this.sendStatus(from);
       return false;
     }
+    assert(message.term === this.term && !this.leads, "only a follower of this term may accept entries");
     this.follow(from);
     this.ackedAt = this.heardAt = this.host.now;
     if (this.isDoubtful) this.#reply(from, message, "doubtful", 0);

@@ -14,6 +14,7 @@
  * Limits: those of `requests.ts`, and PENDING_WEIGHT_MAX of uncommitted entries.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { define } from "./define.ts";
 import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, batchesOf } from "./entry.ts";
@@ -233,6 +234,7 @@ export class Service {
       this.#operations.delete(entry.operation ?? "");
       this.#count(entry, -1);
     }
+    assert(this.#pending.length > 0 || this.#latest.size === 0, "an uncommitted row must belong to a pending entry");
     for (const [request, { ask, digest, index = Infinity }] of this.#served)
       if (index <= log.commitIndex && !isRead(ask)) {
         const entry = done.get(index) ?? log.entry(index);

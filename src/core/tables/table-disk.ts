@@ -7,6 +7,7 @@
  * Limits: one pending change per key; HELD_MAX waiting messages.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import type { GroupHost } from "./group-host.ts";
 import type { GroupMessage } from "./group-message.ts";
@@ -81,6 +82,7 @@ export class TableDisk {
   /** Begins a transaction if one is due. */
   flush(state: () => string): void {
     if (this.wakeAt > this.#host.now) return;
+    assert(this.#running === undefined, "disk transactions must not overlap");
     const batch = this.#next;
     batch.writes.set(`${DISK_PREFIX}state`, state());
     this.#running = { ...batch, ticket: this.#host.store([...batch.writes], batch.isStrict) };
