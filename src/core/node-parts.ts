@@ -206,7 +206,7 @@ export class NodeParts {
       askSelf: (request) => this.followServer.onMessage(env.self, request),
     });
     this.followRelay = new FollowRelay(env, this.follower, followers);
-    this.replicaServer = new ReplicaServer(env, this.replica, this.hints, this.membership, {
+    this.replicaServer = new ReplicaServer(env, this.replica, this.membership, {
       answer: (to, message, asked) => this.sender.answer(to, message, asked),
     });
     this.requests = new ClientRequests(env, this.recorder, {

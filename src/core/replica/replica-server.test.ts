@@ -32,6 +32,7 @@ function setUp(reapAfterMs = Number.POSITIVE_INFINITY) {
     merge: (_key, _set, _purpose, origin) => told.merged.push(origin),
     keepHint: (_key, target, _set, origin) => told.hints.push({ target, origin }),
     read: (_key, origin) => told.read.push(origin),
+    isIdle: () => !told.hasHints,
   };
   const membership = {
     get unopened() {
@@ -39,9 +40,8 @@ function setUp(reapAfterMs = Number.POSITIVE_INFINITY) {
     },
     remembers: (node: NodeId) => !told.forgotten.has(node),
   };
-  const hints = { targetsOf: () => new Set(told.hasHints ? [third] : []) };
   const answer = (_to: NodeId, message: Message) => told.replies.push(message);
-  const answers = new ReplicaServer(around, replica, hints, membership, { answer });
+  const answers = new ReplicaServer(around, replica, membership, { answer });
   return { around, answers, told };
 }
 

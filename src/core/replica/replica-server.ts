@@ -10,7 +10,6 @@
 
 import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { HintIndex } from "../handoff/hint-index.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import { hasDeparted, memberOf } from "../membership/membership.ts";
 import type { Message, ReplicaGet, ReplicaGetReply, ReplicaPut, ReplicaPutReply } from "../protocol/message.ts";
@@ -26,21 +25,18 @@ export interface ReplicaServerActions {
 
 export class ReplicaServer {
   readonly #env: Environment;
-  readonly #replica: Pick<Replica, "merge" | "keepHint" | "read">;
-  readonly #hints: Pick<HintIndex, "targetsOf">;
+  readonly #replica: Pick<Replica, "merge" | "keepHint" | "read" | "isIdle">;
   readonly #membership: Pick<LocalMembership, "unopened" | "remembers">;
   readonly #node: ReplicaServerActions;
 
   constructor(
     env: Environment,
-    replica: Pick<Replica, "merge" | "keepHint" | "read">,
-    hints: Pick<HintIndex, "targetsOf">,
+    replica: Pick<Replica, "merge" | "keepHint" | "read" | "isIdle">,
     membership: Pick<LocalMembership, "unopened" | "remembers">,
     actions: ReplicaServerActions,
   ) {
     this.#env = env;
     this.#replica = replica;
-    this.#hints = hints;
     this.#membership = membership;
     this.#node = actions;
   }
@@ -56,8 +52,8 @@ export class ReplicaServer {
     }
     if (hintFor !== undefined && hintFor !== self) {
       // This hint comes from a node that is leaving. A node that already has a copy, as a record or as another
-      // hint, must refuse it, or two copies would become one.
-      if (purpose === "hint" && (this.#env.mayStore(key) || this.#hints.targetsOf(key).size > 0))
+      // hint, must refuse it, or two copies would become one. That includes a hint that is still being stored.
+      if (purpose === "hint" && (this.#env.mayStore(key) || !this.#replica.isIdle(key)))
         this.#replyPut(origin, "refused", "relaxed", key);
       else this.#replica.keepHint(key, hintFor, set, origin, durability);
       return;

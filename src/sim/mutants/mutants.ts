@@ -68,6 +68,14 @@ export function patched(text: string, { file, find, replace = "" }: Patch): stri
 /** The files follow the life of a write: minting, merging, disk, quorum, hints, links, membership, transfer. */
 export const mutants = mutantsIn<Mutant>({
   "core/replica/replica.ts": {
+    "hint-in-flight-is-no-copy": {
+      trap: "An acknowledged put has fewer copies than promised.",
+      bug: "A node accepts the hint of a leaving node while it is still storing another hint of the same key.",
+      caughtBy: ["scenario"],
+      scenario: "two-fallbacks-leave",
+      find: "return state === undefined || (state.waiting === undefined && state.storesInFlight === 0",
+      replace: "return state === undefined || (true",
+    },
     "actor-kept-over-restart": {
       trap: "Two puts get the same dot, and replicas lose one of them.",
       bug:
@@ -115,13 +123,13 @@ export const mutants = mutantsIn<Mutant>({
         "even if the equal record is still on its way to the disk.",
       caughtBy: ["durable-before-ack"],
       find: "if (store === undefined) this.#env.complete(",
-      replace: "if (store === undefined || !state.doubtful) this.#env.complete(",
+      replace: "if (store === undefined || !state.needsReload) this.#env.complete(",
     },
     "memory-outlives-failed-store": {
       trap: "A node acknowledges and serves data that is not on its disk.",
       bug: "After a failed store, the record in memory is treated as if it were on the disk.",
       caughtBy: ["durable-before-ack", "convergence"],
-      find: "      state.doubtful = true;\n      state.waiting ??= [];\n",
+      find: "      state.needsReload = true;\n      state.waiting ??= [];\n",
     },
     "failed-read-is-missing": {
       trap: "A failed read destroys the record on the disk.",
@@ -518,7 +526,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A write is based on an outdated record and destroys the newer one.",
       bug: "A key leaves the memory during a write, and is read back as it was before.",
       caughtBy: ["disk-monotonic", "durable-before-ack", "unique-dots"],
-      find: "if (state.waiting === undefined && state.storesUnderWay === 0) this.#evict(state);",
+      find: "if (state.waiting === undefined && state.storesInFlight === 0) this.#evict(state);",
       replace: "if (state.waiting === undefined) this.#evict(state);",
     },
   },
@@ -734,7 +742,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A node that already has a copy accepts the hint of a leaving node, so two copies become one.",
       caughtBy: ["scenario"],
       scenario: "stand-in-leaves",
-      find: 'if (purpose === "hint" && (this.#env.mayStore(key) || this.#hints.targetsOf(key).size > 0))',
+      find: 'if (purpose === "hint" && (this.#env.mayStore(key) || !this.#replica.isIdle(key)))',
       replace: 'if (purpose === "hint" && this.#env.mayStore(key))',
     },
     "same-before-serving-reads": {
@@ -818,7 +826,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "One bad link makes a healthy node look dead.",
       bug: "A silent peer is suspected without asking other nodes about it.",
       caughtBy: ["accusation"],
-      find: "        if (peer.asked === 0 && silentMs >= config.suspectAfterMs * DOUBTED) this.#askOthers(peer);\n",
+      find: "        if (peer.asked === 0 && silentMs >= config.suspectAfterMs * PROBE_AFTER) this.#askOthers(peer);\n",
     },
     "local-health-ignored": {
       trap: "A node with a bad connection considers all others dead.",
@@ -1681,7 +1689,7 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["scenario"],
       scenario: "followed-on-a-slow-disk",
       find: ">= source.answerMs;",
-      replace: ">= ANSWER_MS;",
+      replace: ">= REPLY_TIMEOUT_MS;",
     },
   },
   "core/backup/history-ledger.ts": {
