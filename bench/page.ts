@@ -1,4 +1,4 @@
-/** One tab of the benchmark. It is a replica of each open system, and runs the load. The files in parts/ call it. */
+/** One tab of the benchmark. It hosts a replica of each open system and runs the load. The files in parts/ call it. */
 
 import type { PeerName } from "./compare/peers.ts";
 import type { Key } from "../src/core/protocol/identifiers.ts";
@@ -7,14 +7,15 @@ import { openStore, type OpenStoreOptions, type Store } from "../src/index.ts";
 import { closedLoop, forEach, load, type Round, type Sample } from "./closed-loop.ts";
 import { finishDeferredWork, journalRow } from "./deferred-work.ts";
 import { sum } from "./figures.ts";
-import { Floor, type Shard } from "./baseline.ts";
+import { Baseline, type Shard } from "./baseline.ts";
 import { Items, keyIn, keyOf, range, versionIn } from "./items.ts";
 import { type OpenRound, type OpenSample, openLoop } from "./open-loop.ts";
 import { Receipts } from "./receipts.ts";
-import { type Replica, floorReplica, peerReplica, tabringReplica } from "./replicas.ts";
+import { type Replica, baselineReplica, peerReplica, tabringReplica } from "./replicas.ts";
 import { type Keeping, TABLE, systemOf } from "./table-load.ts";
 import { startCounting, type Traffic, watchCommits } from "./traffic.ts";
 
+/** "floor" is the id of the baseline. */
 export type SystemName = "tabring" | "floor" | PeerName;
 
 /** A value was written or shown. `at` is on a clock that all tabs share. */
@@ -29,11 +30,11 @@ const ARRIVAL_MS = 30_000;
 const SPREAD_IN_FLIGHT = 128;
 
 declare const scheduler: { postTask(task: () => void, options: { delay: number }): Promise<void> };
-/** Unlike `setTimeout` in a loop, it can wait less than 4 ms. */
+/** Unlike nested calls of `setTimeout`, `postTask` can wait less than 4 ms. */
 const sleep = (ms: number): Promise<void> => scheduler.postTask(() => undefined, { delay: Math.max(0, Math.ceil(ms)) });
 
 export class BenchPage {
-  floor: Floor | undefined;
+  floor: Baseline | undefined;
   store: Store | undefined;
   peer: Awaited<ReturnType<typeof peerReplica>> | undefined;
   readonly receipts = new Receipts();
@@ -48,9 +49,9 @@ export class BenchPage {
   #unfilled: number[] = [];
   #lists = 0;
 
-  async openFloor(shard?: Shard): Promise<void> {
-    this.floor = await Floor.open(shard);
-    this.#replicas.set("floor", floorReplica(this.floor));
+  async openBaseline(shard?: Shard): Promise<void> {
+    this.floor = await Baseline.open(shard);
+    this.#replicas.set("floor", baselineReplica(this.floor));
   }
 
   async openTabring(options: OpenStoreOptions): Promise<void> {
@@ -98,14 +99,14 @@ export class BenchPage {
 
   // Requests
 
-  /** Returns the first version that it wrote. */
+  /** Loads the keys, and returns the first version that was written. */
   async load(name: SystemName, from: number, before: number, inFlight?: number): Promise<number> {
     const first = this.version(name, 0) + 1;
     await load(this.#replica(name), range(from, before), inFlight);
     return first;
   }
 
-  /** Raises the version of the last write to at least this, and returns it. */
+  /** Raises the current version to at least `least`, and returns it. */
   version(name: SystemName, least: number): number {
     const items = Items.of(this.#replica(name));
     return (items.version = Math.max(items.version, least));
@@ -124,9 +125,9 @@ export class BenchPage {
     return openLoop(this.#replica(name), round, { now: () => performance.now(), sleep });
   }
 
-  // A table beside a bucket
+  // Tables compared with buckets
 
-  /** Waits long enough for a new leader. */
+  /** Creates the table, with a timeout long enough for a leader election. */
   setTable(): Promise<void> {
     return this.store!.setTable(TABLE, { partition: "key" }, { timeoutMs: ARRIVAL_MS });
   }
@@ -146,13 +147,13 @@ export class BenchPage {
     return tables?.leader === node;
   }
 
-  /** Like `version`, for the values of tables and of the bucket beside them. */
+  /** Like `version`, but for the string values of the tables benchmark. */
   versionOfText(least: number): number {
     const items = Items.of({ isText: true });
     return (items.version = Math.max(items.version, least));
   }
 
-  /** Returns the first version that it wrote. */
+  /** Loads the keys, and returns the first version that was written. */
   async loadTables(keeping: Keeping, keys: readonly number[]): Promise<number> {
     const first = this.versionOfText(0) + 1;
     await load(systemOf(this.store!, keeping), keys, SPREAD_IN_FLIGHT);
@@ -168,9 +169,11 @@ export class BenchPage {
     return closedLoop(systemOf(this.store!, keeping), round);
   }
 
-  // Changes that other tabs show
+  // Propagation of changes to other tabs
 
-  /** Finds the moment at which `Date.now` ticks. The `timeOrigin` of two tabs can be a millisecond apart. */
+  /**
+   * Calibrates the clock by finding the tick of `Date.now`. The `timeOrigin` of two tabs can differ by a millisecond.
+   */
   setClock(): void {
     this.#clockOffset = -Infinity;
     for (const until = performance.now() + 5; performance.now() < until;)
@@ -186,7 +189,7 @@ export class BenchPage {
     });
   }
 
-  /** Writes the key at each of these times, but not before the last write has returned. */
+  /** Writes the key at each of these times, but not before the previous write has returned. */
   async change(name: SystemName, key: number, times: readonly number[]): Promise<Sighting[]> {
     const replica = this.#replica(name);
     const written: Sighting[] = [];
@@ -199,7 +202,7 @@ export class BenchPage {
     return written;
   }
 
-  /** Writes the keys as fast as the system takes them, as one of `drivers` tabs. */
+  /** Writes the keys as fast as the system accepts them, as one of `drivers` tabs. */
   async spread(
     name: SystemName,
     keys: readonly number[],
@@ -211,7 +214,7 @@ export class BenchPage {
     const from = this.#now();
     await forEach(range(0, keys.length, perCall), Math.ceil(SPREAD_IN_FLIGHT / drivers / perCall), async (first) => {
       await replica.spread(keys.slice(first, first + perCall).map((key) => [keyOf(key), items.next(key)]));
-      // A library whose writes return at once needs turns in which it can send them.
+      // A library whose writes return immediately needs the event loop to run in order to send them.
       if (replica === this.peer) await sleep(0);
     });
     return { from, to: this.#now() };
@@ -238,13 +241,13 @@ export class BenchPage {
 
   // A large store in one tab
 
-  /** Orders the keys as the disk does, because that fills it fastest. */
+  /** Sorts the keys in storage order, which fills the store fastest. */
   planFilling(from: number, before: number): void {
     const placed = range(from, before).map((key) => ({ key, position: positionOf(keyOf(key) as Key) }));
     this.#unfilled = placed.sort((a, b) => (a.position < b.position ? -1 : 1)).map(({ key }) => key);
   }
 
-  /** Returns how many keys are left. */
+  /** Writes the next batch of keys, and returns how many are left. */
   async fill(keys: number, bytes: number): Promise<number> {
     const [store, items] = [this.store!, Items.of({})];
     await forEach(this.#unfilled.slice(0, keys), 512, (key) =>
@@ -254,7 +257,7 @@ export class BenchPage {
     return this.#unfilled.length;
   }
 
-  /** Times count from the start of the page's navigation. */
+  /** The returned times are measured from the start of the page's navigation. */
   async reopen(
     options: OpenStoreOptions,
     keys: readonly number[],
@@ -277,11 +280,11 @@ export class BenchPage {
     for (const key of range(0, keys)) await this.store!.bucket("listed").put(`item/${key}`, "x".repeat(bytes));
   }
 
-  /** Lists these keys so many times, and returns the mean duration. */
+  /** Lists the keys `times` times, and returns the mean duration. */
   async list(keys: number, times: number): Promise<number> {
     const startedAt = performance.now();
     for (let i = 0; i < times; i++) {
-      // Each list starts at another place before the first key. Equal lists would be answered from memory.
+      // Each list uses a different cursor before the first key, because identical lists would be served from memory.
       const options = { prefix: "item/", after: `item/#${this.#lists++}`, limit: keys };
       const { length, complete } = await this.store!.bucket("listed").list(options);
       if (length !== keys || !complete) throw new Error(`A list has ${length} of ${keys} keys, or is incomplete.`);
@@ -291,7 +294,7 @@ export class BenchPage {
 
   // Counts
 
-  /** Starts to count what goes to disk and wire. Counting costs time, so it is not done in a measured round. */
+  /** Starts counting disk and network traffic. Counting has a cost, so it is never done in a timed round. */
   count(name: "tabring" | "floor"): void {
     this.#messagesBefore = this.floor?.messagesSent ?? 0;
     this.#traffic = startCounting(name);
@@ -299,8 +302,8 @@ export class BenchPage {
 
   counted(name: "tabring" | "floor"): Traffic {
     const traffic = this.#traffic!.stop();
-    const floorMessages = (this.floor?.messagesSent ?? 0) - this.#messagesBefore;
-    return name === "floor" ? { ...traffic, messages: floorMessages } : traffic;
+    const baselineMessages = (this.floor?.messagesSent ?? 0) - this.#messagesBefore;
+    return name === "floor" ? { ...traffic, messages: baselineMessages } : traffic;
   }
 
   hintsWritten(): number {

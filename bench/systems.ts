@@ -24,16 +24,16 @@ export async function openSystems(tabs: Tabs, subject: Subject): Promise<readonl
     await openPeer(tabs, subject);
     return [subject];
   }
-  await tabs.all("openFloor");
+  await tabs.all("openBaseline");
   await link(tabs.pages, "floor");
   await joinTabring(tabs, await startSeed(tabs));
   return ["tabring", "floor"];
 }
 
 /** Opens `of` tabs with a sharded baseline, in which three of the tabs own each key. */
-export async function openShardedFloor(tabs: Tabs, of: number): Promise<void> {
+export async function openShardedBaseline(tabs: Tabs, of: number): Promise<void> {
   await tabs.grow(of);
-  await Promise.all(tabs.pages.map((page, tab) => call(page, "openFloor", { tab, of })));
+  await Promise.all(tabs.pages.map((page, tab) => call(page, "openBaseline", { tab, of })));
   await link(tabs.pages, "floor");
 }
 

@@ -1,11 +1,11 @@
-/** What a ring of twelve real tabs costs, beside a smaller ring, a sharded floor and bare data channels. */
+/** The costs of a ring of twelve real tabs, compared with a smaller ring, a sharded baseline and bare data channels. */
 
 import { setTimeout as pause } from "node:timers/promises";
 import { medians, sum } from "../figures.ts";
 import { range } from "../items.ts";
 import type { RatioRow } from "../measurements.ts";
 import { type Job, check, playTurn, prepare, printProfile, play, titleOf } from "../rounds.ts";
-import { TABS, joinTabring, openShardedFloor, startSeed } from "../systems.ts";
+import { TABS, joinTabring, openShardedBaseline, startSeed } from "../systems.ts";
 import { totalOf } from "../tabs.ts";
 
 /** Longer than any timer that continues a join. */
@@ -22,7 +22,7 @@ async function form({ tabs, progress }: Job, size: number): Promise<number> {
   return sum((await tabs.all("counted", "tabring")).map(({ messages }) => messages));
 }
 
-/** Processor time of the browser for one tab and one second. */
+/** The browser's CPU time per tab and second. */
 async function idleCpuMs({ tabs, plan, progress }: Job): Promise<number> {
   progress("idle");
   const { cpu } = await tabs.timed(() => pause(10 * plan.roundMs));
@@ -45,19 +45,19 @@ export async function* scale(job: Job): AsyncGenerator<RatioRow> {
     return { kind: "ratio", what, value, base, baseValue };
   };
 
-  await openShardedFloor(tabs, size);
+  await openShardedBaseline(tabs, size);
   await tabs.quiet();
-  const floor = { idle: await idleCpuMs(job), request: await cpuMicros("floor") };
+  const baseline = { idle: await idleCpuMs(job), request: await cpuMicros("floor") };
 
   const few = await form(job, TABS);
   yield row(`messages to form a ring of ${size} tabs`, await form(job, size), `${TABS} tabs`, few);
   await tabs.rest();
-  yield row(`idle CPU ms, a tab and second, ${size} tabs`, await idleCpuMs(job), "bare data channels", floor.idle);
+  yield row(`idle CPU ms, a tab and second, ${size} tabs`, await idleCpuMs(job), "bare data channels", baseline.idle);
   yield row(
     `CPU µs a request, ${titleOf(setting)} tabs`,
     await cpuMicros("tabring"),
     "sharded baseline",
-    floor.request,
+    baseline.request,
   );
   if (plan.profile) await printProfile(job, titleOf(setting), () => play(job, "tabring", setting, 2, 2 * plan.roundMs));
 }

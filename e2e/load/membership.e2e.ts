@@ -198,7 +198,7 @@ test("while members change under load, no read fails, no write is lost, and keys
       ),
     leaver,
   );
-  expect(unknown).toContain("has left already");
+  expect(unknown).toContain("has already left");
 
   const loads = await Promise.all(loaded.map(stopLoad));
   for (const load of loads) {

@@ -262,7 +262,7 @@ test("a tab whose database was deleted says that its copies are gone, and starts
   await waitUntil(async () => (await states()).includes("closed"), { what: "one of the nodes has stopped" });
   const wiped = (await states()).indexOf("closed");
   const tab = cluster.tabs[wiped]!;
-  await expect(tab.page.getByTestId("node-closed-why")).toContainText("Its own copies of the data are gone");
+  await expect(tab.page.getByTestId("node-closed-why")).toContainText("Its local copies of the data are lost");
   await portray(tab, "stopped");
   await click(tab, tab.page.getByTestId("node-reopen"));
   await expect(tab.page.getByTestId("node-closed-why")).toHaveCount(0);

@@ -237,9 +237,9 @@ describe("driver", () => {
     };
     const put = await refusal(first!.put(key("a"), { ...write(1, 1), pw: 2 }, undefined, undefined));
     expect(put).toMatchObject({ needed: 2, ownersNeeded: 2, ownersAnswered: 0 });
-    expect(put.message).toMatch(/2 owners that hold the partition.*\(pw\).*Nothing was written.*fewer owners with pw/);
+    expect(put.message).toMatch(/2 owners of the key.*\(pw\).*Nothing was written.*lower pw/);
     const get = await refusal(first!.get(key("a"), { r: 1, pr: 2 }));
-    expect(get.message).toMatch(/\(pr\).*Nothing was changed.*ask for fewer with pr\.$/);
+    expect(get.message).toMatch(/\(pr\).*Nothing was changed.*or lower pr\.$/);
     expect((await refusal(first!.get(key("a"), { r: 2 }))).message).not.toMatch(/owner/);
   });
 
@@ -277,7 +277,7 @@ describe("driver", () => {
       .during(second.put(key("d"), { ...write(1), dw: 2 }, undefined, undefined))
       .catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(QuorumError);
-    expect((failure as QuorumError).message).toMatch(/strict commits it needed 2 \(dw\).*fewer with dw\.$/);
+    expect((failure as QuorumError).message).toMatch(/needed 2 flushed to disk \(dw\).*lower dw\.$/);
   });
 
   test("setBucket resolves once durable, spreads to other nodes, and rejects invalid settings", async () => {

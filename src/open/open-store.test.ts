@@ -40,8 +40,8 @@ test("programs that are typed against 0.1.0 compile, and seeds without a secret 
 });
 
 test.each([
-  ["connecting", "No server answers"],
-  ["connected", "The server answers, but no node of this cluster is there"],
+  ["connecting", "No server responds"],
+  ["connected", "The server responds, but no node of this cluster is online"],
   ["same-browser", "No tab of this browser has this cluster open"],
 ] as const)(
   "ready() of a member or light client that finds no member rejects with the reason (%s)",

@@ -71,15 +71,15 @@ test("an address may be a URL", () => {
 
 test("a light client cannot create a cluster or have a canary, and nothing is opened", async () => {
   const options = { ...newCluster(), seeds: [], light: true };
-  await expect(openStore({ ...options, found: true })).rejects.toThrow(/cannot found a cluster/);
+  await expect(openStore({ ...options, found: true })).rejects.toThrow(/cannot create a cluster/);
   await expect(openStore({ ...options, canaryMs: 5_000 })).rejects.toThrow(/cannot have a canary/);
-  await expect(openStore({ ...options, cluster: "a b" })).rejects.toThrow(/cannot be a cluster's id/);
+  await expect(openStore({ ...options, cluster: "a b" })).rejects.toThrow(/is not a valid cluster id/);
 });
 
 test('"same-browser" is rejected together with an address, and in a browser without Web Locks', async () => {
   const near = { ...newCluster(), seeds: ["same-browser"] };
   await expect(openStore({ ...near, seeds: ["same-browser", "ws://localhost/signal"] })).rejects.toThrow(
-    /stands for no server at all.*Nothing was opened/s,
+    /means that no server is used.*Nothing was opened/s,
   );
   await expect(openStore({ ...near, light: true })).rejects.toMatchObject({ code: "insecure-context" });
 });

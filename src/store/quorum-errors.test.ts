@@ -14,7 +14,7 @@ let cluster: MemoryCluster | undefined;
 afterEach(() => cluster?.close());
 
 const value = new Uint8Array([1]);
-const UNKNOWN = "It may still take effect, and what was acknowledged before is safe.";
+const UNKNOWN = "The write may still take effect. Earlier acknowledged writes are safe.";
 
 async function clusterOf(size: number): Promise<[TabringStore, ...TabringStore[]]> {
   cluster = await MemoryCluster.of(size, "test", {}, { dormantAfterMs: Infinity });
@@ -48,14 +48,14 @@ test("when disks are full the error says so, and does not ask for more nodes", a
     const error = await errorOf(first.put(key, value));
     expect(error).toMatchObject({ needed: 2, answered: [], mayTakeEffect: true });
     expect([...error.refused].sort()).toEqual(ownersOf(first.preferenceList(key)).sort());
-    expect(error.message).toMatch(/^The put needed 2 copies and got 0\. The disks of .* refused it: full or failing\./);
-    expect(error.message).toContain(`${UNKNOWN} Free space there, then retry with the same operation id.`);
-    expect(error.message).not.toMatch(/back|ask for fewer/);
+    expect(error.message).toMatch(/^The put needed 2 copies and got 0\. The disks of .* rejected the write \(full or failing\)\./);
+    expect(error.message).toContain(`${UNKNOWN} Free disk space, then retry with the same operation id.`);
+    expect(error.message).not.toMatch(/back|or lower/);
   }
   for (const store of others) await store.close();
   await cluster!.clock.pass(30_000);
   expect((await errorOf(first.put(keyOf(first, true), value, { w: 1 }))).message).toMatch(
-    /The disk of 000000 refused it: full or failing\. .* cannot be reached\. .* Free space there or bring the others/,
+    /The disk of 000000 rejected the write \(full or failing\)\. .* cannot be reached\. .* Free disk space or bring/,
   );
 });
 
@@ -69,18 +69,18 @@ test("only unreachable nodes are named, and a smaller quorum is suggested if it 
   // The second owner is reachable but had no time to reply, because the put was certain to fail.
   expect(put.message).toMatch(/^The put needed 3 copies and got 0\. 0{6}( and 0{6})? cannot be reached\./);
   expect(put.message).toContain(`${UNKNOWN} Retry with the same operation id when`);
-  expect(put.message).toMatch(/or ask for fewer with w\.$/);
+  expect(put.message).toMatch(/or lower w\.$/);
   await second!.close();
   await cluster!.clock.pass(30_000);
   expect((await errorOf(first.get(theirs))).message).toBe(
     "The get needed 2 replies and got 0. 000000, 000000 and 000000 cannot be reached. " +
-      "Nothing was changed. Retry when they are back.",
+      "Nothing was changed. Retry when those nodes are back.",
   );
   expect((await errorOf(first.get(mine, { r: 1, pr: 2 }))).message).toMatch(
-    /Of owners that hold the partition it needed 2 \(pr\) and got 0\..* or ask for fewer with pr\.$/,
+    /It needed 2 from the key's owners \(pr\) and got 0\..* or lower pr\.$/,
   );
   expect((await errorOf(first.put(mine, value, { w: 1, dw: 2 }))).message).toMatch(
-    /Of strict commits it needed 2 \(dw\) and got 0\..* or ask for fewer with dw\.$/,
+    /It needed 2 flushed to disk \(dw\) and got 0\..* or lower dw\.$/,
   );
 });
 
@@ -90,7 +90,7 @@ test("a put writes nothing when too few owners can be reached, and says so", asy
   await cluster!.clock.pass(30_000);
   const error = await errorOf(first.put("carts/ada", value, { w: 1, pw: 2 }));
   expect(error).toMatchObject({ mayTakeEffect: false, ownersNeeded: 2 });
-  expect(error.message).toMatch(/^The put needed 2 owners .*\(pw\), and fewer can be reached\. Nothing was written\./);
+  expect(error.message).toMatch(/^The put needed 2 owners .*\(pw\), but too few are available\. Nothing was written\./);
   expect((await first.inspector.recordsOf("carts/ada")).record).toBeUndefined();
 });
 
@@ -126,7 +126,7 @@ test("a get fails if only fallbacks reply, because only an owner can confirm tha
   expect(error.answered.length).toBeGreaterThanOrEqual(error.needed);
   expect([...error.silent].sort()).toEqual(owners.sort());
   expect(error.message).toMatch(
-    /^The nodes that answered, .*, know nothing of the key, but they only stand in for others\. .* Retry when one of/,
+    /^No replica of this key could be reached; only fallback nodes replied \(.*\)\. .* Retry when one of/,
   );
 });
 

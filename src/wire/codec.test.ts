@@ -297,9 +297,9 @@ describe("refused", () => {
     "n of 17": [news({ parameters: { ...parameters, n: 17 } }), /n is 17/],
     "a token off the ring": [
       news({ parameters: first, members: [member({ tokens: [4] })] }),
-      /lies at 4, off the ring/,
+      /token 4 is outside the ring/,
     ],
-    "a token twice": [news({ parameters: second, members: [member({ tokens: [7, 7] })] }), /unsorted or repeat/],
+    "a token twice": [news({ parameters: second, members: [member({ tokens: [7, 7] })] }), /unsorted or dup/],
     "a number of partitions that is no power of two": [
       news({ parameters: { ...parameters, partitions: 6 }, members: [] }),
       /partitions is 6/,

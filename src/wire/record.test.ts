@@ -111,5 +111,5 @@ test("a state from a newer build is refused with an error that gives both format
   const bytes = encodeMeta({ incarnation: 1, view: undefined, unopened: [] });
   bytes[0] = 5;
   expect(() => decodeMeta(bytes)).toThrow(NewerFormatError);
-  expect(() => decodeMeta(bytes)).toThrow(/format 5, and this build reads up to 4\. Nothing was touched/);
+  expect(() => decodeMeta(bytes)).toThrow(/format 5, and this build reads up to 4\. Nothing was changed/);
 });

@@ -66,13 +66,13 @@ test("a leaf's sum is corrected only if all its records were read and none was s
         const observation = forest.observe();
         const corrected: [Leaf, Digest][] = [];
         const mended: Key[] = [];
-        const mendDamaged = (key: Key): void => {
+        const repairCorrupt = (key: Key): void => {
           mended.push(key);
           // Corrupt records are repaired before the sum is verified.
           expect([corrected, forest.digest(3, LEAF)]).toEqual([[], thought]);
           if (found[keys.indexOf(key)] === "damaged, sound in memory") forest.begin(LEAF);
         };
-        checkLeaf(forest, LEAF, records, observation, { mendDamaged }, (leaf, digest) =>
+        checkLeaf(forest, LEAF, records, observation, { repairCorrupt }, (leaf, digest) =>
           corrected.push([leaf, digest]),
         );
         expect(mended).toEqual(keys.filter((_, i) => found[i]?.startsWith("damaged")));

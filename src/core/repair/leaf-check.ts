@@ -36,12 +36,12 @@ export function checkLeaf(
   leaf: Leaf,
   records: Iterable<ListedRecord>,
   observation: Observation,
-  replica: { mendDamaged(key: Key): void },
+  replica: { repairCorrupt(key: Key): void },
   corrected: LeafCorrected,
 ): void {
   let sum: Digest = 0;
   for (const { key, digest } of records) {
-    if (digest === 0) replica.mendDamaged(key);
+    if (digest === 0) replica.repairCorrupt(key);
     sum = addDigests(sum, digest);
   }
   if (forest.verify(leaf, sum, observation) === "wrong") corrected(leaf, sum);

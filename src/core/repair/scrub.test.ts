@@ -46,11 +46,11 @@ class Fixture {
       this.disk.leaves.set(leaf, digest);
     }
     this.replica = new Replica(this.env, new HintIndex(), this.forest);
-    const mendDamaged = (key: Key): void => {
+    const repairCorrupt = (key: Key): void => {
       this.mended.push(key);
-      this.replica.mendDamaged(key);
+      this.replica.repairCorrupt(key);
     };
-    this.scrub = new Scrub(this.env, this.forest, { mendDamaged }, (leaf, digest) => {
+    this.scrub = new Scrub(this.env, this.forest, { repairCorrupt }, (leaf, digest) => {
       this.scrub.correct(leaf, digest);
       this.replica.reread(leaf);
     });

@@ -39,7 +39,7 @@ interface Page {
 export class Scrub {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
-  readonly #replica: Pick<Replica, "mendDamaged">;
+  readonly #replica: Pick<Replica, "repairCorrupt">;
   readonly #corrected: LeafCorrected;
   #page: Page | undefined;
   /** The leaf at which the round continues. */
@@ -52,7 +52,7 @@ export class Scrub {
   /** Corrected sums that are being stored. */
   readonly #corrections = new Map<Ticket, Leaf>();
 
-  constructor(env: Environment, forest: MerkleForest, replica: Pick<Replica, "mendDamaged">, corrected: LeafCorrected) {
+  constructor(env: Environment, forest: MerkleForest, replica: Pick<Replica, "repairCorrupt">, corrected: LeafCorrected) {
     this.#env = env;
     this.#forest = forest;
     this.#replica = replica;

@@ -54,7 +54,7 @@ interface Fetch {
 export class TreeExchangeServer {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
-  readonly #replica: Pick<Replica, "readRecord" | "mendDamaged">;
+  readonly #replica: Pick<Replica, "readRecord" | "repairCorrupt">;
   readonly #corrected: LeafCorrected;
   readonly #listings = new Map<Ticket, Listing>();
   readonly #fetches = new Map<Ticket, Fetch>();
@@ -63,7 +63,7 @@ export class TreeExchangeServer {
   constructor(
     env: Environment,
     forest: MerkleForest,
-    replica: Pick<Replica, "readRecord" | "mendDamaged">,
+    replica: Pick<Replica, "readRecord" | "repairCorrupt">,
     corrected: LeafCorrected,
   ) {
     this.#env = env;

@@ -107,7 +107,7 @@ interface Exchange {
 export class TreeExchange {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
-  readonly #replica: Pick<Replica, "readRecord" | "merge" | "mendDamaged">;
+  readonly #replica: Pick<Replica, "readRecord" | "merge" | "repairCorrupt">;
   readonly #node: ExchangeActions;
   readonly #exchanges = new Map<number, Exchange>();
   /** The exchange that each request to a peer belongs to. */
@@ -118,7 +118,7 @@ export class TreeExchange {
   constructor(
     env: Environment,
     forest: MerkleForest,
-    replica: Pick<Replica, "readRecord" | "merge" | "mendDamaged">,
+    replica: Pick<Replica, "readRecord" | "merge" | "repairCorrupt">,
     actions: ExchangeActions,
   ) {
     this.#env = env;

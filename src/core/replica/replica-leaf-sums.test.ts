@@ -347,7 +347,7 @@ test("in random runs, each leaf's sum matches the disk or is marked as suspect",
               break;
             }
             case "mend":
-              fixture.replica.mendDamaged(keys[todo.key]!);
+              fixture.replica.repairCorrupt(keys[todo.key]!);
               break;
             case "look":
               fixture.look(leaves[todo.leaf]!);

@@ -481,7 +481,7 @@ test('a peer that has the record gets "same", unless a hint adds another version
 
 test.each([
   ["it is written", (replica: Replica) => replica.mint(key, write(2), 0, "record", origin(2))],
-  ["the scrub finds corruption", (replica: Replica) => replica.mendDamaged(key)],
+  ["the scrub finds corruption", (replica: Replica) => replica.repairCorrupt(key)],
   ["a leaf's sum was wrong", (replica: Replica) => replica.reread(0)],
 ])('an evicted record is answered with "same" without a disk read until %s', (_, change) => {
   const fixture = new Fixture({ cachedRecordsMax: 1 });

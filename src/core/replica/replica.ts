@@ -234,7 +234,7 @@ export class Replica {
   }
 
   /** Repairs a record that was found corrupt on disk, if an intact copy is in memory. Has no completion. */
-  mendDamaged(key: Key): void {
+  repairCorrupt(key: Key): void {
     this.#keys.forgetDigests();
     const state = this.#keys.get(key);
     if (state?.waiting === undefined && state?.record !== undefined)

@@ -1,12 +1,12 @@
 /**
- * Compares the Merkle trees of two nodes for one partition: where they differ, which keys cause it, what it
- * costs to synchronize them with the trees, and what it would cost without (paper, section 4.7).
+ * Compares the Merkle trees of two nodes for one partition: where they differ, which keys cause the difference, and
+ * what synchronizing costs with and without the trees (paper, section 4.7).
  *
- * The cost comes from a rehearsal: the nodes' own tree exchange runs on copies of the two disks, and each
- * message is encoded as it would be sent. What the nodes really sent is read from their flights.
+ * The cost comes from a dry run (a "rehearsal"): the real tree exchange runs on copies of the two disks, and each
+ * message is encoded as it would be sent. The traffic that the nodes actually sent is read from the world's flights.
  *
- * Limits: one partition, whereas nodes compare all common ones at once. Request numbers are small in a
- * rehearsal, so its messages may be a byte or two shorter. Only flights that the world still keeps are counted.
+ * Limits: covers one partition, whereas nodes compare all shared partitions together. Request ids are small in a dry
+ * run, so its messages may be a byte or two shorter. Only flights that the world still retains are counted.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -52,8 +52,8 @@ export interface Branch {
 }
 
 /**
- * lacks: it has no record. older: the other side has everything that it has, and more. diverged: each side
- * has something that the other lacks.
+ * lacks: this side has no record. older: the other side has all of this side's versions, and more. diverged: each side
+ * has a version that the other lacks.
  */
 export type Standing = "has" | "lacks" | "older" | "diverged" | "damaged";
 
@@ -92,8 +92,8 @@ export function keysIn(partition: Partition, partitions: number, prefix: string,
 export type TreeMove = LabAction | { readonly do: "wait"; readonly forMs: Millis };
 
 /**
- * Creates differences that only trees can find. Behind a cut, a node writes these keys with W = 1 and crashes
- * before it has stored any hints. After its restart it has a new log of recent writes. The cut stays.
+ * Creates differences that only Merkle trees can find. During a network partition, a node writes these keys with W = 1
+ * and crashes before storing any hints. It restarts with a new log of recent writes. The partition stays in place.
  */
 export function lonelyWrites(node: string, others: readonly string[], keys: readonly Key[], value: string): TreeMove[] {
   return [
@@ -146,7 +146,7 @@ function byLeaf({ records, partitions }: PartitionTree): ReadonlyMap<Leaf, LeafR
 function differences(leaf: Leaf, here: LeafRecords, there: LeafRecords): KeyDifference[] {
   return [...new Set([...here.keys(), ...there.keys()])].sort().flatMap((key) => {
     const [own, other] = [here.get(key), there.get(key)];
-    // As in an exchange, a damaged record counts as missing, and equals no other.
+    // As in a real exchange, a corrupt record counts as missing and is never equal to another record.
     if (own !== undefined && other !== undefined && recordDigest(key, own) === recordDigest(key, other)) return [];
     return [{ key, leaf, left: standing(here, there, key), right: standing(there, here, key) }];
   });
@@ -170,15 +170,15 @@ export interface Cost {
 }
 
 export interface ExchangeCosts {
-  /** Digests, from the root down. */
+  /** The cost of exchanging digests, from the root down. */
   readonly walking: Cost;
-  /** The keys of the leaves that differ, with the digests of their records. */
+  /** The cost of listing the keys and record digests of the leaves that differ. */
   readonly listing: Cost;
-  /** The records that differ. */
+  /** The cost of transferring the records that differ. */
   readonly moving: Cost;
-  /** Instead of walking and listing: the keys of all leaves, with the digests of their records. */
+  /** The alternative to `walking` and `listing`: listing the keys and record digests of all leaves. */
   readonly listingAll: Cost;
-  /** Instead of all the others: each side sends all its records. */
+  /** The naive alternative: each side sends all its records. */
   readonly sendingAll: Cost;
   readonly outcome: "settled" | "failed" | "unfinished";
   /** After the exchange both sides have the same records. */
@@ -191,7 +191,7 @@ const EPOCH = 1;
 /** Far more than one partition needs. An exchange that does not end is reported as unfinished. */
 const STEPS_MAX = 1_000_000;
 
-/** The cost of giving both sides everything that either has, started by the left one. */
+/** The cost of fully synchronizing both sides, in an exchange that the left side starts. */
 export function costsOf(left: PartitionTree, right: PartitionTree): ExchangeCosts {
   const { sent, outcome, evened } = rehearse(left, right);
   const costOfKinds = (kinds: RegExp): Cost => costOf(sent.filter(({ kind }) => kinds.test(kind)));
@@ -256,7 +256,7 @@ function digestOf(key: Key, set: DvvSet | undefined): Digest {
   return set === undefined ? 0 : recordDigest(key, set);
 }
 
-// The rehearsal
+// The dry run
 
 /** What both sides share. Messages and disk operations run one after the other, in the order of `queue`. */
 interface Stage {
@@ -296,7 +296,7 @@ class Side implements Environment {
         this.merge(key, set);
         this.complete({ kind: "stored", origin, key, durability: "strict" });
       },
-      mendDamaged: () => undefined,
+      repairCorrupt: () => undefined,
     };
     this.exchange = new TreeExchange(this, this.#forest, replica, {
       corrected: () => undefined,
@@ -347,7 +347,7 @@ class Side implements Environment {
   readonly nextRequest = (): RequestId => ++this.#requests;
   readonly nextTicket = (): number => ++this.#tickets;
   readonly listOf = (key: Key): PreferenceList => this.ring.listOf(key);
-  // Nothing hinders a rehearsal, and it keeps neither notes nor the sums of leaves.
+  // A dry run has no faults or throttling, and stores neither trace events nor leaf digests.
   readonly epochOf = (): number => EPOCH;
   readonly mayWork = (): boolean => true;
   readonly reachable = (): boolean => true;
@@ -403,7 +403,7 @@ function rehearse(left: PartitionTree, right: PartitionTree): Rehearsed {
 
 // Real messages
 
-/** Messages between two nodes about their data, without a pause longer than TALK_PAUSE_MS. */
+/** A burst of anti-entropy messages between two nodes, with no pause longer than TALK_PAUSE_MS. */
 export interface Talk {
   readonly from: Millis;
   readonly to: Millis;

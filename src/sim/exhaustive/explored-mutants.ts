@@ -83,7 +83,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       trap: "A deleted value returns.",
       bug: "A member with a different record of the key, which contains the value, does not object.",
       caughtBy: ["no-resurrection"],
-      find: "    if (!isAsAsked(record, completion.outcome, completion.set)) watch.touched.add(record.key);\n",
+      find: "    if (!matchesRequest(record, completion.outcome, completion.set)) watch.touched.add(record.key);\n",
     },
     "reaped-without-proof": {
       world: "reap-and-late-frame",

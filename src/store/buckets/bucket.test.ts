@@ -61,7 +61,7 @@ describe("the merged value of several siblings", () => {
     expect((refused as Error).message).toMatch(
       /carts\/ada has 3 siblings.*"newest".*Nothing is lost.*merges: \{ "newest"/,
     );
-    await expect((await carts(values, "siblings")).get("ada")).rejects.toThrow(/give `bucket` a `reconcile`/);
+    await expect((await carts(values, "siblings")).get("ada")).rejects.toThrow(/pass the `reconcile` option/);
     await expect(bucket.update("ada", () => [9])).rejects.toBeInstanceOf(UnknownMergeError);
     await expect(bucket.watch("ada")[Symbol.asyncIterator]().next()).rejects.toBeInstanceOf(UnknownMergeError);
   });
