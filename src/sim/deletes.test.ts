@@ -1,6 +1,6 @@
 /**
- * Deletes on three simulated nodes: with and without a context, of existing, missing and conflicting values,
- * and while a node is away.
+ * Tests deletes on three simulated nodes: with and without a context, of existing, missing and conflicting values, and
+ * while a node is down.
  */
 
 import { expect, test } from "vitest";
@@ -122,7 +122,7 @@ test("a node that was away receives the delete when it returns", () => {
   expect(world.onDisk(2)?.siblings.map(({ value }) => value)).toEqual([null]);
 });
 
-test("a tombstone is reaped only when every member can be asked", () => {
+test("a tombstone is reaped only when every member is reachable", () => {
   const world = new World({ reapAfterMs: 2_000 });
   world.put(0, "one");
   world.simulator.crash(world.nodes[2]!);

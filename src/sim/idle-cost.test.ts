@@ -1,4 +1,4 @@
-/** What an idle node costs: the same for few keys as for many. Measured in counts, not in time. */
+/** Checks that the work of an idle node does not grow with the number of keys. Work is counted, not timed. */
 
 import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
@@ -18,7 +18,7 @@ interface Cost {
   readonly entriesRead: number;
 }
 
-/** What all nodes together do in `IDLE_MS`, in a cluster at rest with this many keys. */
+/** The total work of all nodes during `IDLE_MS`, in a settled cluster with this many keys. */
 function idleCost(keys: number): Cost {
   const cost = { steps: 0, messages: 0, bytes: 0, stores: 0, entriesRead: 0 };
   let counts = false;

@@ -1,6 +1,6 @@
 /**
- * Light clients with simulated nodes: one with an outdated view, one whose members disappear, and fifty that
- * all ask at once.
+ * Tests light clients against simulated nodes: one with a stale view, one whose members disappear, and fifty that send
+ * requests simultaneously.
  */
 
 import { describe, expect, test } from "vitest";
@@ -136,12 +136,12 @@ describe("the write coordinator", () => {
       if (first !== coordinatorOf(read)) moved++;
       expect(coordinatorOf(world.put(caller, key, `${i}`, read))).toBe(first);
     }
-    // It is not always the coordinator of the read, whose own disk may be slower than a reply from another
-    // node.
+    // The first node to reply is not always the read's coordinator, whose own disk may be slower than a reply from
+    // another node.
     expect(moved).toBeGreaterThan(0);
   });
 
-  test("is another node if that one is no quorum member or is down", () => {
+  test("is another node if the preferred node is not a quorum member or is down", () => {
     const world = new World(5);
     const light = world.light();
     world.pass(5_000);
@@ -161,7 +161,7 @@ describe("the write coordinator", () => {
 describe("a stale view", () => {
   test("is corrected: a former owner forwards the request, and the light client refreshes its view", () => {
     const world = new World(3);
-    // It does not refresh its view by itself.
+    // This light client does not refresh its view periodically.
     const light = world.light({ viewRefreshMs: 10_000_000 });
     world.pass(5_000);
     for (let i = 0; i < 20; i++) expect(world.put(light, `carts/${i}`, `${i}`)?.outcome).toBe("put");
@@ -179,7 +179,7 @@ describe("a stale view", () => {
     const after = world.simulator.inspect(light)!;
     expect(after.view?.members).toHaveLength(7);
     expect(after.ringDigest).toBe(world.simulator.inspect(world.members[0]!)?.ringDigest);
-    // It is told once for each view that it did not know.
+    // The light client is notified once for each view that it did not know.
     expect(after.light!.toldStale).toBeLessThanOrEqual(4);
 
     world.pass(5_000);
@@ -248,7 +248,7 @@ describe("fifty light clients", () => {
     return asked;
   };
 
-  /** The largest number in any second. */
+  /** The largest number of requests in any one second. */
   const peak = (questions: readonly Said[]): number => {
     const seconds = new Map<number, number>();
     for (const { at } of questions) seconds.set(Math.floor(at / 1_000), 1 + (seconds.get(Math.floor(at / 1_000)) ?? 0));
@@ -284,7 +284,7 @@ describe("fifty light clients", () => {
       .map(({ message }) => encodeMessage(message, 2 ** 40).length);
     expect(sizes.length).toBeGreaterThan(0);
     expect(Math.max(...sizes)).toBeLessThanOrEqual(32);
-    // Members never send to them unasked.
+    // Members send light clients nothing but replies.
     const told = world.said.filter(({ at, to }) => at >= quietFrom && world.lights.includes(to));
     expect(new Set(told.map(({ message }) => message.kind))).toEqual(
       new Set(["pong", "view-reply", "coordinate-reply"]),
@@ -317,7 +317,7 @@ describe("fifty light clients", () => {
       expect(served.length).toBeLessThanOrEqual(limits.viewsBurst + (limits.viewsPerSecond * spanMs) / 1_000);
       const news = served.filter(({ message }) => message.kind === "view-reply" && message.outcome === "news");
       expect(news.length).toBeLessThanOrEqual(served.length / 2 + 1);
-      // Light clients that were refused retry later, and not all at the same member.
+      // Rejected light clients retry later, and not all at the same member.
       expect(questions.length).toBeLessThanOrEqual(4 * LIGHTS);
     }
     const digest = world.simulator.inspect(world.members[0]!)?.ringDigest;

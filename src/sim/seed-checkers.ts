@@ -1,6 +1,6 @@
 /**
- * All checkers of a seed. They see every step of a node and every change of a disk; `check` looks at the whole cluster
- * in between. The first broken invariant throws an `InvariantViolation`.
+ * All checkers of a seed. They observe every step of a node and every change to a disk, and `check` periodically
+ * inspects the whole cluster. The first broken invariant throws an `InvariantViolation`.
  */
 
 import { Prng } from "../base/prng.ts";
@@ -72,7 +72,7 @@ export class SeedCheckers {
     this.links = new LinkChecker(simulator);
     this.throttling = new ThrottlingChecker(simulator);
     this.statistics = new StatisticsChecker(simulator);
-    // Own random numbers, so that exports do not change the rest of a seed.
+    // Use a separate random generator, so that exports do not affect the rest of the seed.
     const archives = Prng.fromNumber(seed ^ ARCHIVES);
     const keepsPast = Object.keys(config.history).length > 0;
     this.backups = new BackupChecker(simulator, history, this.records, archives, sometimes, keepsPast);
@@ -119,7 +119,7 @@ export class SeedCheckers {
       this.placement.forgetPeace();
   }
 
-  /** A record on a disk changes; null means that there is none. */
+  /** Called when a record on a disk changes; null means that there is no record. */
   onApplied(
     node: NodeId,
     store: RecordStore,
@@ -132,12 +132,12 @@ export class SeedCheckers {
     if (before !== null && after === null) this.copies.onRemoved(node, store, address, before);
   }
 
-  /** A node ended; `buffered` are the acknowledged writes that only its memory held. */
+  /** Called when a node stops. `buffered` are the acknowledged writes that it held only in memory. */
   onEnded(node: NodeId, buffered: readonly (readonly [Key, DvvSet])[]): void {
     this.durability.onEnded(node, buffered);
   }
 
-  /** Call it about once a second. */
+  /** Call this about once a second. */
   check(): void {
     this.throttling.check();
     this.placement.check();

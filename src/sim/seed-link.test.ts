@@ -22,7 +22,7 @@ test("a link contains the seed and all options that change its run", () => {
   expect(linkOfSeed({ seed: 7, variant: {}, at: 0 })).toBe("#/lab/seed/7");
 });
 
-test("other addresses are not seed links", () => {
+test("other URL fragments are not parsed as seed links", () => {
   for (const fragment of [
     "#/lab/seed/",
     "#/lab/seed/0",

@@ -1,6 +1,6 @@
 /**
- * Links to a seed in the lab, as the fragment of the page's address:
- * `#/lab/seed/337?without=crashes&drop=1,2&callers=3&at=12000`. The report of a failed seed contains one.
+ * Formats and parses URL fragments that open a seed in the lab, such as
+ * `#/lab/seed/337?without=crashes&drop=1,2&callers=3&at=12000`. The report of a failed seed contains such a link.
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";

@@ -1,11 +1,11 @@
-/** What a process of a pool (`run-pool.ts`) is asked, and how it answers. */
+/** The request and response types of a worker process in the pool (`run-pool.ts`). */
 
 import { type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
 
 export interface SeedOrder {
   readonly seed: number;
   readonly options: SeedOptions;
-  /** Runs the seed twice; both transcripts must be the same. */
+  /** Whether to run the seed twice, to check that both transcripts are identical. */
   readonly twice: boolean;
 }
 

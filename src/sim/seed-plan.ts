@@ -1,8 +1,9 @@
 /**
- * Draws what a seed decides before its run begins: the cluster, faults, light clients, builds and requests.
+ * Samples everything that a seed determines before its run begins: the cluster, faults, light clients, builds and
+ * requests.
  *
- * A feature that was added later draws from random numbers of its own, so that it does not change the rest of each
- * seed. `without` and the other options take parts away and leave the rest as it is.
+ * Optional features have their own random generators, so that adding one does not change the rest of each seed.
+ * Likewise, `without` and the other options remove parts of a plan and leave the rest unchanged.
  */
 
 import { Prng } from "../base/prng.ts";
@@ -22,7 +23,7 @@ import {
   smallCluster,
 } from "./tables/table-plan.ts";
 
-/** A minimum share of deletes if tombstones are reaped, so that there are some. */
+/** The minimum share of deletes when reaping is enabled, so that there are tombstones to reap. */
 const DELETES_WITH_REAPING = 0.4;
 const BATCHES = 0xba_7c4e;
 const CLOCKS = 0xc1_0c75;
@@ -41,9 +42,9 @@ export interface PlanOptions {
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */
   readonly dropActions?: readonly number[];
-  /** The maximum number of clients; undefined: as drawn. */
+  /** The maximum number of clients; undefined keeps the sampled number. */
   readonly callersMax?: number | undefined;
-  /** Adds callers, faults and judges of tables. */
+  /** Adds clients, faults and checkers for tables. */
   readonly tables?: TableMode | undefined;
 }
 
@@ -57,7 +58,7 @@ export interface SeedPlan {
   readonly visitors: VisitorPlan | undefined;
   readonly ambush: Ambush | undefined;
   readonly founderAway: Distance | undefined;
-  /** In one seed of four, nodes take several events in one step. */
+  /** Set in one seed of four, in which nodes process several events in one step. */
   readonly batchMs: Millis | undefined;
   readonly simulatorSeed: number;
   readonly tables: TablePlan | undefined;
@@ -88,7 +89,7 @@ export function sampleSeedPlan(seed: number, prng: Prng, options: PlanOptions): 
     ...visitors?.config,
     linksMax,
     removeAfterMs,
-    // A ring beyond its link limit keeps its tombstones.
+    // A ring that exceeds its link limit does not reap tombstones.
     reapAfterMs: removeAfterMs < Infinity || isLimited ? Infinity : sampleReaping(seed, faults, without, focus),
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
@@ -157,8 +158,9 @@ function sampleRequests(
 }
 
 /**
- * In three of four seeds tombstones are reaped. Exceptions: restored old disks, because reaping relies on disks never
- * going back in time, and removed nodes that return with their data, because reaping makes the cluster refuse it.
+ * Tombstones are reaped in three of four seeds, with two exceptions. Seeds that restore old disks are excluded because
+ * reaping relies on disks never going back in time. Seeds in which removed nodes return with their data are excluded
+ * because reaping makes the cluster reject that data.
  */
 function sampleReaping(
   seed: number,
@@ -173,8 +175,8 @@ function sampleReaping(
 }
 
 /**
- * In one seed of six, members that are silent for some seconds are removed. Not if W is 1, because the removed
- * disk might hold the only copy.
+ * In one seed of six, members that are silent for some seconds are removed. This is disabled if W is 1, because the
+ * removed disk might hold the only copy.
  */
 function sampleAutoRemoval(
   seed: number,
@@ -184,7 +186,7 @@ function sampleAutoRemoval(
 ): Millis {
   if (without.includes("grace") || parameters.w < 2 || focus?.reapAfterMs !== undefined)
     return Number.POSITIVE_INFINITY;
-  // If the founder is alone for a long time, puts have only one copy whatever W is.
+  // If the bootstrap node is alone for a long time, puts have only one copy regardless of W.
   if (focus?.theme.crowd !== undefined) return Number.POSITIVE_INFINITY;
   if (focus?.removeAfterMs !== undefined) return focus.removeAfterMs;
   const prng = Prng.fromNumber(seed ^ GRACE);

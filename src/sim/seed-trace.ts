@@ -1,6 +1,7 @@
 /**
- * Writes down a run: a line for each event and effect, a checksum over all lines, and the story of the run. The story
- * has only faults, requests, replies and notes; `timelineOf` shows the part of it that led to a failure.
+ * Records a run: a line for each event and effect, a checksum over all lines, and a summary (the "story") with only
+ * faults, requests, replies and notable trace events. `timelineOf` returns the part of the summary that led to a
+ * failure.
  */
 
 import type { Effect } from "../core/protocol/effect.ts";
@@ -44,7 +45,7 @@ export class SeedTrace {
     }
   }
 
-  /** Adds an event of the whole simulation. */
+  /** Adds a line about the simulation as a whole, rather than one node. */
   tell(what: string): void {
     const line = `${formatTime(this.#simulator.now)} -- ${what}`;
     this.#line(line);
@@ -55,7 +56,9 @@ export class SeedTrace {
     this.#line(`${formatTime(this.#simulator.now)} !! ${message}`);
   }
 
-  /** The last lines of the story, at most TIMELINE_LINES. If the failure concerns one key, only its lines. */
+  /**
+   * The last TIMELINE_LINES lines of the summary. If the failure concerns one key, lines about other keys are omitted.
+   */
   timelineOf(failure: string): readonly string[] {
     const key = /\b(?:carts|catalogue|sessions)\/\d+/.exec(failure)?.[0];
     const isAbout = (line: string): boolean =>

@@ -1,9 +1,9 @@
 /**
- * Checks a cluster that has come to rest after all faults, mostly by using it as clients do. In order:
- * - nothing that was acknowledged is lost, and the idle cluster is quiet
- * - a get of any key at any node returns what its owners hold, and shows a put that was just acknowledged
- * - exports and point-in-time reads find what all nodes hold, and puts follow the properties of their buckets
- * - a read repairs a replica that no other repair would notice
+ * Checks a cluster that has settled after all faults, mostly by using it as clients do. It checks, in order, that:
+ * - no acknowledged write is lost, and the idle cluster does almost no work
+ * - a get of any key at any node returns the owners' record, including a put that was just acknowledged
+ * - exports and point-in-time reads return the data of all nodes, and puts use the properties of their buckets
+ * - read repair fixes a replica that no other repair mechanism would notice
  */
 
 import type { Prng } from "../base/prng.ts";
@@ -27,19 +27,19 @@ import type { FaultInjector } from "./faults/fault-injector.ts";
 import type { SeedCheckers } from "./seed-checkers.ts";
 import type { Simulator } from "./world/simulator.ts";
 
-/** Within this time all others must see a restarted node as up. */
+/** All other nodes must see a restarted node as up within this time. */
 const RETURN_MS: Millis = 20_000;
-/** Within this time a read must repair a stale replica. It is short, so that other repairs rarely come first. */
+/** A read must repair a stale replica within this time. It is short so that other repairs rarely come first. */
 const MEND_MS: Millis = 2_500;
-/** How long the settled cluster is watched for being quiet. */
+/** How long the idle checker observes the settled cluster. */
 const QUIET_MS: Millis = 10_000;
-/** Within this time everybody who follows keys has all of them, even if members accept little from each other. */
+/** Every follower must be up to date within this time, even if members rate-limit each other heavily. */
 const FOLLOWED_MS_MAX: Millis = 60_000;
 /** The number of keys that are written and read back at the end. */
 const READ_BACK_KEYS = 12;
-/** At rest, an export or point-in-time read takes this long for a partition at most. */
+/** The longest time that an export or point-in-time read may take for one partition of a settled cluster. */
 const ARCHIVE_MS_MAX: Millis = 300_000;
-/** The number of point-in-time reads at rest. */
+/** The number of point-in-time reads of the settled cluster. */
 const LOOKS_BACK = 3;
 
 /** Yields the time until which the simulation runs before the phase continues. */
@@ -93,13 +93,13 @@ export class SettledCluster {
     yield* this.#checkReadRepair(ring);
   }
 
-  /** A change that was lost on the way arrives when the follower asks again. */
+  /** An update that was lost in transit arrives with the follower's next request. */
   *#checkFollowers(): Phase {
     const { simulator, checkers } = this.#env;
     const until = simulator.now + FOLLOWED_MS_MAX;
     while (checkers.followers.missing() !== undefined && simulator.now < until) yield simulator.now + 500;
     checkers.followers.demand(checkers.followers.missing());
-    // A member goes on following for a light client until the lease ends, and may have to catch up once more.
+    // A member keeps following for a light client until the lease expires, and may have to catch up once more.
     if (checkers.followers.end()) yield simulator.now + LEASE_MS + QUIET_MS;
   }
 
@@ -140,7 +140,7 @@ export class SettledCluster {
     if (missing !== undefined) throw new InvariantViolation("convergence", `after it had settled, ${missing}`);
   }
 
-  /** With R + W > N and all owners up, any node that reads after an acknowledgement must show the put. */
+  /** With R + W > N and all owners up, a read at any node after an acknowledgement must return the put. */
   #readBack(key: Key): void {
     const { n, r, w } = this.#env.plan.parameters;
     if (r + w <= n || isSessionKey(key)) return;
@@ -148,7 +148,7 @@ export class SettledCluster {
     this.#env.callers.putThenGet(this.#env.prng.pick(nodes)!, this.#env.prng.pick(nodes)!, key);
   }
 
-  /** The nodes that must serve at rest. If members accept little from each peer, light clients are not among them. */
+  /** The nodes at which requests must succeed. Light clients are excluded if members have low per-peer rate limits. */
   #servingNodes(): readonly NodeId[] {
     const { running, lights } = this.#env.simulator;
     return this.#env.plan.config.peerRequestsPerSecond < defaultConfig.peerRequestsPerSecond
@@ -170,7 +170,7 @@ export class SettledCluster {
       throw new InvariantViolation("convergence", `the result of a get of ${key} differs from what its owners hold`);
   }
 
-  /** Any running node must be able to export what all of them hold. */
+  /** Any running node must be able to export the data of the whole cluster. */
   *#exportAtRest(): Phase {
     const { simulator } = this.#env;
     this.#env.checkers.backups.exportAtRest(this.#env.prng.pick(simulator.running)!);
@@ -190,7 +190,7 @@ export class SettledCluster {
     if (backups.unfinished > 0) throw new InvariantViolation("archive", "an export at rest does not end");
   }
 
-  /** All nodes know the buckets, and puts at any node must follow them. */
+  /** All nodes must know the buckets, and puts at any node must use their properties. */
   *#checkBuckets(): Phase {
     const { simulator, history, buckets, callers, prng } = this.#env;
     if (buckets === undefined || simulator.nodes.some((node) => simulator.stateOf(node) === "wiped")) return;
@@ -207,8 +207,8 @@ export class SettledCluster {
   }
 
   /**
-   * An owner's disk has lost a record while its tree still counts it, so comparing trees finds nothing. Only a
-   * read can repair it.
+   * Removes a record from an owner's disk while the owner's Merkle tree still includes it. Comparing trees then finds
+   * no difference, so only read repair can restore the record.
    */
   *#checkReadRepair(ring: Ring): Phase {
     const { simulator } = this.#env;

@@ -1,9 +1,9 @@
 /**
- * Reduces a failing seed. It leaves out whole fault classes, the healthy core, clients, and then single
- * actions, as long as the run still breaks the same invariant. The rest is roughly what the failure needs:
- * leaving out one thing also changes the random choices of all others.
+ * Shrinks a failing seed. It removes whole fault classes, the healthy-core phase, clients, and then single actions, as
+ * long as the run still breaks the same invariant. The result is only roughly minimal, because removing one element
+ * also changes the random choices of the others.
  *
- * Limit: each attempt is a complete run; `mayGoOn` is asked before each.
+ * Limit: each attempt is a complete run, and `mayGoOn` is called before each one.
  */
 
 import { type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
@@ -20,7 +20,7 @@ export function shrink(seed: number, options: SeedOptions, mayGoOn: () => boolea
   const invariant = best.outcome.failure?.invariant;
   if (invariant === undefined) return best;
 
-  /** Whether the run still fails in the same way; if so, it becomes the best one. */
+  /** Whether the run still fails in the same way after this change. If so, the change is kept. */
   const fails = (change: SeedOptions): boolean => {
     if (!mayGoOn()) return false;
     const smaller = { ...best.options, ...change };
@@ -43,7 +43,7 @@ export function shrink(seed: number, options: SeedOptions, mayGoOn: () => boolea
   return best;
 }
 
-/** Tries halves first, then quarters, down to single actions. */
+/** Tries to drop halves of the actions first, then quarters, down to single actions. */
 function dropActions(best: () => Shrunk, fails: (change: SeedOptions) => boolean): void {
   const all = best().outcome.actions.map((_, i) => i);
   for (let size = Math.ceil(all.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {

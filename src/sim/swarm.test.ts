@@ -3,12 +3,12 @@ import { SeedRun, runSeed } from "./swarm.ts";
 
 // Paper: D48, E13, E15.
 test("seeds hold every invariant", () => {
-  // `npm test` runs many more by `npm run sim`.
+  // `npm test` runs many more seeds through `npm run sim`.
   for (const seed of [111, 173, 180, 205]) expect([seed, runSeed(seed).failure]).toEqual([seed, undefined]);
 }, 120_000);
 
 // Paper: E13.
-test("a seed always writes the same transcript, and other seeds write other ones", () => {
+test("a seed always produces the same transcript, and different seeds produce different transcripts", () => {
   const first = runSeed(205, { trace: true });
   expect(first.transcriptHash).toMatch(/^[0-9a-f]{8}$/);
   expect(runSeed(205, { trace: true }).transcriptHash).toBe(first.transcriptHash);
@@ -40,7 +40,7 @@ test("stopping a seed, or running it event by event, does not change its outcome
   expect(run.step()).toBe(false);
 }, 60_000);
 
-test("an exception that is no violation ends the seed as a failure of the harness, with its stack", () => {
+test("an exception that is not a violation ends the seed as a harness failure with a stack trace", () => {
   const applied = (): never => {
     throw new RangeError("too much for this judge");
   };

@@ -1,16 +1,16 @@
 /**
- * Runs one seed, from an empty cluster to a verdict. Phases in order:
- * - founding: one node founds the cluster; others join at drawn times, some of them under load
+ * Runs one seed, from an empty cluster to the final checks. The phases are:
+ * - bootstrap: one node creates the cluster; others join at random times, some of them under load
  * - faults: clients read and write while the fault plan runs (safety)
  * - core: only a healthy core stays up and connected (`healthy-core.ts`); it must serve and converge (liveness)
  * - healing: all nodes return; faults and requests end
- * - settling: the cluster must come to rest and agree within SETTLE_MS_MAX
- * - verdict: nothing is lost, every node serves reads and writes, and the idle cluster is quiet
+ * - settling: the cluster must settle and converge within SETTLE_MS_MAX
+ * - final checks: nothing is lost, every node serves reads and writes, and the idle cluster does almost no work
  *   (`settled-cluster.ts`)
  *
- * With the option `tables`, `table-run.ts` adds its part to each phase.
+ * With the option `tables`, `table-run.ts` adds its own steps to each phase.
  *
- * The same seed and options give the same result, to the last byte, everywhere.
+ * The same seed and options give a byte-identical result on every platform.
  */
 
 import { ringOf } from "../core/ring/ring.ts";
@@ -49,26 +49,26 @@ import { calmNetwork } from "./world/virtual-network.ts";
 import type { StorageCodec } from "./world/virtual-storage.ts";
 
 /**
- * The longest time from healing to rest and agreement; twice that if nodes accept little background work from
- * each other.
+ * The longest time allowed from healing to convergence. It is doubled if nodes have low rate limits for each other's
+ * background work.
  */
 const SETTLE_MS_MAX: Millis = 180_000;
-/** Rest must last this long: nodes still pass on tokens some seconds after a view has changed. */
+/** The cluster must stay settled this long, because nodes still transfer tokens some seconds after a view change. */
 const REST_MS: Millis = 10_000;
 const LIMITS_MS: Millis = 5_000;
-// Ambushes and second clusters have random numbers of their own, so that they do not change the rest of a seed.
+// Triggered faults and second clusters have their own random generators, so they do not affect the rest of a seed.
 const AMBUSHES = 0x0a_3b_0537;
 const FOUNDINGS = 0x0f_00_4d14;
-/** The share of seeds in which joining nodes may found a second cluster. */
+/** The share of seeds in which joining nodes may bootstrap a second cluster. */
 const FOUNDED_AGAIN = 1 / 6;
-/** The invariant named in a failure if the simulator or a checker threw, so that there is no verdict. */
+/** The invariant name reported if the simulator or a checker itself threw, which says nothing about the nodes. */
 export const HARNESS = "harness";
 
 export interface SeedOptions extends PlanOptions {
   /** Writes a line for every event and effect, which is slow. */
   readonly trace?: boolean;
   readonly onLine?: (line: string) => void;
-  /** Is called after the checkers and must not change anything. */
+  /** Called after the checkers. It must not change any state. */
   readonly observer?: Observer;
 }
 
@@ -81,9 +81,9 @@ export interface SeedOutcome {
   readonly lost: number;
   readonly nodes: number;
   readonly simulatedMs: Millis;
-  /** The time from healing to rest; undefined if the cluster never came to rest. */
+  /** The time from healing until the cluster settled; undefined if it never settled. */
   readonly settledMs: Millis | undefined;
-  /** The longest that a request to tables took where it had to be served; undefined without tables. */
+  /** The highest latency of a table request that was required to succeed; undefined without tables. */
   readonly tablesServedMs: Millis | undefined;
   readonly events: number;
   readonly usedCodec: boolean;
@@ -92,8 +92,8 @@ export interface SeedOutcome {
   /** The checksum over all lines; only with `trace`. */
   readonly transcriptHash: string | undefined;
   /**
-   * What led to the failure: the last faults, requests, replies and notes; only with `trace`. If the failure
-   * concerns one key, only its lines.
+   * The last faults, requests, replies and trace events before the failure; only with `trace`. If the failure concerns
+   * one key, lines about other keys are omitted.
    */
   readonly timeline: readonly string[];
   /** The cluster and its faults in one line. */
@@ -107,7 +107,7 @@ export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
   return new SeedRun(seed, options).run();
 }
 
-/** A seed in progress. It can be stopped, inspected and continued at any time without changing its outcome. */
+/** A running seed. It can be paused, inspected and resumed at any time without changing its outcome. */
 export class SeedRun {
   readonly seed: number;
   readonly #options: SeedOptions;
@@ -123,20 +123,20 @@ export class SeedRun {
   readonly #faultInjector: FaultInjector;
   readonly #ambushes: Prng;
   readonly #foundings: Prng;
-  /** The probability that a joining node does not look for the cluster and founds its own. */
+  /** The probability that a joining node bootstraps its own cluster instead of looking for the existing one. */
   readonly #foundsAgainProbability: number;
   readonly #versions: MixedVersions;
   readonly #callers: Callers;
   readonly #lightClients: LightClients;
   /** Undefined if buckets are not changed. */
   readonly #buckets: BucketChanges | undefined;
-  /** Undefined if nobody balances the load. */
+  /** Undefined in a seed without load balancing. */
   readonly #loadOperator: RebalancingOperator | undefined;
   readonly #core: HealthyCore;
   /** Undefined in a seed without tables. */
   readonly #tables: TableRun | undefined;
   readonly #phases: Phase = this.#runPhases();
-  /** When the current phase continues; -1 before the first one, Infinity after the verdict. */
+  /** The time at which the current phase resumes; -1 before the first phase, and Infinity after the run has ended. */
   #stop: Millis = -1;
   #failure: SeedOutcome["failure"];
   #settledMs: Millis | undefined;
@@ -177,7 +177,7 @@ export class SeedRun {
       foundedApart,
       wholeSince: () => this.#checkers.dormancy.wholeSince,
     });
-    // Tables and dormancy know a server by this zone.
+    // Tables and dormancy recognize a server by the zone "seed".
     const isServer = (tables ?? this.#plan.visitors) !== undefined && cluster.founderCapacity === 0;
     const zone = isServer ? "seed" : "zone-0";
     this.#founder = simulator.add({
@@ -274,12 +274,12 @@ export class SeedRun {
     return this.#plan.cluster.parameters;
   }
 
-  /** What failed; undefined while, or if, everything holds. */
+  /** The failure, or undefined as long as all invariants hold. */
   get failure(): SeedOutcome["failure"] {
     return this.#failure;
   }
 
-  /** Whether the verdict is known; time no longer passes. */
+  /** Whether the run has ended. Virtual time then no longer advances. */
   get isOver(): boolean {
     return this.#stop === Infinity;
   }
@@ -289,7 +289,7 @@ export class SeedRun {
     return this.#outcome();
   }
 
-  /** Runs up to and including this time, or to the verdict if that comes first. */
+  /** Runs up to and including this time, or until the run ends if that comes first. */
   runUntil(at: Millis): void {
     while (!this.isOver && this.#stop <= at) this.#guard(() => this.#continuePhase());
     if (!this.isOver && this.simulator.now < at) this.#guard(() => this.simulator.runUntil(at));
@@ -303,7 +303,7 @@ export class SeedRun {
     return true;
   }
 
-  /** Runs until the current phase wants to continue, and continues it. */
+  /** Advances the simulation to the time that the current phase yielded, and resumes the phase. */
   #continuePhase(): void {
     this.simulator.runUntil(this.#stop);
     const { done, value } = this.#phases.next();
@@ -318,8 +318,8 @@ export class SeedRun {
       if (error instanceof InvariantViolation) this.#failure = { invariant: error.invariant, message: error.message };
       else if (error instanceof SimulationError) this.#failure = { invariant: "step", message: error.message };
       else {
-        // A checker or the simulator itself has a bug or reached its limits. That is not a verdict on the
-        // nodes, but must not stop other seeds.
+        // A checker or the simulator itself has a bug or has reached its limits. This says nothing about the nodes, but
+        // it must not stop other seeds.
         const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
         this.#failure = { invariant: HARNESS, message };
       }
@@ -464,7 +464,7 @@ export class SeedRun {
     this.#tables?.onStep(node, eventEndToEnd(node, event), effectsEndToEnd(effects));
   }
 
-  /** Starts the faults that wait for this note, and counts rare events that only the whole simulation shows. */
+  /** Starts the faults triggered by this trace event, and counts rare events that only a global view can detect. */
   #onNote(node: NodeId, note: Note): void {
     const { ambush, cluster } = this.#plan;
     const { placement } = cluster.parameters;

@@ -1,4 +1,6 @@
-/** The group's disk, copies and limits on whole nodes. Seeds and scenarios judge its protocol. */
+/**
+ * Tests the storage, snapshots and limits of tables on complete nodes. Seeds and scenarios test the consensus protocol.
+ */
 
 import { expect, test } from "vitest";
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -31,13 +33,13 @@ function clusterOf(...names: string[]) {
   return { simulator, nodes, pass, ask, put, get, viewOf, withRole };
 }
 
-test("five members seat three, keep one copy, and then sleep", () => {
+test("five members choose three voters and one learner, and the group then goes idle", () => {
   const { nodes, viewOf, withRole } = clusterOf("a", "b", "c", "d", "e");
   expect(["leading", "following", "away"].map((role) => withRole(role).length)).toEqual([1, 3, 1]);
   for (const node of nodes) expect(viewOf(node)).toMatchObject({ needed: 2, missing: [], isAsleep: true });
 });
 
-test("after the log has been cut, a restart and a seat that was far behind have every item", () => {
+test("after log compaction, restarted nodes and a voter that was far behind have every item", () => {
   const { simulator, nodes, pass, put, get, viewOf } = clusterOf("a", "b", "c");
   const [a, b, c] = nodes as [NodeId, NodeId, NodeId];
   const text = "x".repeat(100_000);
@@ -59,7 +61,7 @@ test("after the log has been cut, a restart and a seat that was far behind have 
   expect(get(c, 0)).toEqual({ id: 0, text: text + 60 });
 });
 
-test("a full group refuses what adds to it, and takes what makes room", () => {
+test("a full group rejects writes that add data and accepts writes that free space", () => {
   const { nodes, put } = clusterOf("a");
   const text = "x".repeat(250_000);
   const outcomes = Array.from({ length: 68 }, (_, id) => put(nodes[0]!, { id, text }));
@@ -67,7 +69,7 @@ test("a full group refuses what adds to it, and takes what makes room", () => {
   expect([put(nodes[0]!, { id: 0 }).outcome, put(nodes[0]!, { id: 67, text }).outcome]).toEqual(["written", "written"]);
 });
 
-test.each(["state", "log/2"])("a seat whose %s is damaged has no say, and gets a new copy", (key) => {
+test.each(["state", "log/2"])("a voter whose %s is corrupt cannot vote and receives a new snapshot", (key) => {
   const { simulator, nodes, pass, put, get, viewOf } = clusterOf("a", "b", "c");
   const [a, b, c] = nodes as [NodeId, NodeId, NodeId];
   put(a, { id: 1 });
@@ -82,7 +84,7 @@ test.each(["state", "log/2"])("a seat whose %s is damaged has no say, and gets a
   expect(viewOf(c).reached).toHaveLength(3);
 });
 
-test("a single node whose state is damaged does not begin empty tables unasked", () => {
+test("a single node with corrupt state does not create empty tables without a recovery", () => {
   const { simulator, nodes, pass, ask, get } = clusterOf("a");
   simulator.crash(nodes[0]!);
   simulator.diskOf(nodes[0]!).tables.set("table/0/state", undefined);

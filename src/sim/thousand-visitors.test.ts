@@ -1,4 +1,6 @@
-/** A thousand visitors beside a keeper, with the defaults of a store. Some return days later. */
+/**
+ * Simulates a thousand visitors and a server that keeps data, with a store's defaults. Some visitors return days later.
+ */
 
 import { expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
@@ -14,7 +16,9 @@ import { calmNetwork } from "./world/virtual-network.ts";
 import { calmStorage } from "./world/virtual-storage.ts";
 
 const VISITORS = 1_000;
-/** These write while they are offline, so that only they have the write. The last two are still remembered. */
+/**
+ * These visitors write while offline, so that only they have the write. The last two are still remembered on return.
+ */
 const RETURNING = [3, 250, 500, 900, 999];
 const DAY_MS = 86_400_000;
 
@@ -83,7 +87,7 @@ test("after 1,000 visitors nothing is lost or resurrected, and the view and the 
   const returning = new Map<number, NodeId>();
   for (let i = 0; i < VISITORS; i++) {
     const visitor = arrive(`v${i}`);
-    // Each visitor copies all keys, so most of them share a few.
+    // Each visitor copies all keys, so most visitors share a few keys to keep the data small.
     const key = `guestbook/${i % 4}`;
     const before = answer((done) => simulator.get(visitor, key as Key, {}, done));
     put(visitor, key, `v${i}`, before.outcome === "got" ? before.set.clock : []);
@@ -102,7 +106,7 @@ test("after 1,000 visitors nothing is lost or resurrected, and the view and the 
   expect(idleBytesBeside("last")).toBeLessThanOrEqual(1.25 * idleAtFirst);
   pass(5_000);
   const { view, sizes } = simulator.inspect(keeper)!;
-  // The dormant members, the entry for the forgotten ones and the keeper.
+  // The view holds the dormant members, the placeholder for forgotten members, and the server.
   expect(view!.members.length).toBeLessThanOrEqual(defaultConfig.dormantMax + 2);
   for (const name of ["peers", "positions", "turns", "absent", "openings", "busy"])
     expect(sizes[name], name).toBeLessThanOrEqual(16);

@@ -22,13 +22,13 @@ export interface Names {
   actor(actor: Actor): string;
 }
 
-/** How to write each member of a union. `Tag` is the field by which its members differ. */
+/** A formatter for each member of a union. `Tag` is the union's discriminant field. */
 export type Formats<Union, Tag extends keyof Union, Text = string> = {
   readonly [Kind in Union[Tag] & string]: (item: Union & { readonly [_ in Tag]: Kind }, names: Names) => Text;
 };
 
 const SIBLINGS_SHOWN = 12;
-/** Notes that do not belong in a story. */
+/** Routine trace events, which are omitted from the summary of a run. */
 const ROUTINE: readonly Note["what"][] = ["merged", "view", "partition-held", "partition-dropped"];
 
 /** Names nodes by `nodeName`, and numbers the actors of each node in order of appearance. */
@@ -56,12 +56,12 @@ export function formatValue(value: Uint8Array | null): string {
   return text === undefined ? `${value.length} bytes` : `"${text}"`;
 }
 
-/** Like `formatValue`, but text has no quotation marks. */
+/** Like `formatValue`, but without quotation marks around strings. */
 export function formatPlainValue(value: Uint8Array | null): string {
   return formatValue(value).replaceAll('"', "");
 }
 
-/** `[a.1:2 b.1:1]` */
+/** Formats a clock, for example `[a.1:2 b.1:1]`. */
 export function formatClock(clock: Clock, names: Names): string {
   return `[${clock.map((dot) => `${names.actor(dot.actor)}:${dot.counter}`).join(" ")}]`;
 }
@@ -93,7 +93,7 @@ function formatReadQuorum({ r, pr }: { readonly r: number | undefined; readonly 
   return `${r === undefined ? "" : ` r=${r}`}${pr === undefined ? "" : ` pr=${pr}`}`;
 }
 
-/** `last-write-wins r=1 w=3` */
+/** Formats bucket properties, for example `last-write-wins r=1 w=3`. */
 export function formatBucket({ r, w, pr, pw, dw, buffered, policy }: BucketProperties): string {
   const quorums = Object.entries({ r, w, pr, pw, dw }).map(([name, given]) =>
     given === undefined ? "" : ` ${name}=${given}`,
@@ -142,7 +142,7 @@ const formatNews = ({ members, claims }: { readonly members: readonly unknown[];
 const optional = (label: string, value: string | number | undefined) =>
   value === undefined ? "" : ` ${label}${value}`;
 
-/** What follows the kind of a message and its request id. */
+/** Formats the details that follow a message's kind and request id. */
 const messages: Formats<Message, "kind", string | undefined> = {
   ping: formatPing,
   pong: formatPing,
@@ -348,7 +348,7 @@ const events: Formats<NodeEvent, "kind"> = {
   visibility: (event) => `visibility ${event.hidden ? "hidden" : "shown"}`,
 };
 
-/** What concerns tables, with names in place of ids. */
+/** Shortens the JSON of a table request or result, and replaces node ids with names. */
 function formatJson(text: string, names: Names): string {
   return text
     .replace(/(\d{6})\.\d{14}\.([0-9a-f]{32})\.\d+\.\d+/g, (_, count: string, by: string) => `${Number(count)}.${by}`)
@@ -421,7 +421,7 @@ export function formatEffect(effect: Effect, names: Names): string {
   return (effects[effect.kind] as (effect: Effect, names: Names) => string)(effect, names);
 }
 
-/** `12.250 s` */
+/** Formats a time in seconds, for example `12.250`. */
 export function formatTime(time: Millis): string {
   const millis = Math.floor(time);
   return `${Math.floor(millis / 1_000)}.${String(millis % 1_000).padStart(3, "0")}`;
@@ -432,7 +432,7 @@ export function isAboutKeys(message: Message): boolean {
   return message.kind.startsWith("replica-") || message.kind.startsWith("coordinate-");
 }
 
-/** Whether a note belongs in a story: routine notes about merges, views and partitions do not. */
+/** Whether a trace event belongs in the summary of a run. Routine events about merges, views and partitions do not. */
 export function isNotable(note: Note): boolean {
   return !ROUTINE.includes(note.what);
 }

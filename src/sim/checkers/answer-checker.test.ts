@@ -7,7 +7,7 @@ import { AnswerChecker } from "./answer-checker.ts";
 
 const NEXT_START = EPOCHS_PER_INCARNATION + 21;
 
-describe("an answer", () => {
+describe("a reply", () => {
   const node = "n" as NodeId;
   const asker = "asker" as NodeId;
   const started = { kind: "started", at: 0 } as const;
@@ -24,7 +24,7 @@ describe("an answer", () => {
   const answer = (epoch: number, request: number): Effect =>
     send(asker, epoch, { kind: "known-reply", request, known: true, unopened: [] });
 
-  test("must not reach a node that has restarted since it asked, because request ids are reused", () => {
+  test("must not reach a node that restarted after sending the request, because request ids are reused", () => {
     const checker = new AnswerChecker({ nameOf: (name) => name, inspect: () => undefined });
     checker.onStep(asker, started, [ping(11), question(1), question(2)]);
     checker.onStep(node, started, [answer(11, 1)]);

@@ -1,9 +1,9 @@
 /**
- * Checks that nothing from before a restart has an effect after it, and that clients get one answer:
- * - A node drops every message to an epoch that it has declared over.
- * - A restarted node gets no answers to requests from before its restart, because it may reuse their ids.
- * - Each start has later epochs than the one before, where disks keep all starts.
- * - A client's request is answered once.
+ * Checks that messages from before a restart have no effect after it, and that each client request gets one reply:
+ * - A node drops every message addressed to an epoch that it has retired.
+ * - A restarted node gets no replies to requests from before its restart, because it may reuse their ids.
+ * - Each restart uses higher epochs than the previous start, provided that every start was persisted.
+ * - No client request is answered twice.
  */
 
 import { ofOneStart } from "../../core/membership/epochs.ts";
@@ -19,17 +19,17 @@ export class AnswerChecker {
   readonly #world: Pick<Watched, "nameOf" | "inspect">;
   readonly #answered = new Set<string>();
   /**
-   * For each node and peer: the latest epoch by which the node asked to be addressed, and the oldest one that
-   * is still valid. After a gentle renewal, earlier epochs stay valid until the peer uses the new one.
+   * For each node and peer: the latest epoch that the node announced, and the oldest epoch that is still valid. After a
+   * graceful renewal, earlier epochs stay valid until the peer uses the new one.
    */
   readonly #told = new Map<NodeId, Map<NodeId, { asked: Epoch; oldest: Epoch }>>();
-  /** What each node has requested from others since it started, and the epochs by which it asked to be addressed. */
+  /** The requests that each node has sent and the epochs that it has announced since it started. */
   readonly #asked = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
   /** The epochs of the earlier starts of each node. */
   readonly #earlier = new Map<NodeId, readonly Epoch[]>();
   readonly #startsAreKept: boolean;
 
-  /** `startsAreKept`: no disk is restored, and no node ends before its disk has stored its start. */
+  /** Set `startsAreKept` if no disk is ever restored and no node stops before it has persisted its start. */
   constructor(world: Pick<Watched, "nameOf" | "inspect">, { startsAreKept = false } = {}) {
     this.#startsAreKept = startsAreKept;
     this.#world = world;
@@ -67,7 +67,8 @@ export class AnswerChecker {
     else if ("request" in message) {
       const asked = this.#asked.get(to);
       if (asked?.epochs.has(epoch) !== true || asked.requests.has(message.request)) return;
-      // If a disk repeats an incarnation, no peer can see the restart. Random request ids protect the node.
+      // If a restored disk repeats an incarnation, peers cannot detect the restart. Random request ids protect the node
+      // in that case.
       if (this.#earlier.get(to)?.some((old) => ofOneStart(old, epoch)) === true) return;
       throw new InvariantViolation(
         "late-frame",
@@ -87,7 +88,7 @@ export class AnswerChecker {
     else known.asked = Math.max(known.asked, epoch);
   }
 
-  /** A message to an epoch that the node has declared over must be dropped, whatever it says. */
+  /** A node must drop any message addressed to a retired epoch, whatever its content. */
   #checkLateness(
     node: NodeId,
     { from, epoch, message }: NodeEvent & { kind: "message-received" },
@@ -96,7 +97,7 @@ export class AnswerChecker {
     const told = this.#told.get(node)?.get(from);
     if (told !== undefined && epoch >= told.asked) told.oldest = told.asked;
     if (message.kind === "ping" || message.kind === "pong") return;
-    // A starting node answers nothing and drops everything, without a note.
+    // A node that is still starting drops every message without emitting a trace event.
     if (told === undefined || epoch >= told.oldest || this.#world.inspect(node)?.phase === "starting") return;
     const dropped = effects.some(
       (effect) => effect.kind === "note" && effect.note.what === "late-dropped" && effect.note.from === from,

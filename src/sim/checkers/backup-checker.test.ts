@@ -11,7 +11,7 @@ import { Sometimes } from "./sometimes.ts";
 
 const key = "carts/ada" as Key;
 
-test("an archive may lack puts that removed nodes acknowledged before they heard of their removal", () => {
+test("an archive may lack puts that removed nodes acknowledged before they learned of their removal", () => {
   const observer: Observer = {};
   const { simulator, nodes } = calmCluster(["a", "b", "c", "d", "e"], { observer });
   const history = new History();
@@ -26,7 +26,7 @@ test("an archive may lack puts that removed nodes acknowledged before they heard
   simulator.cut((from, to) => removed.includes(from) !== removed.includes(to), "removed");
   wait(10_000);
   for (const node of removed) {
-    // With `force`, because no data has been written yet.
+    // The removal needs `force` because no data has been written yet.
     const change = { kind: "remove", node, force: true, planned: undefined } as const;
     simulator.changeMembership(operator, change, (refusal) => expect(refusal).toBeUndefined());
     wait(60_000);

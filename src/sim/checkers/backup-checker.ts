@@ -1,14 +1,15 @@
 /**
- * Exports archives and reads the past while faults happen. At drawn times it gathers some partitions at a
- * running node, writes the result to an archive, reads that back and compares it with what clients did
- * (`client-history.ts`):
- * - `archive`: contains every put that was acknowledged before the last attempt at its partition began, or what
- *   replaced it, if enough known nodes had it. At rest it equals what the owners hold.
- * - `look-back`: shows every put that was acknowledged by the chosen moment, or what had replaced it by then,
- *   and nothing later, if the partition's history covers the moment.
+ * Runs exports and point-in-time reads during faults. At random times, the checker gathers some partitions at a running
+ * node, writes them to an archive, reads the archive back and compares it with the client history
+ * (`client-history.ts`). It checks two invariants:
+ * - `archive`: the archive contains every put (or its replacement) that was acknowledged before the last attempt to
+ *   gather its partition began, if enough known nodes had the put. Once the cluster has settled, the archive equals the
+ *   owners' records.
+ * - `look-back`: a point-in-time read returns every put acknowledged by the chosen time (or whatever had replaced it by
+ *   then) and no later put, if the partition's history covers that time.
  *
- * `record-checker.ts` checks the gathered records like any others. Limits: one export at a time for each node;
- * if the node ends, its export is dropped.
+ * `record-checker.ts` also checks the gathered records. Limits: each node runs one export at a time, and the export is
+ * discarded if the node stops.
  */
 
 import { ringOf } from "../../core/ring/ring.ts";
@@ -38,13 +39,13 @@ const PART_TIMEOUTS_MS: readonly Millis[] = [500, 3_000, 20_000];
 
 interface Due {
   readonly operation: Operation;
-  /** How many members known to the exporter had it when it was acknowledged. */
+  /** How many members known to the exporter had the put when it was acknowledged. */
   readonly needed: number;
 }
 
 interface Export {
   readonly node: NodeId;
-  /** The virtual time to read at; undefined for an archive. */
+  /** The virtual time of a point-in-time read; undefined for an export. */
   readonly moment: Millis | undefined;
   /** All versions received for each key of the current partition. */
   all: Map<Key, DvvSet[]>;
@@ -52,7 +53,7 @@ interface Export {
   readonly partitions: Partition[];
   readonly writer: ArchiveWriter;
   readonly chunks: Uint8Array[];
-  /** The partition being gathered; the next fields belong to it too. */
+  /** The partition being gathered. The fields below refer to this partition. */
   part: Partition;
   request: RequestId;
   due: readonly Due[];
@@ -70,7 +71,7 @@ export class BackupChecker {
   readonly #exports = new Map<NodeId, Export>();
   /** Whether nodes keep the history of the bucket `carts`. */
   readonly #keepsPast: boolean;
-  /** Spans that a node takes for covered only because its clock was behind when it began to keep history. */
+  /** Time ranges that a node wrongly considers covered, because its clock was behind when it began to keep history. */
   readonly #misdated: { readonly from: Millis; readonly until: Millis }[] = [];
   readonly #older = new Set<NodeId>();
   partEndedAt: Millis = 0;
@@ -96,7 +97,7 @@ export class BackupChecker {
     return this.#exports.size;
   }
 
-  /** Starts exports at drawn times between `from` and `until`. */
+  /** Schedules exports at random times between `from` and `until`. */
   schedule(from: Millis, until: Millis): void {
     // A long run gets about as many exports as three short ones.
     const meanMs = Math.floor(this.#prng.pick([500, 2_000, 8_000])! * Math.max(1, (until - from) / 100_000));
@@ -108,13 +109,13 @@ export class BackupChecker {
       });
   }
 
-  /** Call it at rest: the archive must equal what the owners hold. */
+  /** Starts an export that must equal the owners' records. Call this once the cluster has settled. */
   exportAtRest(node: NodeId): void {
     this.#exports.delete(node);
     this.#begin(node, PARTITIONS_AT_REST_MAX, true, false);
   }
 
-  /** Call it at rest: reads some moment of the run, as far as history covers it. */
+  /** Starts a point-in-time read at a random time of the run. Call this once the cluster has settled. */
   lookBackAtRest(node: NodeId): void {
     this.#exports.delete(node);
     if (this.#keepsPast) this.#begin(node, PARTITIONS_AT_REST_MAX, true, true);
@@ -203,7 +204,7 @@ export class BackupChecker {
       }
       if (what.outcome === "page") {
         this.#take(own, what.records);
-        // Some clients take their time before they ask for more.
+        // Simulate clients that pause before they request the next page.
         const pauseMs = this.#prng.chance(0.1) ? this.#prng.below(3_000) : 0;
         const { request } = own;
         this.#simulator.after(pauseMs, () => this.#simulator.gatherMore(node, request));
@@ -250,7 +251,7 @@ export class BackupChecker {
     if (own.atRest) this.#judgeRest(own, part, w);
   }
 
-  /** How many nodes have it that the exporter did not know as members, and so could not ask. */
+  /** Counts the nodes that have the put but that the exporter could not query, because it did not know them. */
   #unheardOf(operation: Operation, members: readonly NodeId[]): number {
     const strangers = this.#simulator.nodes.filter((node) => !members.includes(node));
     return strangers.filter((node) => this.#copies.isAt(node, operation)).length;
@@ -285,7 +286,7 @@ export class BackupChecker {
     }
   }
 
-  /** Every running node must answer, and all must have the same records. */
+  /** In a settled cluster, every running node must reply, and all must have the same records. */
   #judgeRest(own: Export, { partition, members, unread }: GatheredPart, w: number): void {
     const simulator = this.#simulator;
     const older = new Set(simulator.running.filter((node) => isOlder(simulator.configOf(node))));
@@ -297,7 +298,7 @@ export class BackupChecker {
         "archive",
         `${simulator.nameOf(own.node)} claims to have read ${simulator.nameOf(forgotten)}, whose build cannot export`,
       );
-    // With so many nodes unread something may be missing, and the archive says so.
+    // With this many nodes unread, data may be missing, and the archive reports that.
     if (unread.length >= w && unread.some((node) => older.has(node))) return;
     if (silent.length > 0 && lost < w)
       throw new InvariantViolation(
@@ -322,7 +323,7 @@ export class BackupChecker {
     }
   }
 
-  /** The archive must read back as it was written. */
+  /** Reading the archive must return exactly the records that were written to it. */
   #judgeArchive(own: Export): void {
     own.chunks.push(own.writer.manifest(0).bytes);
     const reader = new ArchiveReader();
@@ -344,8 +345,8 @@ export class BackupChecker {
     const view = this.#simulator.viewOf(node);
     const partitions = view?.parameters.partitions ?? 1;
     const known = new Set(view === undefined ? [] : presentMembers(view).map((member) => member.node));
-    // Two kinds of unknown nodes may have accepted writes without any known member: newcomers that left before
-    // any present member heard of them, and removed nodes that have not heard of their removal.
+    // Two kinds of unknown nodes may have accepted writes without involving a known member: new nodes that left before
+    // any current member learned of them, and removed nodes that are unaware of their removal.
     const strangers = this.#simulator.nodes.filter((other) => !known.has(other));
     const due: Due[] = [];
     for (const { key, lastWriteWins, operations } of this.#history.keys.values()) {

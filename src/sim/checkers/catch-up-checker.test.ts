@@ -1,4 +1,4 @@
-/** Checks of claims to have caught up with a log: the test plays the steps and disks of two nodes. */
+/** Tests the checker of catch-up claims by supplying the steps and disks of two fake nodes. */
 
 import { beforeEach, expect, test } from "vitest";
 import { partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
@@ -41,7 +41,7 @@ class TwoNodes {
     this.#claims.onStep(node, { kind: "started", at: 0 }, []);
   }
 
-  /** Changes the disk without telling the node. */
+  /** Changes the disk without notifying the node. */
   apply(node: NodeId, set: DvvSet | null, key = KEY): void {
     const disk = this.#disks.get(node)!;
     const record = set === null ? null : recordOf(set);
@@ -50,7 +50,7 @@ class TwoNodes {
     this.#claims.onApplied(node, "records", at(key), record);
   }
 
-  /** The node stores records and is told that they are stored, or that the store failed. */
+  /** Simulates a commit of these records that either succeeds or fails. */
   store(node: NodeId, outcome: "stored" | "storage-failed", ...writes: Write[]): void {
     const ticket = ++this.#tickets;
     this.#claims.onStep(node, WAKE, [{ kind: "store", ticket, writes, durability: "strict" }]);
@@ -68,7 +68,7 @@ class TwoNodes {
     this.#claims.onStep(BEN, WAKE, [{ kind: "send", to: ADA, epoch: 1, lane: "background", message }]);
   }
 
-  /** Ada records that she has caught up with it. */
+  /** Ada records that she has caught up with Ben's log. */
   claim(position: number, ...claimed: number[]): void {
     const caughtUp: CaughtUp[] = [{ peer: BEN, log: LOG, since: [{ position, partitions: claimed }] }];
     const meta: NodeMeta = { incarnation: 1, view, unopened: [], caughtUp };
@@ -160,7 +160,7 @@ test("a record that survives a restart still counts", () => {
   expect(() => two.claim(7, partition)).toThrow(WRONG);
 });
 
-test("a store that failed counts if the record is on the disk all the same", () => {
+test("a failed commit counts if the record reached the disk anyway", () => {
   const milk = freshWrite();
   two.store(BEN, "storage-failed", writeOf(milk));
   two.tell(7);
@@ -170,7 +170,7 @@ test("a store that failed counts if the record is on the disk all the same", () 
   two.tell(8);
   expect(() => two.claim(8, partition)).toThrow(WRONG);
 
-  // If it is not on the disk, the older record still is.
+  // If the failed write did not reach the disk, the older record is still there.
   two = new TwoNodes();
   two.keep(BEN, milk);
   two.store(BEN, "storage-failed", writeOf(freshWrite(milk)));

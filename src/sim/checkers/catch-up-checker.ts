@@ -1,12 +1,13 @@
 /**
- * Checks what nodes record about the logs of other nodes (core/repair/recent-writes.ts): "For these partitions
- * I durably have what that peer had durably when I read its log." A wrong claim loses no data, because trees
- * find the difference anyway. It only makes the log useless, which no other checker would notice. So this one
- * compares each claim with the disks as soon as the claim is durable.
+ * Checks the claims that nodes persist about their peers' write logs (core/repair/recent-writes.ts). A claim states
+ * that, for some partitions, the node durably has everything that the peer had durably stored when the node read its
+ * log. A wrong claim loses no data, because Merkle tree comparison finds the difference anyway. It only makes the log
+ * useless, which no other checker would notice. This checker therefore compares each claim with the disks as soon as
+ * the claim is durable.
  *
- * A peer durably has what its disk reported as stored, and what is on its disk after a store that failed, as of
- * the time when it first sent its log position. Records that either disk has lost since are not counted. Limit:
- * remembers everything that was ever stored; runs are short.
+ * A peer's durable records are those that its disk reported as stored, plus those that reached the disk despite a
+ * failed commit, up to the time when the peer first sent its log position. Records that either disk has lost since then
+ * are ignored. Limit: the checker remembers every record ever stored, which is acceptable because runs are short.
  */
 
 import { partitionOf } from "../../core/ring/address.ts";
@@ -24,7 +25,7 @@ interface Told {
 }
 
 class Watching {
-  /** Stores in progress. */
+  /** Commits in flight. */
   readonly stores = new Map<Ticket, readonly Write[]>();
   /** Records reported to the node as stored, by address, in order. */
   readonly told = new Map<string, Told[]>();
@@ -37,7 +38,7 @@ class Watching {
   readonly judged = new Map<NodeId, Map<number, string>>();
 }
 
-/** What the checker observes; a `Simulator` is one. */
+/** The part of a `Simulator` that this checker observes. */
 export interface WatchedRecords extends Pick<Watched, "nameOf"> {
   diskOf(node: NodeId): Pick<WatchedDisk, "get">;
 }
@@ -63,7 +64,7 @@ export class CatchUpChecker {
       }
   }
 
-  /** Call it when a record on a disk has changed. */
+  /** Call this after a record on a disk has changed. */
   onApplied(node: NodeId, store: RecordStore, address: string, after: StoredRecord | null): void {
     if (store !== "records" || after === null) return;
     const { had } = this.#of(node);
@@ -78,8 +79,8 @@ export class CatchUpChecker {
   }
 
   /**
-   * What the disk has lost meanwhile, in a power failure or because an older disk was restored, does not count
-   * as present, even if the node receives it again.
+   * Forgets the records that the disk lost in a power failure or by being restored from a backup. They no longer count
+   * as present, even if the node receives them again.
    */
   #onStarted(node: NodeId, { stores, told }: Watching): void {
     stores.clear();
@@ -105,9 +106,7 @@ export class CatchUpChecker {
     stores.delete(ticket);
   }
 
-  /**
-   * A store that failed may still be on the disk. The node must reckon with that, so its log must mention the write.
-   */
+  /** A failed commit may still have reached the disk. The node must allow for that, so its log must list the write. */
   #onFailed(node: NodeId, watching: Watching, ticket: Ticket): void {
     const disk = this.#world.diskOf(node);
     for (const write of watching.stores.get(ticket) ?? []) {

@@ -1,7 +1,7 @@
 /**
- * Checks the whole cluster when it has come to rest. At rest every node is a member that reaches all others and has no
- * work left. Then all nodes have the same ring, all owners of a key have the same record, no tombstone or long clock
- * is left that could be removed, and every acknowledged put is at every owner unless another one has replaced it.
+ * Checks the whole cluster once it has settled ("at rest"): every node is a member, reaches all others and has no work
+ * left. In that state, all nodes must have the same ring, all owners of a key must have the same record, no removable
+ * tombstone or long clock may remain, and every acknowledged put must be at every owner unless another put replaced it.
  */
 
 import { keepMsOf } from "../../core/backup/history-ledger.ts";
@@ -34,7 +34,7 @@ export class ConvergenceChecker {
     this.#copies = new PutCopies(world, history);
   }
 
-  /** Undefined if the cluster is at rest and all nodes agree; otherwise what is missing, as transcripts show it. */
+  /** Returns the reason, as printed in transcripts, why the cluster has not converged; undefined if it has. */
   unsettled(): string | undefined {
     const world = this.#world;
     let ring: Ring | undefined;
@@ -74,7 +74,8 @@ export class ConvergenceChecker {
   }
 
   /**
-   * How long the cluster has been at rest without interruption, judged at each call, and what is missing if it is not.
+   * Returns how long the cluster has been settled without interruption, sampled at each call, and the reason if it is
+   * not settled.
    */
   rest(): { readonly sinceMs: number; readonly missing: string | undefined } {
     const world = this.#world;
@@ -104,12 +105,12 @@ export class ConvergenceChecker {
   }
 
   /**
-   * Once every member can be asked, all tombstones must be reaped and all long clocks shortened, where reaping
-   * is on. Returns what is left.
+   * When reaping is enabled and every member is reachable, all tombstones must be reaped and all long clocks shortened.
+   * Returns a description of anything that remains.
    */
   #unreaped(ring: Ring, key: Key): string | undefined {
     const world = this.#world;
-    // A dormant member keeps all tombstones, because its disk may have the values that they cover.
+    // A dormant member blocks reaping, because its disk may still hold values that the tombstones cover.
     if (ring.view.members.some(isDormant)) return undefined;
     const members = presentMembers(ring.view);
     const isOn = members.every(({ node }) => {
@@ -130,7 +131,7 @@ export class ConvergenceChecker {
     return undefined;
   }
 
-  /** Checks that no acknowledged write is lost. Call it when everything has settled. */
+  /** Checks that no acknowledged write is lost. Call this once the cluster has settled. */
   checkNothingLost(): void {
     const world = this.#world;
     const first = world.running[0];
@@ -157,8 +158,9 @@ export class ConvergenceChecker {
   }
 
   /**
-   * A put whose dot is covered by the context of an acknowledged put or delete must not return, however often nodes
-   * repeated it. Only a put that got several dots for another reason may return under a dot that was not covered.
+   * A put whose dot is covered by the context of an acknowledged put or delete must not reappear, however often nodes
+   * retried it. The exception is a put that got several dots for another reason: it may reappear under an uncovered
+   * dot.
    */
   #checkNothingBack(history: KeyHistory, owners: readonly NodeId[], operation: Operation): void {
     const replaced = history.coveredBy(operation.context);

@@ -13,7 +13,7 @@ const key = "carts/ada" as Key;
 const position = positionOf(key);
 const atRecord = recordAddress(key, position);
 
-/** Five members at rest. Three of them own the key and have one put of it. */
+/** A settled cluster of five members. Three of them own the key and store one put of it. */
 function world() {
   const { simulator, nodes } = calmCluster(["n0", "n1", "n2", "n3", "n4"]);
   simulator.runUntil(30_000);
@@ -126,7 +126,7 @@ describe("a new holder may serve reads", () => {
   const holds = (partition: number): Effect => ({ kind: "note", note: { what: "partition-held", partition } });
   const opens = (partition: number): Effect => ({ kind: "note", note: { what: "partition-opened", partition } });
 
-  test("if it has what a quorum of the other holders had when it became one", () => {
+  test("if it has the puts that a quorum of the other holders had when it became a holder", () => {
     const { copyChecker, strangers, partition, record, onDisk } = world();
     const copier = strangers[0]!;
     copyChecker.onStep(copier, [holds(partition)]);
@@ -136,7 +136,7 @@ describe("a new holder may serve reads", () => {
     expect(violationOf(() => copyChecker.onStep(copier, [opens(partition)]))).toBeUndefined();
   });
 
-  test("without a put that fewer than W of them had", () => {
+  test("even if it lacks a put that fewer than W of the other holders had", () => {
     const { copyChecker, owners, strangers, partition, onDisk } = world();
     onDisk(owners[0]!, removal);
     onDisk(owners[1]!, removal);
@@ -145,7 +145,7 @@ describe("a new holder may serve reads", () => {
   });
 });
 
-test("at rest only owners have a record, unless an owner's disk was lost", () => {
+test("in a settled cluster only owners have a record, unless an owner's disk was lost", () => {
   const { simulator, copyChecker, owners, strangers, record, onDisk } = world();
   expect(copyChecker.astray()).toBeUndefined();
   onDisk(strangers[0]!, { store: "records", address: atRecord, record });
@@ -154,7 +154,7 @@ test("at rest only owners have a record, unless an owner's disk was lost", () =>
   expect(copyChecker.astray()).toBeUndefined();
 });
 
-test("at rest a node knows of every hint on its disk", () => {
+test("in a settled cluster a node knows of every hint on its disk", () => {
   const { copyChecker, owners, strangers, record, onDisk } = world();
   const address = hintAddress(key, position, owners[0]!);
   onDisk(strangers[0]!, { store: "hints", address, record });

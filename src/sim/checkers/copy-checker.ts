@@ -1,12 +1,13 @@
 /**
- * Checks the rules that keep enough copies. `durability-checker.ts` notices only when too few are left, which often
- * takes two mistakes; a broken rule shows at the first one.
- * - A hint is dropped when its target has confirmed it or, if the target no longer owns the key, W owners have.
- * - A record is dropped when all owners have it.
- * - A new holder serves reads when it has every put that a quorum of the other holders had when it became one.
- * - At rest no record lies outside its owners, and each node knows every hint on its disk.
+ * Checks the rules that maintain the replica count. `durability-checker.ts` only fails when too few copies remain,
+ * which often takes two mistakes, whereas this checker fails at the first broken rule:
+ * - A hint may be dropped once its target has confirmed it or, if the target no longer owns the key, once W owners
+ *   have.
+ * - A record may be dropped once all owners have it.
+ * - A new holder may serve reads once it has every put that a quorum of the other holders had when it became a holder.
+ * - In a settled cluster, only owners store a record, and each node knows of every hint on its disk.
  *
- * Copies that were lost to injected faults are left out. Limit: LISTS_KEPT lists for each node and key.
+ * Copies lost to injected faults are ignored. Limit: LISTS_KEPT preference lists for each node and key.
  */
 
 import { keyOfRecord, parseHintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
@@ -24,14 +25,14 @@ import type { Watched } from "./watched.ts";
 import { setsOnDisk } from "./put-copies.ts";
 import type { History, KeyHistory, Operation } from "../clients/client-history.ts";
 
-/** What a node that has become a holder must have when it starts to serve reads. */
+/** The puts that a new holder must have before it serves reads. */
 interface Begun {
-  /** The other quorum members at that time. */
+  /** The other quorum members at the time when the node became a holder. */
   readonly sources: ReadonlySet<NodeId>;
   readonly due: readonly { readonly history: KeyHistory; readonly operation: Operation }[];
 }
 
-/** For each node and key. */
+/** The number of preference lists remembered for each node and key. */
 const LISTS_KEPT = 8;
 /** Sorts after every address. */
 const END = "g";
@@ -40,17 +41,17 @@ export class CopyChecker {
   readonly #world: Watched;
   readonly #history: History;
   /**
-   * The preference lists of a key at the times when a node forwarded it, in order to drop it later; the newest
-   * last. By node and key, or node and partition.
+   * The preference lists that applied when a node forwarded data in order to drop it later, newest last. Indexed by
+   * node and key, or by node and partition.
    */
   readonly #sentTo = new Map<string, readonly PreferenceList[]>();
   /** The hints that each node has sent since it started and that have no reply yet. */
   readonly #delivering = new Map<NodeId, Map<RequestId, { readonly key: Key; readonly to: NodeId }>>();
-  /** The nodes that have confirmed a forwarded hint, by keeping node and key. */
+  /** The nodes that have confirmed a forwarded hint, indexed by the hint's sender and key. */
   readonly #told = new Map<string, Set<NodeId>>();
-  /** Each node's ring after its last step, and the one before if that step has changed it. */
+  /** Each node's ring after its last step, and the previous ring if that step changed it. */
   readonly #rings = new Map<NodeId, { at: number | undefined; now: Ring | undefined; before: Ring | undefined }>();
-  /** By copying node and partition. */
+  /** Indexed by new holder and partition. */
   readonly #begun = new Map<string, Begun>();
 
   constructor(world: Watched, history: History) {
@@ -58,10 +59,10 @@ export class CopyChecker {
     this.#history = history;
   }
 
-  /** Call it after a node's step, before its effects are performed. */
+  /** Call this after a node's step, before its effects are performed. */
   onStep(node: NodeId, effects: readonly Effect[], event?: NodeEvent): void {
     const [last, now] = [this.#rings.get(node), this.#ringOf(node)];
-    // All events of a batch have one time, and are judged when the ring is that after the last of them.
+    // All events of a batch share a timestamp, and are checked against the ring as it is after the last event.
     const before = last?.now !== now ? last?.now : last?.at === event?.at ? last?.before : undefined;
     this.#rings.set(node, { at: event?.at, now, before });
     if (event?.kind === "started") this.#delivering.set(node, new Map());
@@ -77,7 +78,7 @@ export class CopyChecker {
         if (message.kind === "replica-put" && message.purpose === "hint")
           this.#delivering.get(node)?.set(message.request, { key: message.key, to: effect.to });
       } else if (effect.kind === "note" && effect.note.what === "merged" && effect.note.purpose === "hint")
-        // A node may merge its own hint for itself; then it sends nothing.
+        // A node may merge a hint into its own records, in which case it sends no message.
         this.#onSentOn(node, effect.note.key);
       else if (effect.kind === "note" && effect.note.what === "hint-delivered")
         this.#onDelivered(node, effect.note.key, effect.note.target);
@@ -97,7 +98,7 @@ export class CopyChecker {
     (this.#told.get(name) ?? this.#told.set(name, new Set()).get(name)!).add(from);
   }
 
-  /** However the record got there, a node that drops a hint must have been told that enough nodes have it. */
+  /** Before a node drops a hint, enough nodes must have confirmed the record, however they received it. */
   #onDelivered(node: NodeId, key: Key, target: NodeId): void {
     const ring = this.#ringOf(node);
     const told = this.#told.get(`${node} ${key}`);
@@ -122,10 +123,10 @@ export class CopyChecker {
     const history = this.#history.keys.get(key);
     const ring = this.#ringOf(node);
     if (history === undefined || history.lastWriteWins || ring === undefined) return;
-    // A reaped tombstone may stand for a put that its writer had made, but that its context could not name.
+    // A reaped tombstone may supersede an earlier put of the same writer that its context could not name.
     if (descends(history.reapedClock, before.set.clock)) return;
-    // The ring may have changed since the node sent the record. The owners at any of those times, or now, will
-    // do.
+    // The ring may have changed since the node sent the record, so accept the owners at the time of any send as well as
+    // the current owners.
     const partition = ring.partitionOf(key);
     const lists = [
       ...(this.#sentTo.get(`${node} ${key}`) ?? []),
@@ -150,13 +151,13 @@ export class CopyChecker {
 
   #rules(node: NodeId, ring: Ring, lists: readonly PreferenceList[], target: NodeId | undefined): Rule[] {
     const rules = lists.map((list) => keepers(list, target, ring.view.parameters.w));
-    // A node that leaves for good may entrust a hint to another node that had no copy.
+    // A node that leaves permanently may hand a hint to another node that had no copy.
     if (target !== undefined && memberOf(ring.view, node)?.departure !== undefined)
       rules.push(...lists.map((list) => ({ nodes: list.fallbacks.filter((other) => other !== node), needed: 1 })));
     return rules;
   }
 
-  /** Call it at rest. Returns what lies in the wrong place, if anything. */
+  /** Describes a misplaced record or hint; undefined if there is none. Call this once the cluster has settled. */
   astray(): string | undefined {
     for (const node of this.#world.running) {
       const ring = this.#ringOf(node);
@@ -183,8 +184,8 @@ export class CopyChecker {
   }
 
   /**
-   * The node compares its tree of a partition with a peer. If it drops records afterwards, the present owners
-   * have them.
+   * Remembers the current owners when a node compares a partition's Merkle tree with a peer. If the node later drops
+   * records, those owners must have them.
    */
   #onCompared(node: NodeId, partition: Partition): void {
     const list = this.#ringOf(node)?.preferenceList(partition);
@@ -197,8 +198,8 @@ export class CopyChecker {
   }
 
   /**
-   * A node that has become a holder is a quorum member from now on and will serve reads later. By then it must
-   * have what a quorum of the other holders has now.
+   * A new holder is a quorum member immediately but serves reads only later. By then it must have every put that a
+   * quorum of the other holders has now.
    */
   #onHeld(node: NodeId, partition: Partition): void {
     const ring = this.#ringOf(node);
@@ -238,14 +239,14 @@ export class CopyChecker {
     }
   }
 
-  /** A node that no longer owns the key, by its own view, may have dropped its copy by the same rules. */
+  /** A node that no longer owns the key in its own view may have dropped its copy under the same rules. */
   #isSafeWith(node: NodeId, history: KeyHistory, operation: Operation): boolean {
     if (this.#isGone(node) || this.#has(node, history, operation)) return true;
     const ring = this.#ringOf(node);
     return ring === undefined || !ring.listOf(history.key).owners.includes(node);
   }
 
-  /** As a record or as a hint. */
+  /** Whether the node has the put as a record or as a hint. */
   #has(node: NodeId, history: KeyHistory, operation: Operation): boolean {
     return setsOnDisk(this.#world.diskOf(node), history.key).some((set) => history.shows(set, operation));
   }
@@ -271,7 +272,10 @@ interface Rule {
   readonly needed: number;
 }
 
-/** Which nodes must have a record, or the hint for `target`, and how many of them, before it may be dropped. */
+/**
+ * Returns the nodes that must have a record (or the hint for `target`) before it may be dropped, and how many of them
+ * are needed.
+ */
 function keepers(
   list: PreferenceList,
   target: NodeId | undefined,

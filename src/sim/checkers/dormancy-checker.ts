@@ -1,11 +1,11 @@
 /**
  * Checks dormancy (core/membership/dormancy.ts):
- * - A node declares a member dormant only after it was awake, and did not reach that member, for the chosen time.
- * - No server becomes dormant, and a node that reaches neither a server nor most members declares nobody dormant.
- * - Nodes that stay connected go on without all others, unless that rule keeps them from it.
+ * - A node declares a member dormant only after being awake, without reaching that member, for the configured time.
+ * - A server never becomes dormant, and a node that reaches neither a server nor a majority declares nobody dormant.
+ * - Connected nodes continue without the absent members, unless the previous rule prevents it.
  *
- * It also knows when dormancy suspends the promise of strict quorums. That no write is lost and no deleted value comes
- * back is checked as in every run. Limit: one entry for each pair of nodes that were ever linked.
+ * The checker also tracks when dormancy suspends the guarantee of strict quorums. The usual checkers verify that no
+ * write is lost and no deleted value reappears. Limit: one entry for each pair of nodes that were ever linked.
  */
 
 import { isServer } from "../../core/membership/acquaintance.ts";
@@ -18,15 +18,15 @@ import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { InvariantViolation } from "./invariant.ts";
 
-/** What a node has seen since its last start, by its own clock. */
+/** What a node has observed since its last start. Times are on the node's own clock. */
 interface Row {
-  /** The later of its start and the last jump of its clock. */
+  /** The time of the node's start or of its last clock jump, whichever is later. */
   awakeSince: Millis;
-  /** When it last reached each peer; Infinity while it does. */
+  /** When the node last reached each peer; Infinity while the peer is reachable. */
   readonly reachedAt: Map<NodeId, Millis>;
 }
 
-/** A judge counts whole rounds, and the first of them may have begun before it lost the member. */
+/** A node measures silence in whole rounds, and the first round may have begun before it lost the member. */
 const ROUND_SLACK_MS: Millis = 1_000;
 
 export class DormancyChecker {
@@ -40,7 +40,7 @@ export class DormancyChecker {
     this.#count = count;
   }
 
-  /** Since when every member has been back in the ring of every node; Infinity while one is not. */
+  /** The time since which every member has been back in every node's ring; Infinity while a member is missing. */
   get wholeSince(): Millis {
     return this.#wholeSince;
   }
@@ -82,7 +82,7 @@ export class DormancyChecker {
       );
     };
     const { capacity, zone } = simulator.configOf(node);
-    // All current builds of a run have the same setting.
+    // All nodes that run the current build have the same setting.
     const { dormantAfterMs } = simulator.configOf(by);
     const waitMs = (typeof dormantAfterMs === "number" ? dormantAfterMs : PROMPT_MS) - ROUND_SLACK_MS;
     demand(at - awakeSince >= waitMs, `though it was awake for ${at - awakeSince} ms`);
@@ -92,7 +92,7 @@ export class DormancyChecker {
     demand(this.#mayJudge(by, this.#reachedBy(by)), "although it reaches neither a server nor most members");
   }
 
-  /** By a link or, in a large ring, through other members. */
+  /** Returns a test of whether `by` reaches a node, directly or, in a large ring, through other members. */
   #reachedBy(by: NodeId): (node: NodeId) => boolean {
     const peers = this.#simulator.inspect(by)?.peers ?? [];
     const up = new Set(peers.flatMap(({ node, reachability }) => (reachability === "up" ? [node] : [])));
@@ -106,7 +106,7 @@ export class DormancyChecker {
     return !present.some(isServer) || reached.some(isServer) || 2 * reached.length > present.length;
   }
 
-  /** Call it about once a second. */
+  /** Call this about once a second. */
   check(): void {
     if (this.#wholeSince < Infinity) return;
     const simulator = this.#simulator;
@@ -118,7 +118,7 @@ export class DormancyChecker {
     if (isWhole) this.#wholeSince = simulator.now;
   }
 
-  /** What keeps these connected nodes from being a healthy ring without all others; undefined if nothing does. */
+  /** Returns the reason why these connected nodes are not yet a healthy ring on their own; undefined if they are. */
   unhealthy(core: readonly NodeId[]): string | undefined {
     const simulator = this.#simulator;
     for (const node of core) {

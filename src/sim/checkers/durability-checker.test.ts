@@ -12,7 +12,7 @@ const key = "carts/ada" as Key;
 const node = "n" as NodeId;
 const dot = { actor: "a" as Actor, counter: 1 };
 const value = utf8Encode("one");
-/** What a node stores of the first put. */
+/** The record that a node stores for the first put. */
 const one: DvvSet = {
   clock: [dot],
   siblings: [{ dots: [dot], operation: "one" as OperationId, at: 0, value, checksum: crc32(value) }],
@@ -28,7 +28,7 @@ function twoPuts() {
   return { history, operation, other: put("two") };
 }
 
-test("a record on a disk must not lose knowledge", () => {
+test("overwriting a record with one whose clock covers less is a violation", () => {
   const { history } = twoPuts();
   const checker = new DurabilityChecker({ nameOf: (name: NodeId) => name } as unknown as Watched, history);
   const empty = { set: { clock: [], siblings: [] }, minted: undefined };
@@ -36,7 +36,7 @@ test("a record on a disk must not lose knowledge", () => {
   expect(() => checker.onApplied(node, "records", record, stored, empty)).toThrow(/disk-monotonic/);
 });
 
-test("a buffered record that the disk refuses counts as a lost record, even if a hint has the put", () => {
+test("a buffered record that the disk rejects counts as a lost record, even if a hint has the put", () => {
   const { history, operation, other } = twoPuts();
   const owner = "b".repeat(32) as NodeId;
   const absent = "c".repeat(32) as NodeId;
@@ -68,6 +68,6 @@ test("a buffered record that the disk refuses counts as a lost record, even if a
   checker.onBufferLost(owner, key);
   expect(operation).toMatchObject({ copiesLost: 0, recordsLost: 1, forgiven: false });
   expect(() => checker.onAcknowledged(operation, 2, 2)).not.toThrow();
-  // What the node never had in memory is not counted as lost.
+  // A put that the node never had in memory is not counted as lost.
   expect(other).toMatchObject({ copiesLost: 0, recordsLost: 0 });
 });

@@ -1,12 +1,12 @@
 /**
  * Checks that acknowledged puts keep their copies:
- * - A put is acknowledged when as many disks have it as promised, and a strict copy survives a power failure.
- * - No node drops a copy that is still needed, and no record on a disk loses knowledge that still matters.
- * - A node that has lost what it acknowledged from memory reports that.
+ * - A put is acknowledged only when the promised number of disks have it, and a strict copy survives a power failure.
+ * - No node drops a copy that is still needed, and no record on a disk loses causal history that still matters.
+ * - A node that loses a write that it acknowledged from memory reports the loss.
  *
- * Injected faults take copies away. They are counted here (`onWipe`, `onPowerLost` and others), so that no node is
- * blamed for them. A put whose promise allowed the loss of its last copy is forgiven. Limit: ASKED_MAX unanswered
- * requests to store a record for each node.
+ * Injected faults destroy copies. `onWipe`, `onPowerLost` and similar methods count those losses so that no node is
+ * blamed for them. A put is marked `forgiven` if its durability level allowed the loss of its last copy. Limit:
+ * ASKED_MAX unanswered replica puts for each node.
  */
 
 import { ringOf } from "../../core/ring/ring.ts";
@@ -31,15 +31,13 @@ export class DurabilityChecker {
   readonly #copies: PutCopies;
   /** The removals that each node has requested from its disk, by store and address. */
   readonly #removals = new Map<NodeId, Set<string>>();
-  /** Nodes that lost acknowledged writes together with their memory. They must report it when they restart. */
+  /** Nodes that stopped with acknowledged writes only in memory. They must report the loss when they restart. */
   readonly #mustReport = new Set<NodeId>();
-  /** What each node held only in memory, but had acknowledged, after its last step. */
+  /** The acknowledged writes that each node held only in memory after its last step. */
   readonly #inMemory = new Map<NodeId, readonly (readonly [Key, DvvSet])[]>();
   /** Every record that a node ever handed to its disk. */
   readonly #givenToDisk = new WeakSet<DvvSet>();
-  /**
-   * The records that each node was asked to store and has not answered yet, by sender and request id; the newest last.
-   */
+  /** The unanswered replica puts of each node, indexed by sender and request id, newest last. */
   readonly #asked = new Map<NodeId, Map<string, ReplicaPut>>();
   #leftInBatch = 0;
 
@@ -68,7 +66,10 @@ export class DurabilityChecker {
     else this.#inMemory.set(node, this.#world.buffered?.(node) ?? []);
   }
 
-  /** The next events share a step. What is in the node's memory by now was not yet there for the earlier ones. */
+  /**
+   * Announces that the next events share one step. The node's memory already shows the state after the last event, so
+   * it must not be used to check the earlier ones.
+   */
   onBatch(events: number): void {
     this.#leftInBatch = events - 1;
   }
@@ -81,7 +82,7 @@ export class DurabilityChecker {
     }
   }
 
-  /** A departed node must have an empty disk: its host may discard the disk from now on. */
+  /** A departed node must have no records or hints left, because its host may now discard the disk. */
   #checkLeftBehind(node: NodeId): void {
     const disk = this.#world.diskOf(node);
     const records = disk.count("records");
@@ -94,7 +95,7 @@ export class DurabilityChecker {
   }
 
   /**
-   * A scan sees only what the disk received before it. That must include everything that the node had
+   * A scan sees only the writes that were submitted to the disk before it. These must include every write that the node
    * acknowledged from memory before this step.
    */
   #checkScan(node: NodeId, { after, before }: Effect & { kind: "scan" }): void {
@@ -118,9 +119,9 @@ export class DurabilityChecker {
   }
 
   /**
-   * A node that reports a copy as strict must have flushed it. Hints and transfers must always be strict,
-   * because their sender may then drop its own copy. Records that the disk lost without the node's knowledge
-   * are not its fault, so only what is still there is compared.
+   * A node that reports a copy as strict must have flushed it. Hints and transfers must always be strict, because their
+   * sender may then drop its own copy. The node is not responsible for records that the disk lost silently, so only
+   * records still on the disk are compared.
    */
   #checkStored(node: NodeId, to: NodeId, { request, outcome, durability }: ReplicaPutReply): void {
     const put = this.#asked.get(node)?.get(`${to} ${request}`);
@@ -161,7 +162,7 @@ export class DurabilityChecker {
     const isRemoved = removals !== undefined && removals.size > 0 && removals.delete(`${store} ${address}`);
     if (before === null || (after !== null && descends(after.set.clock, before.set.clock))) return;
     if (after !== null && store === "records" && this.#isShortened(node, address, before.set, after.set)) return;
-    // After a failed removal, the next write at this address starts from an empty record, so it may know less.
+    // After a failed removal, the next write at this address starts from an empty record, so its clock may cover less.
     if (after !== null && !isRemoved)
       throw new InvariantViolation(
         "disk-monotonic",
@@ -172,7 +173,7 @@ export class DurabilityChecker {
     if (history !== undefined && store === "records" && after === null) this.#checkReaped(history, node, before.set);
     if (history === undefined || history.lastWriteWins) return;
     const most = this.#ownersOf(node, key);
-    // A disk with a version also counts as a copy of all that this version has replaced.
+    // A disk that holds a version also counts as a copy of every put that the version replaced.
     const isKept = before.set.siblings.every(({ operation }) => {
       const own = history.byId.get(operation);
       return own !== undefined && this.#copies.count(own) >= most;
@@ -204,7 +205,7 @@ export class DurabilityChecker {
     this.#checkNowhere(history, `${this.#world.nameOf(node)} reaped a tombstone of ${history.key}`);
   }
 
-  /** Whether the record on disk has lost only knowledge of versions that no disk holds any longer. */
+  /** Whether the record's clock has dropped only entries for versions that are no longer on any disk. */
   #isShortened(node: NodeId, address: string, before: DvvSet, after: DvvSet): boolean {
     const history = this.#history.keys.get(keyOfRecord(address));
     // A tombstone is removed as a whole, never shortened.
@@ -230,8 +231,8 @@ export class DurabilityChecker {
   }
 
   /**
-   * The number of owners of a key in this node's view. It can be below N: a founder without capacity drops its
-   * copy as soon as the only other node has everything.
+   * The number of owners of a key in this node's view. It can be below N: a bootstrap node with capacity 0 drops its
+   * copy as soon as the only other node has all the data.
    */
   #ownersOf(node: NodeId, key: Key): number {
     const view = this.#world.viewOf(node);
@@ -240,11 +241,11 @@ export class DurabilityChecker {
   }
 
   /**
-   * A client was told that its put succeeded. `needed`: promised copies. `owners`: acknowledgements from owners
-   * that hold the partition. `strict`: strict commits.
+   * Called when a client learns that its put succeeded. `needed` is the number of promised copies, `owners` the number
+   * of acknowledgements from owners that hold the partition, and `strict` the number of strict commits.
    */
   onAcknowledged(operation: Operation, needed: number, owners = 0, strict = 0): void {
-    // The put may have been reaped while its reply was on its way.
+    // The put may have been reaped while its reply was in flight.
     if (operation.reaped || this.#history.of(operation.key).lastWriteWins) return;
     const copies = this.#copies.count(operation);
     if (copies + operation.copiesLost < needed)
@@ -266,15 +267,15 @@ export class DurabilityChecker {
         `${describePut(operation)} was acknowledged with ${strict} strict commits, ` +
           `but a power failure would leave ${flushed}`,
       );
-    // The promised copies were lost while the reply was on its way.
+    // The promised copies were lost while the reply was in flight.
     if (operation.copiesLost >= needed) operation.forgiven = true;
   }
 
-  // Losses that the simulation causes
+  // Losses caused by injected faults
 
   /**
-   * Call it before a disk is lost. Counts the copies that are lost with it, and forgives the loss of puts that
-   * were promised only one copy. Returns how many acknowledged puts that forgives.
+   * Call this before a disk is wiped. Counts the copies that are lost, and forgives the loss of puts that were promised
+   * only one copy. Returns the number of acknowledged puts forgiven.
    */
   onWipe(node: NodeId): number {
     let forgiven = 0;
@@ -292,8 +293,8 @@ export class DurabilityChecker {
   }
 
   /**
-   * A node has ended and lost what it held only in memory. Such copies were promised nothing better, but the
-   * node must report the loss when it restarts.
+   * Called when a node stops and loses the writes that it held only in memory. That loss is allowed, but the node must
+   * report it when it restarts.
    */
   onEnded(node: NodeId, buffered: readonly (readonly [Key, DvvSet])[]): void {
     const how = `${this.#world.nameOf(node)} had it only in memory and ended`;
@@ -301,16 +302,16 @@ export class DurabilityChecker {
   }
 
   /**
-   * The node restarts from an older disk, which may not know of later acknowledgements from memory. So it need
-   * not report their loss.
+   * Called when a node restarts from an older disk. That disk may have no trace of the later writes that were
+   * acknowledged from memory, so the node need not report their loss.
    */
   onOldDisk(node: NodeId): void {
     this.#mustReport.delete(node);
   }
 
   /**
-   * The node's disk has refused a write that the node had acknowledged from memory. Call it before the step in
-   * which the node reports that.
+   * Called when a disk rejects a write that the node had acknowledged from memory. Call this before the step in which
+   * the node reports the loss.
    */
   onBufferLost(node: NodeId, key: Key): void {
     const how = `${this.#world.nameOf(node)} had it only in memory, and its disk refused it`;
@@ -318,10 +319,7 @@ export class DurabilityChecker {
       if (held === key) this.#lostFromMemory(node, key, set, how);
   }
 
-  /**
-   * Counts the puts that were in this record, and in no other record of the node, as lost there. True if there
-   * were any.
-   */
+  /** Counts as lost at this node the puts that only this in-memory record contained. Returns whether there were any. */
   #lostFromMemory(node: NodeId, key: Key, set: DvvSet, how: string): boolean {
     const history = this.#history.keys.get(key);
     if (history === undefined || history.lastWriteWins) return false;
@@ -329,7 +327,7 @@ export class DurabilityChecker {
     for (const operation of history.operations) {
       if (!history.shows(set, operation) || this.#copies.countRecords(operation, [node]) > 0) continue;
       lost = true;
-      // A hint for another node may still contain it: that is a copy, but not one at an owner.
+      // A hint for another node may still contain the put. The hint counts as a copy, but not as an owner's copy.
       if (this.#copies.isAt(node, operation)) operation.recordsLost++;
       else this.#lostCopy(operation, how);
     }
@@ -337,7 +335,8 @@ export class DurabilityChecker {
   }
 
   /**
-   * The power has failed, and each of these puts has one copy less. Returns how many acknowledged puts that forgives.
+   * Records that a power failure destroyed one copy of each of these puts. Returns the number of acknowledged puts
+   * forgiven.
    */
   onPowerLost(node: NodeId, operations: readonly Operation[]): number {
     return operations.filter((operation) =>
@@ -345,7 +344,7 @@ export class DurabilityChecker {
     ).length;
   }
 
-  /** True if this was the last copy of an acknowledged put, and its promise allowed this loss. */
+  /** Returns true if this was the last copy of an acknowledged put whose durability level allowed the loss. */
   #lostCopy(operation: Operation, how: string): boolean {
     operation.copiesLost++;
     const { acknowledged, forgiven } = operation;
@@ -360,7 +359,7 @@ export class DurabilityChecker {
   }
 }
 
-/** Whether these records together know everything that `other` knows. */
+/** Whether merging `other` into these records would add nothing. */
 function holdTogether(sets: readonly DvvSet[], other: DvvSet): boolean {
   const all = sets.reduce(sync, EMPTY);
   return equal(sync(all, other), all);

@@ -1,4 +1,4 @@
-/** Shows checkers a routed message as if it went over a link, so that they judge it like any other. */
+/** Unwraps routed messages, so that checkers can treat them like messages sent over a direct link. */
 
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";

@@ -1,10 +1,12 @@
 /**
- * Lets nodes and light clients follow keys while faults happen, and checks what they learn:
- * - each record is one that clients have written, as in any other answer (`record-checker.ts`)
- * - it lies in the follower's window, whose end only moves towards its start, and not before `limit` keys were known
- * - at rest everybody who follows has all keys of the window, with the versions that their owners hold
+ * Makes nodes and light clients follow keys during faults, and checks the updates that they receive:
+ * - Each record was written by clients, as for any other reply (`record-checker.ts`).
+ * - Each record lies in the follower's window. The window only shrinks from its end, and not before `limit` keys were
+ *   known.
+ * - In a settled cluster, every follower has all keys of its window, with the versions that their owners hold.
  *
- * If the node ends, another one follows in its place. Limits: FOLLOWERS_MAX at a time, in a quarter of the seeds.
+ * If a following node stops, another node takes its place. Limits: FOLLOWERS_MAX followers at a time, in a quarter of
+ * the seeds.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -22,7 +24,7 @@ import type { Sometimes } from "./sometimes.ts";
 
 const FOLLOWERS_MAX = 3;
 const SHARE = 0.25;
-/** Prefixes of the keys that clients use, and one that none has. */
+/** Prefixes of the keys that clients use, plus one prefix that matches no key. */
 const PREFIXES = ["", "carts/", "sessions/", "none/"];
 
 const EMPTY: DvvSet = { siblings: [], clock: [] };
@@ -54,14 +56,14 @@ export class FollowChecker {
     this.#isOn = prng.chance(SHARE);
   }
 
-  /** Begins to follow at drawn times between `from` and `until`. */
+  /** Starts followers at random times between `from` and `until`. */
   schedule(from: Millis, until: Millis): void {
     if (!this.#isOn) return;
     for (let i = 0; i < FOLLOWERS_MAX; i++)
       this.#simulator.after(from + this.#prng.below(until - from) - this.#simulator.now, () => this.#begin());
   }
 
-  /** What a follower lacks at rest; undefined if nothing. */
+  /** Describes what some follower is still missing; undefined if all followers are up to date. */
   missing(): string | undefined {
     for (const following of this.#followings) {
       const lack = this.#lackOf(following);
@@ -72,7 +74,7 @@ export class FollowChecker {
     return undefined;
   }
 
-  /** Ends all followers. Returns whether this seed has any. */
+  /** Stops all followers. Returns whether this seed has followers. */
   end(): boolean {
     for (const { node, request } of this.#followings) this.#simulator.abandon(node, request);
     this.#followings.clear();
@@ -145,7 +147,7 @@ export class FollowChecker {
   #lackOf({ node, window, known, complete, older }: Following): string | undefined {
     const simulator = this.#simulator;
     const view = simulator.viewOf(node);
-    // Members with an older build cannot be followed, and the follower says so.
+    // Members with an older build cannot be followed, and the follower reports that.
     if (view === undefined || older || simulator.nodes.some((each) => simulator.stateOf(each) === "wiped"))
       return undefined;
     if (!complete) return "does not know whether it has everything";
@@ -166,7 +168,7 @@ export class FollowChecker {
   }
 }
 
-/** Tombstones may have been reaped since, and clocks shortened. */
+/** Compares values only, because tombstones may have been reaped and clocks shortened in the meantime. */
 function valuesOf(set: DvvSet | undefined): string {
   const live = set?.siblings.filter(({ value }) => value !== null) ?? [];
   return live.map(({ operation }) => operation).join(" ");

@@ -1,9 +1,9 @@
 /**
- * Checks hedged reads by the events and effects of each node:
- * - budget: since its start, a node hedges at most one in HEDGED_ONE_IN of the gets that it begins.
- * - late stand-ins: a stand-in that was asked in addition to slow owners does not count before `slowReplyMs`.
- *   Exceptions: a link, a disk or the ring failed or changed at this node since the get began, or a quorum member
- *   could not even be asked.
+ * Checks hedged reads, using the events and effects of each node:
+ * - Budget: a node hedges at most one in HEDGED_ONE_IN of the gets that it has begun since it started.
+ * - Fallbacks count late: the reply of a fallback that was queried in addition to slow owners does not count before
+ *   `slowReplyMs`. This does not apply if a link, a disk or the ring failed or changed at this node since the get
+ *   began, or if the request could not be sent to some quorum member.
  *
  * Limits: one entry for each unfinished request and each key.
  */
@@ -27,14 +27,14 @@ const TROUBLE: ReadonlySet<Note["what"]> = new Set([
 
 /** What happened at a node since its last start. */
 class Watched {
-  /** An upper bound: a get may first be forwarded and, if no node takes it, be coordinated here after all. */
+  /** An upper bound: a get may be forwarded first and then, if no node accepts it, be coordinated locally. */
   gets = 0;
   hedges = 0;
-  /** The last failure or ring change, by the node's own clock. */
+  /** The time of the last failure or ring change, on the node's own clock. */
   troubleAt: Millis;
-  /** Stand-ins that were asked early, by key. */
+  /** The fallbacks that were queried early, by key. */
   readonly asked = new Map<Key, { readonly node: NodeId; readonly at: Millis }[]>();
-  /** When each peer was last asked for a key. */
+  /** When each peer was last queried for each key. */
   readonly sent = new Map<Key, Map<NodeId, Millis>>();
   /** Keys of unfinished gets: by request id for clients, by peer and request id for peers. */
   readonly keys = new Map<string, Key>();
@@ -47,7 +47,7 @@ class Watched {
 export class HedgingChecker {
   readonly #nodes = new Map<NodeId, Watched>();
 
-  /** `slowReplyMs`: from this node's configuration. `name`: for the error message. */
+  /** `slowReplyMs` comes from the node's configuration. `name` is used in error messages. */
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[], slowReplyMs: Millis, name: string): void {
     if (event.kind === "started") this.#nodes.set(node, new Watched(event.at));
     const watched = this.#nodes.get(node);

@@ -1,4 +1,4 @@
-/** What the checker of idle clusters accepts and rejects; the test plays the steps of the nodes. */
+/** Tests what the idle checker accepts and rejects by supplying the steps of fake nodes. */
 
 import { beforeEach, expect, test } from "vitest";
 import type { Effect, Write } from "../../core/protocol/effect.ts";
@@ -47,7 +47,7 @@ const step = (...effects: Effect[]): void => idleChecker.onStep(ADA, WAKE, effec
 const often = (count: number, ...effects: Effect[]): void => {
   for (let i = 0; i < count; i++) step(...effects);
 };
-/** The verdict on two nodes after SECONDS seconds. */
+/** Runs the final check for two nodes after SECONDS seconds. */
 const judge = (): void => idleChecker.judge(SECONDS * 1_000, 2, SCRUB_MS);
 const told = (changes: number, upTo: number): NodeEvent => ({
   kind: "message-received",
@@ -125,7 +125,7 @@ test("a node may look up each key once when a peer's log lists it", () => {
   expect(judge).toThrow(/used its disks 1 times/);
 });
 
-test("the checker counts only between its start and its verdict", () => {
+test("the checker counts only the steps between `start` and `judge`", () => {
   step(load);
   expect(judge).toThrow();
   step(load);

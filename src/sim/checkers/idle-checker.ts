@@ -1,12 +1,11 @@
 /**
- * Checks that a cluster with nothing to do is quiet. During the measured time
- * - no node writes to its disk, except once for each peer, to note how far it has caught up with that peer's
- *   log
- * - no node reads its disk, except one page of the scrub each `scrubMs`, and the keys that a peer's log lists
- *   for the first time, to see whether it has them
- * - each node takes at most STEPS_PER_NODE_SECOND steps and sends at most MESSAGES_PER_NODE_SECOND messages a
- *   second, however many keys and nodes there are. That is enough for two wakes of the failure detector, pings
- *   and pongs with about eight peers each way, one gossip digest, and an occasional comparison of tree roots.
+ * Checks that an idle cluster does almost no work. During the measured interval:
+ * - No node writes to its disk, except once for each peer to record how far it has caught up with that peer's log.
+ * - No node reads its disk, except for one scrub page every `scrubMs`, and to look up the keys that a peer's log lists
+ *   for the first time.
+ * - Each node takes at most STEPS_PER_NODE_SECOND steps and sends at most MESSAGES_PER_NODE_SECOND messages a second,
+ *   regardless of the number of keys and nodes. That allows for two wake-ups of the failure detector, pings and pongs
+ *   with about eight peers each way, one gossip digest, and an occasional comparison of Merkle roots.
  */
 
 import type { Effect } from "../../core/protocol/effect.ts";
@@ -23,7 +22,7 @@ export class IdleChecker {
   #messages = 0;
   #scans = 0;
   #disk = 0;
-  /** Commits of metadata only, which the node needs at its next start. */
+  /** The number of metadata-only commits, which save state for the node's next start. */
   #noted = 0;
   /** The log pages that each node has already received, by node, peer, log and position. */
   readonly #told = new Set<string>();
@@ -40,7 +39,7 @@ export class IdleChecker {
     let lookedUp = this.#toldFirst(node, event);
     for (const effect of effects) {
       if (effect.kind === "send") this.#messages++;
-      // Pruning the history has a limit of its own (history-pruner.ts).
+      // History pruning has its own limit (history-pruner.ts).
       else if (effect.kind === "scan") this.#scans += effect.store === "history" ? 0 : 1;
       else if (effect.kind === "store" && effect.writes.every((write) => write.store === "meta")) this.#noted++;
       else if (effect.kind === "load") this.#disk += lookedUp-- > 0 ? 0 : 1;

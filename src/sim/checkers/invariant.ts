@@ -1,5 +1,5 @@
 /**
- * What the checkers check. A checker that finds a broken invariant throws an `InvariantViolation`, which ends the run.
+ * The invariants of the simulator. A checker that finds one broken throws an `InvariantViolation`, which ends the run.
  */
 
 export type Invariant =
@@ -8,60 +8,61 @@ export type Invariant =
   | "no-lost-write"
   // A record covers a dot only if it contains that put, or one that had seen it (record-checker.ts).
   | "no-vanishing"
-  // Every value was put by a client, every dot was minted, and no sibling replaces another one
+  // Every value was put by a client, every dot was minted, and no sibling supersedes another sibling
   // (record-checker.ts).
   | "no-fabrication"
-  // No dot ever stands for two puts (record-checker.ts).
+  // No dot ever identifies two different puts (record-checker.ts).
   | "unique-dots"
   // When a put is acknowledged, it is on as many disks as promised. A copy that a node reports as strict is
   // flushed, and so is every copy that allows the sender to drop its own (durability-checker.ts).
   | "durable-before-ack"
-  // The copy that nobody waits for is flushed within 100 ms (shortcut-checker.ts).
+  // A copy that the coordinator does not wait for is flushed within 100 ms (shortcut-checker.ts).
   | "flushed-soon"
-  // A replica answers "same" only if it has the version that the coordinator has named (shortcut-checker.ts).
+  // A replica replies "same" only if it has the version that the coordinator named (shortcut-checker.ts).
   | "same"
   // No node drops a record or hint while too few copies of an acknowledged put would remain (durability-checker.ts).
   | "copies-kept"
-  // A record on disk never loses knowledge, except of versions that no disk holds any longer
+  // A record on disk never loses causal history, except for versions that are no longer on any disk
   // (durability-checker.ts).
   | "disk-monotonic"
-  // What an acknowledged put or delete has replaced never returns. A tombstone is reaped only when no disk holds
-  // a value that it covers (record-checker.ts, durability-checker.ts).
+  // A value replaced by an acknowledged put or delete never reappears. A tombstone is reaped only when no disk holds a
+  // value that it covers (record-checker.ts, durability-checker.ts).
   | "no-resurrection"
-  // All owners end up with identical records, all nodes with the same ring, and no hint waits for a living node
-  // (convergence-checker.ts).
+  // Eventually all owners have identical records, all nodes have the same ring, and no hint for a live node is
+  // undelivered (convergence-checker.ts).
   | "convergence"
   // A healthy core answers every request without the other nodes (healthy-core.ts).
   | "served"
   // If R + W > N and all owners are up, a read after the acknowledgement shows the put (workload.ts).
   | "read-your-writes"
-  // A departed node leaves nothing on its disk, and an accepted departure stays in force (fault-injector.ts).
-  // Only a majority removes a member that is silent for too long (removal-checker.ts).
+  // A departed node leaves nothing on its disk, and an accepted departure is never undone (fault-injector.ts). Removing
+  // a member that has been silent for too long needs a majority (removal-checker.ts).
   | "departure"
-  // Members become dormant by the rules, and nodes that stay connected go on without them (dormancy-checker.ts).
+  // Members become dormant only when allowed, and connected nodes continue without them (dormancy-checker.ts).
   | "dormancy"
-  // If R + W > N, a read of R holders that begins after W holders acknowledged a put shows that put; the same
-  // holds for owners (quorum-checker.ts). A stand-in that was asked early counts late (hedging-checker.ts).
+  // If R + W > N, a read of R holders that begins after W holders acknowledged a put returns that put; the same is true
+  // for owners (quorum-checker.ts). The reply to a hedged read from a fallback counts only after a delay
+  // (hedging-checker.ts).
   | "strict-quorum"
   // Requests go to nodes that hold the key, and light clients never act as members (routing-checker.ts).
   | "routing"
-  // In a ring beyond the link limit, routes have no loops, newcomers find a place, and absent members are known
+  // In a ring larger than the link limit, routes have no loops, new nodes get a link, and absent members are detected
   // (link-checker.ts).
   | "links"
   // No node is sent a message that its build cannot read (mixed-versions.ts).
   | "protocol"
-  // Every partition has a holder, and no failure moves data (placement-checker.ts). A node that claims to hold a
-  // partition has its records; at rest no record lies outside its owners (copy-checker.ts).
+  // Every partition has a holder, and failures move no data (placement-checker.ts). A node that claims to hold a
+  // partition has its records, and in a settled cluster only owners store a record (copy-checker.ts).
   | "placement"
-  // A cluster with nothing to do does not use its disks and sends few messages (idle-checker.ts).
+  // An idle cluster does not use its disks and sends few messages (idle-checker.ts).
   | "quiet"
   // Background work yields to client requests, but is never starved (throttling-checker.ts).
   | "admission"
-  // No node is suspected before others were asked about it (throttling-checker.ts).
+  // A node suspects a peer only after probing it indirectly through other nodes (throttling-checker.ts).
   | "accusation"
-  // A node waits before it repeats a write that its disk refused (throttling-checker.ts).
+  // A node backs off before it retries a write that its disk rejected (throttling-checker.ts).
   | "insistence"
-  // A node that claims to have caught up with the log of another has what was logged (catch-up-checker.ts).
+  // A node that claims to have caught up with a peer's log has the logged writes (catch-up-checker.ts).
   | "catch-up"
   // A message addressed to an earlier epoch is dropped, and a restarted node gets no answers to old requests
   // (answer-checker.ts).
@@ -72,20 +73,20 @@ export type Invariant =
   | "archive"
   // A point-in-time read finds what was current at that moment, where history covers it (backup-checker.ts).
   | "look-back"
-  // Whoever follows keys learns of every change in the end (follow-checker.ts).
+  // A follower eventually receives every change to the keys that it follows (follow-checker.ts).
   | "follow"
-  // Each answer about one item of a table, or about several, fits one order of all requests; an operation counts
-  // once; a write that was refused has no effect; a stream of changes has no gap (history-judge.ts).
+  // All results for one table item, or for several, are consistent with a single order of the requests. An operation is
+  // applied once, a rejected write has no effect, and a change stream has no gaps (history-judge.ts).
   | "linearizable"
   | "serializable"
   | "once"
   | "refused"
   | "changes"
-  // Logs of the tables agree, and what is committed stays so (log-tree.ts).
+  // The replicated logs of the tables agree, and committed entries stay committed (log-tree.ts).
   | "same-log"
   | "committed-stays"
-  // A term has one leader; whoever could be elected has all that is committed; items expire by more than one clock; a
-  // recovery loses no more than its plan has named (group-checker.ts).
+  // A term has one leader, and any node that could be elected has all committed entries. Item expiry relies on more
+  // than one clock, and a recovery loses no more than its plan stated (group-checker.ts).
   | "one-leader"
   | "nothing-overwritten"
   | "seats-meet"
@@ -97,7 +98,7 @@ export type Invariant =
   // Each request is answered once (answer-checker.ts) and in time, and `step` never throws (host.ts).
   | "answered";
 
-/** An invariant does not hold. The run ends here. */
+/** Thrown when an invariant does not hold. It ends the run. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
   readonly invariant: Invariant;

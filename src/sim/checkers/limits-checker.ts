@@ -1,4 +1,4 @@
-/** Checks that the tables of all running nodes are within their limits. */
+/** Checks that the internal maps and queues of all running nodes are within their size limits. */
 
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched } from "./watched.ts";

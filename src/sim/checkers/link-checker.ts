@@ -1,9 +1,9 @@
 /**
- * Checks rings that are too large for links between all members (`core/overlay`):
- * - A routed message passes no member twice, and only the start that it is addressed to accepts it.
- * - A member keeps a place free, so that a newcomer gets a link.
- * - At rest, no member takes a node for up that does not run. The convergence checker demands the converse.
- * - Nobody begins a round of reaping while routing.
+ * Checks rings that are too large for a full mesh of links (`core/overlay`):
+ * - A routed message passes no member twice, and is accepted only by the incarnation that it is addressed to.
+ * - A member keeps one link slot free, so that a new node can connect.
+ * - In a settled cluster, no member considers a stopped node up. The convergence checker verifies the converse.
+ * - No node begins a round of reaping while it routes messages.
  */
 
 import { isServer } from "../../core/membership/acquaintance.ts";
@@ -14,12 +14,15 @@ import type { Simulator } from "../world/simulator.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";
 
-/** Checks in a row. Long enough for newcomers to use up their time, and for dead links to be given up. */
+/**
+ * The most consecutive checks in which a node may have no free link slot. This is long enough for the links of new
+ * nodes to expire and for dead links to be closed.
+ */
 const FULL_CHECKS_MAX = 30;
 
 export class LinkChecker {
   readonly #simulator: Simulator;
-  /** The epochs that the earlier starts of each node announced, and that of the present one. */
+  /** The epochs that each node announced before its latest restart, and its current epoch. */
   readonly #starts = new Map<NodeId, { readonly earlier: Set<Epoch>; present: Epoch | undefined }>();
   readonly #fullChecks = new Map<NodeId, number>();
 
@@ -27,7 +30,7 @@ export class LinkChecker {
     this.#simulator = simulator;
   }
 
-  /** Takes steps as they are, with their routed messages. */
+  /** Expects the original step, in which routed messages are still wrapped. */
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     const starts = this.#starts.get(node);
     if (event.kind === "started") {
@@ -52,7 +55,7 @@ export class LinkChecker {
     }
   }
 
-  /** Call it about once a second. */
+  /** Call this about once a second. */
   check(): void {
     const simulator = this.#simulator;
     for (const node of simulator.nodes) {

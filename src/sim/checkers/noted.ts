@@ -1,4 +1,4 @@
-/** Whether the node wrote this note in the step. */
+/** Whether the effects of a step include this trace event (a `note`). */
 
 import type { Effect, Note } from "../../core/protocol/effect.ts";
 

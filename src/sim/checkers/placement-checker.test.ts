@@ -11,7 +11,7 @@ import { PlacementChecker } from "./placement-checker.ts";
 import { IdleChecker } from "./idle-checker.ts";
 import { calmCluster, violationOf } from "../testing/calm-cluster.ts";
 
-/** `count` members at rest. */
+/** A settled cluster of `count` members. */
 function cluster(count: number, parameters: Partial<ClusterParameters> = {}) {
   const idleChecker = new IdleChecker();
   const names = Array.from({ length: count }, (_, i) => `n${i}`);
@@ -27,7 +27,7 @@ function cluster(count: number, parameters: Partial<ClusterParameters> = {}) {
 
 describe("placement", () => {
   // Paper: D30.
-  test("a cluster at rest passes, even while a node is down for a long time", () => {
+  test("a settled cluster passes, even while a node is down for a long time", () => {
     const { simulator, nodes, placement } = cluster(4);
     placement.check();
     simulator.crash(nodes[1]!);
@@ -51,7 +51,7 @@ describe("placement", () => {
   });
 
   // Paper: D30.
-  test("a token that moves at rest is a violation, unless a node may join again", () => {
+  test("a token that moves in a settled cluster is a violation, unless a node may rejoin", () => {
     const { simulator, nodes, placement } = cluster(4);
     placement.check();
     const viewOf = simulator.viewOf.bind(simulator);
@@ -67,7 +67,7 @@ describe("placement", () => {
   });
 
   // Paper: D33.
-  test("a node that draws new random tokens is a violation", () => {
+  test("a node that generates new random tokens is a violation", () => {
     const { simulator, nodes, placement } = cluster(4, { placement: 2, tokensPerNode: 4 });
     placement.check();
     const viewOf = simulator.viewOf.bind(simulator);
@@ -109,8 +109,8 @@ describe("placement", () => {
     simulator.viewOf = (node: NodeId) => {
       const view = viewOf(node);
       if (node !== nodes[1] || view === undefined) return view;
-      // The digest covers only versions, so a node that changes its holdings without a new version deceives the
-      // others.
+      // The digest covers only versions, so peers cannot detect a node that changes its partitions without raising its
+      // version.
       const members = view.members.map((member) => ({ ...member, holders: member.holders.map((byte) => byte ^ 1) }));
       return { ...view, members };
     };

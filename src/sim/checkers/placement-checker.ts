@@ -1,11 +1,11 @@
 /**
- * Checks placement once a second, by what is on the disks and what the nodes show:
- * - every partition always has a holder
- * - nodes with the same ring digest see the same owners, holders and buckets
- * - no failure moves data
+ * Checks placement once a second, using the contents of the disks and the views of the nodes:
+ * - Every partition always has a holder.
+ * - Nodes with the same ring digest see the same owners, holders and buckets.
+ * - Failures move no data.
  *
- * The last check begins when all nodes agree and have distributed their tokens evenly. From then on no token
- * may move until a node is added, or restarts from an older disk and joins again.
+ * The last check begins when all nodes agree and have distributed their tokens evenly. From then on no token may move
+ * until a node is added, or restarts from an older disk and joins again.
  */
 
 import { bytesEqual } from "../../base/bytes.ts";
@@ -27,7 +27,7 @@ export class PlacementChecker {
     this.#budget = budget;
   }
 
-  /** Call it when a node may join again with an old state. */
+  /** Allows tokens to move again. Call this when a node may rejoin with an old state. */
   forgetPeace(): void {
     this.#peace = undefined;
   }
@@ -77,13 +77,13 @@ export class PlacementChecker {
     const living = nodes.filter((node) => this.#simulator.stateOf(node) !== "wiped");
     if (first === undefined || views.length < living.length) return;
     if (first.members.length < this.#simulator.nodes.length) return;
-    // Nodes that are leaving, or have been removed without knowing it, may still have older tokens in their
-    // view. So may nodes that have not heard of a departure.
+    // A node may still have older tokens in its view if it is leaving, is unaware of its own removal, or has not yet
+    // learned of a departure.
     const standings = (view: View): string =>
       view.members.map(({ node, departure }) => `${node} ${departure?.standing ?? "stays"}`).join();
     const isUnrest = (member: Member): boolean =>
       !stays(member) && (!hasDeparted(member) || this.#simulator.stateOf(member.node) !== "wiped");
-    // The entry that stands for forgotten members is dormant for good.
+    // The placeholder entry for forgotten members is permanently dormant.
     if (first.members.some((member) => member.node !== NOBODY && isUnrest(member))) return;
     if (views.some((view) => standings(view) !== standings(first))) return;
     if (views.some((view) => view.members.length !== first.members.length || !sameClaims(view, first))) return;

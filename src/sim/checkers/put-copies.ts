@@ -1,6 +1,6 @@
 /**
- * Finds the copies of a put: on disks, as a record or a hint, and in the memory of nodes that have acknowledged it
- * from there. A record that has replaced the put counts as a copy too.
+ * Finds the copies of a put: records and hints on disks, and writes that nodes have acknowledged from memory. A record
+ * that has replaced the put also counts as a copy.
  */
 
 import { hintAddress, parseHintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
@@ -13,7 +13,7 @@ import type { Watched, WatchedDisk } from "./watched.ts";
 const positions = new Map<Key, Position>();
 const POSITIONS_MAX = 10_000;
 
-/** Like `positionOf`, but remembers the positions of POSITIONS_MAX keys. */
+/** Like `positionOf`, but caches the positions of up to POSITIONS_MAX keys. */
 export function positionFor(key: Key): Position {
   let position = positions.get(key);
   if (position === undefined) {
@@ -80,7 +80,7 @@ export class PutCopies {
     return this.isOnDisk(node, operation) || this.#isBuffered(node, operation);
   }
 
-  /** With `flushed`, only what would survive a power failure. */
+  /** Whether the put is on the node's disk. With `flushed`, only data that would survive a power failure counts. */
   isOnDisk(node: NodeId, operation: Operation, flushed = false): boolean {
     const history = this.#history.of(operation.key);
     const sets = setsOnDisk(this.#world.diskOf(node), operation.key, flushed);

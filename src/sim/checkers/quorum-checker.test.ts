@@ -9,7 +9,7 @@ import { QuorumChecker } from "./quorum-checker.ts";
 const key = "carts/ada" as Key;
 const N = 3;
 
-/** Four members; the first owner of the key is cut off from the others. */
+/** Four members; the first owner of the key is partitioned from the others. */
 function cutOff() {
   const { simulator, nodes } = calmCluster(["a", "b", "c", "d"]);
   const history = new History();
@@ -25,7 +25,7 @@ function cutOff() {
 
 type World = ReturnType<typeof cutOff>;
 
-/** An acknowledged put with this W at this node. */
+/** Makes a put with this W at this node, and returns it once it is acknowledged. */
 function put({ simulator, history, judge, wait }: World, node: NodeId, w: number): Operation {
   const operation = history.put(key, {
     operation: `${w}`.repeat(32) as OperationId,
@@ -51,7 +51,10 @@ function put({ simulator, history, judge, wait }: World, node: NodeId, w: number
   return operation;
 }
 
-/** Makes a get with this R that misses the put. Returns its check, optionally as if these nodes had answered. */
+/**
+ * Makes a get with this R that misses the put. Returns a function that checks the get, optionally as if other nodes had
+ * replied.
+ */
 function judged({ simulator, judge, wait }: World, node: NodeId, r: number): (answered?: readonly NodeId[]) => void {
   const due = judge.dueOf(key);
   let got: ClientResult | undefined;
@@ -71,7 +74,7 @@ function remove({ simulator, alone, others, wait }: World): void {
   wait(60_000);
 }
 
-test("a removed node that is cut off may miss an acknowledged put; a member may not", () => {
+test("a read at a removed, partitioned node may miss an acknowledged put, but not a read at a member", () => {
   const world = cutOff();
   remove(world);
   put(world, world.others[0]!, 3);
@@ -80,7 +83,7 @@ test("a removed node that is cut off may miss an acknowledged put; a member may 
   expect(() => judge([world.others[0]!])).toThrow(/strict-quorum: a get of carts\/ada .* misses put 0 .* with w=3/);
 });
 
-test("a put that only a removed node acknowledged may be missed; one of a member may not", () => {
+test("a read may miss a put acknowledged only by a removed node, but not a put acknowledged by a member", () => {
   const world = cutOff();
   remove(world);
   const operation = put(world, world.alone, 1);

@@ -1,14 +1,14 @@
 /**
- * Checks reads of strict quorums. If R + W > N, a get of R that begins after a put of W was acknowledged must
- * show that put, whatever joins, moves or fails. It checks two kinds of quorum:
- * - holders: both requests were answered only by nodes that hold the key, not by stand-ins
- * - owners: enough of the same owners answered both requests, whatever stand-ins did. This is not checked if
- *   nodes founded separate clusters (`isOneCluster` is false): until such a node hears of the others, it
- *   considers itself the owner of everything.
+ * Checks reads with strict quorums. If R + W > N, a get with R that begins after a put with W was acknowledged must
+ * return that put, despite joins, transfers and failures. Two kinds of quorum are checked:
+ * - Holders: both requests were answered only by nodes that hold the key, not by fallbacks.
+ * - Owners: enough of the same owners answered both requests, whatever the fallbacks did. This is not checked if nodes
+ *   bootstrapped separate clusters (`isOneCluster` is false), because such a node considers itself the owner of every
+ *   key until it learns of the others.
  *
- * A quorum of only removed nodes guarantees nothing: while they are cut off, they cannot know of their removal
- * and keep answering from their own data. One other node in the quorum is enough to tell them. Limit: the
- * latest PUTS_MAX puts of each key.
+ * A quorum that consists only of removed nodes guarantees nothing: while they are partitioned, they cannot learn of
+ * their removal and keep answering from their own data. One other node in the quorum is enough to inform them. Limit:
+ * only the latest PUTS_MAX puts of each key are checked.
  */
 
 import { ringOf } from "../../core/ring/ring.ts";
@@ -22,7 +22,7 @@ import type { Simulator } from "../world/simulator.ts";
 
 const PUTS_MAX = 32;
 
-/** What a get that begins now must show if it asks a strict quorum. */
+/** The puts that a get beginning now must return if it uses a strict quorum. */
 export interface Due {
   readonly puts: readonly Operation[];
   /** The current owners of the key; undefined while they change. */
@@ -66,8 +66,8 @@ export class QuorumChecker {
   }
 
   /**
-   * `asked`: the R of the get, before it grew with the number of holders. `due`: the result of `dueOf` when the
-   * get began.
+   * `asked` is the R of the get before it was adjusted for additional holders. `due` is the result of `dueOf` from when
+   * the get began.
    */
   check(node: NodeId, key: Key, asked: number, result: ClientResult & { readonly outcome: "got" }, due: Due): void {
     const { needed, counted, ownersAnswered, answered, silent } = result.report;
@@ -103,7 +103,7 @@ export class QuorumChecker {
     );
   }
 
-  /** Whether for each of these nodes some view shows that it was removed. */
+  /** Whether each of these nodes is marked as departed in at least one view. */
   #areRemoved(nodes: readonly NodeId[]): boolean {
     const simulator = this.#simulator;
     const views = simulator.nodes.map((node) => simulator.viewOf(node) ?? simulator.diskOf(node).meta?.view);

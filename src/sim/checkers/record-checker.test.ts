@@ -39,7 +39,7 @@ function story() {
   return { history, sibling, one, violation };
 }
 
-describe("judging records", () => {
+describe("the record checker", () => {
   test("accepts concurrent siblings, and a put that replaces what it had seen", () => {
     const { sibling, one, violation } = story();
     const both: DvvSet = {

@@ -1,9 +1,8 @@
 /**
- * Checks every record that a node stores, sends or returns against what clients did (`client-history.ts`): each value
- * was put by a client, no put vanishes without one that had seen it, and nothing returns after its deletion.
+ * Checks every record that a node stores, sends or returns against the client history (`client-history.ts`): each value
+ * was put by a client, a put disappears only when replaced by a put that had seen it, and no deleted value reappears.
  *
- * The copies of a put are checked by `durability-checker.ts`, and the whole cluster at rest by
- * `convergence-checker.ts`.
+ * `durability-checker.ts` checks the number of copies, and `convergence-checker.ts` checks the settled cluster.
  */
 
 import { bytesEqual } from "../../base/bytes.ts";
@@ -23,7 +22,7 @@ export class RecordChecker {
   readonly #world: Pick<Watched, "nameOf">;
   readonly #history: History;
   readonly #judged = new WeakSet<DvvSet>();
-  /** The latest SOUND_MAX records of each key whose clocks and siblings were right. */
+  /** The latest SOUND_MAX records of each key whose clocks and siblings passed the checks. */
   readonly #sound = new Map<Key, readonly DvvSet[]>();
 
   constructor(world: Pick<Watched, "nameOf">, history: History) {
@@ -66,8 +65,8 @@ export class RecordChecker {
   }
 
   /**
-   * Checks a record that a node stores, sends or returns. `past`: it is shown as history, where deleted and
-   * reaped versions may appear.
+   * Checks a record that a node stores, sends or returns. Set `past` for a historical record, which may contain deleted
+   * and reaped versions.
    */
   judge(key: Key, set: DvvSet, node: NodeId, does: string, past = false): void {
     const history = this.#history.keys.get(key);
@@ -86,7 +85,8 @@ export class RecordChecker {
     }
     this.#judgeSiblings(history, set, where);
     if (history.lastWriteWins) return;
-    // Each replica makes a record of its own of the same versions, so most of them were judged before.
+    // Each replica builds its own record object from the same versions, so an equal record has usually been checked
+    // already.
     const known = this.#sound.get(key) ?? [];
     if (known.some((other) => equal(set, other))) return;
     this.#judgeClock(history, set, where);
@@ -128,8 +128,8 @@ export class RecordChecker {
   }
 
   /**
-   * Each dot that the clock covers must have been minted, and its put must be in the record or have been seen
-   * by one that is.
+   * Each dot that the clock covers must have been minted, and its put must either be in the record or have been seen by
+   * a put in the record.
    */
   #judgeClock(history: KeyHistory, set: DvvSet, where: string): void {
     const seen = history.seenIn(set);

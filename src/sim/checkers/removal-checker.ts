@@ -1,7 +1,7 @@
 /**
- * Checks automatic removals (core/membership/auto-removal.ts) by the notes of the nodes. A node may remove a
- * silent member only if, by its own clock, it was awake for all of `removeAfterMs`, did not reach that member
- * in that time, and reaches more than half of the members that intend to stay.
+ * Checks automatic removals (core/membership/auto-removal.ts), using the nodes' trace events. A node may remove a
+ * silent member only if, by its own clock, it was awake for all of `removeAfterMs`, did not reach the member in that
+ * time, and reaches more than half of the members that intend to stay.
  *
  * Limit: one entry for each pair of nodes that were ever linked.
  */
@@ -13,13 +13,13 @@ import { memberOf, stays } from "../../core/membership/membership.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 
-/** What a node has seen since its last start, by its own clock. */
+/** What a node has observed since its last start. Times are on the node's own clock. */
 interface Row {
-  /** The later of its start and the last jump of its clock. */
+  /** The time of the node's start or of its last clock jump, whichever is later. */
   awakeSince: Millis;
-  /** When it last reached each peer; Infinity while it does. */
+  /** When the node last reached each peer; Infinity while the peer is reachable. */
   readonly reachedAt: Map<NodeId, Millis>;
-  /** The same for routes through other members. */
+  /** Like `reachedAt`, but for routes through other members. */
   readonly routedAt: Map<NodeId, Millis>;
 }
 

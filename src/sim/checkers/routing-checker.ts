@@ -1,13 +1,13 @@
 /**
- * Checks where requests go, and that light clients never act as members:
- * - A put whose context names the node that answered the read first goes to that node, if it is a reachable
- *   quorum member (paper, section 5).
- * - A node that is asked by a peer for a key that it does not hold forwards the request to a quorum member that
- *   it can reach, until the request has been forwarded HOPS_MAX times.
- * - A light client uses no disk, sends only what clients send, and limits its view requests. It notices when it
- *   is answered by another view, and never forgets members, unless LOST_ANSWERS replies in a row had the same
- *   older view.
- * - No member has a light client in its view, sends it records, or gossips with it after its introduction.
+ * Checks where requests are sent, and that light clients never act as members:
+ * - A put goes to the node that replied first to the preceding read, if the context names that node and it is a
+ *   reachable quorum member (paper, section 5).
+ * - A node that receives a peer's request for a key that it does not hold forwards the request to a reachable quorum
+ *   member, unless the request has already been forwarded HOPS_MAX times.
+ * - A light client uses no disk, sends only client messages, and rate-limits its view requests. It notices replies that
+ *   are based on a different view, and never forgets members unless LOST_ANSWERS consecutive replies had the same older
+ *   view.
+ * - No member has a light client in its view, sends it records, or gossips with it after it has identified itself.
  */
 
 import type { Effect } from "../../core/protocol/effect.ts";
@@ -26,12 +26,14 @@ import { noted } from "./noted.ts";
 import type { Simulator } from "../world/simulator.ts";
 
 /**
- * Regular view requests of a light client are at least this share of their interval apart, and one request may
- * take two messages.
+ * The periodic view requests of a light client are at least this fraction of their interval apart. One request may take
+ * two messages.
  */
 const TURN_SHARE = 0.75;
 const MESSAGES_PER_QUESTION = 2;
-/** After this many replies in a row with the same view, a light client may adopt it, even if it knew more. */
+/**
+ * After this many consecutive replies with the same view, a light client may adopt that view even if its own is newer.
+ */
 const LOST_ANSWERS = 3;
 
 const LIGHT_SAYS: ReadonlySet<Message["kind"]> = new Set([
@@ -61,7 +63,7 @@ const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "follow-news",
   "table-message",
 ]);
-/** What it may receive before it has said that it is a light client. */
+/** The messages that a light client may receive before it has identified itself as one. */
 const STRANGER_HEARS: ReadonlySet<Message["kind"]> = new Set([
   ...LIGHT_HEARS,
   "light-hello",
@@ -75,9 +77,9 @@ const STRANGER_HEARS: ReadonlySet<Message["kind"]> = new Set([
 const DISK: ReadonlySet<Effect["kind"]> = new Set(["load", "store", "scan", "list-keys", "load-leaves"]);
 
 interface LightBook {
-  /** Digests that members sent in reply to its requests. */
+  /** The ring digests that members sent in reply to this light client's requests. */
   readonly digests: Set<RingDigest>;
-  /** Digests of the latest replies that had, or seemed to have, news. */
+  /** The digests of the latest replies that contained, or appeared to contain, updates. */
   answers: RingDigest[];
   view: View | undefined;
   questions: number;
@@ -87,7 +89,7 @@ interface LightBook {
 export class RoutingChecker {
   readonly #simulator: Simulator;
   readonly #books = new Map<NodeId, LightBook>();
-  /** For each member: the peers that introduced themselves as light clients on the present link. */
+  /** For each member: the peers that identified themselves as light clients on the current link. */
   readonly #introduced = new Map<NodeId, Set<NodeId>>();
 
   constructor(simulator: Simulator) {
@@ -101,7 +103,7 @@ export class RoutingChecker {
     else this.#onMember(node, event, effects);
   }
 
-  /** Call it once a second. */
+  /** Call this once a second. */
   check(): void {
     const { running } = this.#simulator;
     if (this.#simulator.lightsEver > 0)
@@ -111,12 +113,12 @@ export class RoutingChecker {
             this.#complain(node, `takes ${this.#name(member.node)}, a light client, for a member`);
   }
 
-  /** Call it at rest: each light client must have confirmed its view in time. */
+  /** Checks that each light client has refreshed its view recently. Call this once the cluster has settled. */
   checkFreshness(): void {
     for (const light of this.#simulator.lights) {
       const { viewRefreshMs } = this.#simulator.configOf(light);
       const ageMs = this.#simulator.inspect(light)?.light?.viewAgeMs;
-      // Clocks drift by a tenth, timers are late, and one request may have to be repeated.
+      // Allow for a clock drift of 10%, late timers and one retry.
       if (ageMs === undefined || ageMs > 2 * viewRefreshMs + 10_000)
         this.#complain(light, `has a view that was confirmed ${String(ageMs)} ms ago`);
     }
@@ -152,7 +154,7 @@ export class RoutingChecker {
       this.#complain(light, `did not notice that ${this.#name(event.from)} answered by another view`);
   }
 
-  /** It must still know what it knew, unless all of its latest replies agree on another view. */
+  /** A light client must not lose any part of its view, unless all of its latest replies agree on another view. */
   #checkMemory(light: NodeId, book: LightBook): void {
     const view = this.#simulator.viewOf(light);
     const { view: before, answers } = book;
@@ -164,7 +166,7 @@ export class RoutingChecker {
       this.#complain(light, "has forgotten what it knew of the members");
   }
 
-  /** A token bucket with the burst and the rate of a light client's view requests. */
+  /** Checks the rate of a light client's view requests with a token bucket. */
   #onQuestion(light: NodeId, book: LightBook, at: Millis): void {
     const { viewRefreshMs } = this.#simulator.configOf(light);
     const perSecond = MESSAGES_PER_QUESTION * (EXTRA_PER_SECOND + 1_000 / (TURN_SHARE * viewRefreshMs));
@@ -206,7 +208,7 @@ export class RoutingChecker {
     const view = this.#simulator.inspect(node);
     const { counted = [] } = listOf(view, message.key) ?? {};
     const other = counted.find((each) => each !== node && each !== from && reaches(view, each));
-    // It may already have asked that node and lost it in this very step.
+    // The node may have forwarded the request to that member and lost the link in the same step.
     if (other !== undefined && !noted(effects, "handed-on") && !noted(effects, "peer-down"))
       this.#complain(
         node,
@@ -215,11 +217,11 @@ export class RoutingChecker {
   }
 
   #checkCoordinator(node: NodeId, key: Key, prefer: NodeId, effects: readonly Effect[]): void {
-    // A put that needs strict commits is not forwarded to a build that does not know them.
+    // A put that needs strict commits is not forwarded to a build that does not support them.
     if ([node, prefer].some((each) => this.#simulator.nodes.includes(each) && isOlder(this.#simulator.configOf(each))))
       return;
     const view = this.#simulator.inspect(node);
-    // The node may still know the older version of a peer that was just upgraded.
+    // The node may still have the old protocol version on record for a peer that was just upgraded.
     if (view?.peers.some((peer) => peer.node === prefer && peer.protocol === PROTOCOL_MIN) === true) return;
     const counts = listOf(view, key)?.counted.includes(prefer) === true;
     const refused = effects.some((effect) => effect.kind === "answer" && effect.what.kind === "reply");

@@ -1,8 +1,10 @@
 /**
- * Checks the two replies in which a replica saves work:
- * - "same" stands for exactly what is on its disk, record and hints. Not judged while the key is being written.
- *   An owner that does not serve reads yet never says it to a coordinator that counts on it.
- * - A write with durability "soon" is followed by a strict store within SOON_MS, or at the node's first step after it.
+ * Checks the two optimizations by which a replica saves work:
+ * - The reply "same" means that the replica's record and hints exactly match the coordinator's version. This is not
+ *   checked while the key is being written. An owner that does not serve reads yet never replies "same" to a
+ *   coordinator that counts its reply towards the quorum.
+ * - A write with durability "soon" is followed by a strict commit within SOON_MS, or in the node's first step after
+ *   that.
  *
  * Limit: ASKED_MAX unanswered requests for each node.
  */
@@ -25,7 +27,7 @@ const ASKED_MAX = 10_000;
 
 /** What a node has done since its start. */
 class Account {
-  /** By sender and request id, each with the number of strict stores that had ended when it came. */
+  /** Unanswered requests by sender and request id, each with the number of strict commits completed when it arrived. */
   readonly asked = new Map<string, { readonly message: ReplicaGet | ReplicaPut; readonly flushes: number }>();
   readonly stores = new Map<Ticket, Effect & { readonly kind: "store" }>();
   flushesBegun = 0;
@@ -76,7 +78,7 @@ export class ShortcutChecker {
       if (message.kind !== "replica-get" && message.kind !== "replica-put") return;
       if (asked.size >= ASKED_MAX) asked.clear();
       const name = `${from} ${message.request}`;
-      // The network may repeat a request, and the reply is to the first.
+      // The network may duplicate a request. The reply belongs to the first copy.
       if (!asked.has(name)) asked.set(name, { message, flushes: account.flushesEnded });
     }
   }
@@ -92,7 +94,7 @@ export class ShortcutChecker {
       account.owed ??= { key: message.key, dueAt: account.steppedAt + SOON_MS };
   }
 
-  /** Only replies that are given at once are judged: the ring may change while a record is loaded. */
+  /** Checks only immediate replies, because the ring may change while a record is being loaded. */
   #checkServing(node: NodeId, account: Account, event: NodeEvent, effects: readonly Effect[]): void {
     const view = this.#world.viewOf(node);
     if (view !== account.view) account.viewSince = event.at;

@@ -1,7 +1,7 @@
 /**
- * Counts how often a run reaches the situations that it is meant to test: a simulation that never meets a
- * danger proves nothing about it. Counts are summed over all seeds of a run, and the command line lists the
- * points that were never reached.
+ * Coverage counters: how often a run reaches the situations that it is meant to test. A simulation that never reaches a
+ * dangerous situation proves nothing about it. Counts are summed over all seeds of a run, and the command line lists
+ * the coverage points that were never reached.
  */
 
 import type { Effect, Note } from "../../core/protocol/effect.ts";
@@ -10,7 +10,7 @@ import type { ClientResult } from "../../core/protocol/message.ts";
 import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
 import { noted } from "./noted.ts";
 
-/** The points that notes prove by themselves. */
+/** The coverage points that correspond directly to a trace event. */
 const POINTS = {
   "read-repair": "read repaired",
   "grace-over": "removed after the grace time",
@@ -50,7 +50,9 @@ const POINTS = {
   damaged: "damaged record found",
 } as const satisfies Partial<Record<Note["what"], string>>;
 
-/** A standard run must reach all of these. Those that no note proves by itself are counted where they are known. */
+/**
+ * A standard run must reach all of these points. Those without a trace event are counted by the code that detects them.
+ */
 export const sometimesPoints = [
   ...Object.values(POINTS),
   "actor renewed",
@@ -114,7 +116,7 @@ export const sometimesPoints = [
   "went on without the absent",
   "write kept by one who does not count",
 ] as const;
-/** The same for a run with `--tables`, in their place: its clusters are too small for some of the others. */
+/** Replaces `sometimesPoints` in a run with `--tables`, whose clusters are too small to reach some of those points. */
 export const tablePoints = [
   "answer changes-gone",
   "answer forgotten",
@@ -149,7 +151,7 @@ export const tablePoints = [
 ].map((point) => `table ${point}`);
 export type SometimesPoint = (typeof sometimesPoints)[number];
 
-/** Gets by the number of versions in their result: how far the replicas diverged in a run (paper, section 6.3). */
+/** Counts gets by the number of versions returned, which shows how far the replicas diverged (paper, section 6.3). */
 export const versionsReadPoints = [
   "get saw 0 versions",
   "get saw 1 version",
@@ -170,7 +172,7 @@ export class Sometimes {
     this.count(point);
   }
 
-  /** Counts a fault or another event that is worth a number. */
+  /** Counts a fault or any other event that should appear in the report. */
   count(what: string, times = 1): void {
     if (times > 0) this.#counts.set(what, (this.#counts.get(what) ?? 0) + times);
   }

@@ -1,10 +1,10 @@
 /**
- * Checks what nodes report about themselves. It counts what clients asked each node and what they were told, and
- * compares that with the node's own statistics since its last start (core/statistics/statistics-recorder.ts). At the
- * end of a run, one node collects the statistics of all others, which must add up to the same.
+ * Checks the metrics that nodes report. The checker counts the client requests and replies of each node, and compares
+ * them with the node's own statistics since its last start (core/statistics/statistics-recorder.ts). At the end of a
+ * run, one node collects the statistics of all others, and the totals must match too.
  *
- * It also keeps an account of what each peer may ask of a node (core/load/peer-limits.ts): a node refuses
- * nothing that is within the limit, and accepts nothing beyond it.
+ * It also models the per-peer rate limits (core/load/peer-limits.ts): a node must reject no request within a limit and
+ * accept none beyond it.
  */
 
 import { Histogram, VALUE_MAX } from "../../base/histogram.ts";
@@ -47,7 +47,7 @@ interface Told {
   readonly failure: FailureCode | undefined;
   readonly timedOut: boolean;
   readonly versions: number | undefined;
-  /** Undefined if the request was rejected at once. */
+  /** Undefined if the request was rejected immediately. */
   readonly micros: number | undefined;
 }
 
@@ -55,11 +55,11 @@ class Book {
   readonly open = new Map<RequestId, Asked>();
   readonly told: Told[] = [];
   abandoned = 0;
-  /** Whether it has finished starting; before that it answers nothing. */
+  /** Whether the node has finished starting. Until then it answers no requests. */
   isAwake = false;
-  /** What each peer may still ask, by peer and kind of work. */
+  /** The remaining rate-limit tokens, by peer and kind of work. */
   readonly allowances = new Map<string, { left: number; at: Millis }>();
-  /** The latest time of the node's own clock. */
+  /** The latest reading of the node's own clock. */
   now: Millis;
 
   constructor(now: Millis) {
@@ -156,7 +156,7 @@ export class StatisticsChecker {
     if (asked === undefined) return;
     book.open.delete(request);
     const code = result.outcome === "failed" ? result.failure.code : undefined;
-    // The statistics count the refusal of a reused operation id as an answer.
+    // The statistics do not count the rejection of a reused operation id as a failure.
     const failure = code === "operation-reused" ? undefined : code;
     const atOnce = (event.kind === "client-get" || event.kind === "client-put") && event.request === request;
     const turnedAway = atOnce && (failure === "not-ready" || failure === "overloaded");
@@ -179,8 +179,8 @@ export class StatisticsChecker {
   }
 
   /**
-   * One running node asks all members; together they must report what all clients saw. Call it when everything
-   * has settled.
+   * Has one running node collect the statistics of all members, which together must match what the clients saw. Call
+   * this once the cluster has settled.
    */
   checkSurvey(node: NodeId): void {
     const simulator = this.#simulator;

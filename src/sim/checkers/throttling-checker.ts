@@ -1,13 +1,13 @@
 /**
- * Checks how considerate nodes are towards clients, peers and disks:
- * - `admission`: background work (core/load/admission.ts) takes a slice first. While there are client requests,
- *   a node grants no more slices than its share allows; but work that waits gets one in time.
- * - `accusation`: a node suspects a peer (core/membership/failure-detector.ts) only after asking another node
- *   about it, if there is one. A node that hears nothing at all becomes more patient first.
- * - `insistence`: after its disk has refused a write of the node's own, the node waits before it tries again.
- *   Otherwise a full disk would take up all of its time.
+ * Checks that nodes do not overload clients, peers or disks:
+ * - `admission`: background work (core/load/admission.ts) must be granted a slice before it runs. While there are
+ *   client requests, a node grants no more slices than its share allows, but waiting work is never starved.
+ * - `accusation`: a node suspects a peer (core/membership/failure-detector.ts) only after probing it through another
+ *   node, if there is one. A node that receives no messages at all lengthens its timeouts first.
+ * - `insistence`: after its disk has rejected a write that the node itself initiated, the node backs off before it
+ *   retries. Otherwise a full disk would take up all of its time.
  *
- * Compares the effects of the nodes with their status. Limit: one account for each node.
+ * The checker compares the effects of each node with its reported status. Limit: one entry for each node.
  */
 
 import type { Effect } from "../../core/protocol/effect.ts";
@@ -17,45 +17,45 @@ import type { Message } from "../../core/protocol/message.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 
-/** Waiting work gets a slice within this time, unless the node itself is held up. */
+/** Waiting work gets a slice within this time, unless the node is frozen or throttled. */
 const WAIT_MS_MAX: Millis = 15_000;
-/** An older probe does not count as a question about the present suspicion. */
+/** A probe older than this does not justify a suspicion. */
 const PROBE_MS_MAX: Millis = 30_000;
-/** A node that hears nothing for this long must consider itself cut off. */
+/** A node that receives nothing for this long must consider itself partitioned. */
 const DEAF_MS: Millis = 2_500;
-/** The share changes at most every two seconds, so shorter intervals can be judged by it. */
+/** The share changes at most every two seconds, so it is valid for checking any interval up to this length. */
 const LOOKED_AT_MS: Millis = 1_500;
-/** Unused slices may be kept for a moment, and a turn may begin with less than it costs. */
+/** A node may briefly save unused slices, and a task may start with fewer slices than it costs. */
 const KEPT_MS: Millis = 50;
 const KEPT = 3;
-/** Drifting clocks run up to a tenth faster. */
+/** Drifting clocks run up to 10% fast. */
 const CLOCK_RATE_MAX = 1.1;
-/** How often in a second a disk may refuse writes that the node asked for although it had just refused others. */
+/** How many writes a second may fail that the node issued although its disk had just rejected another write. */
 const REFUSALS_PER_SECOND = 20;
 const SECOND_MS: Millis = 1_000;
 
 class Account {
-  /** The least number of slices that its messages must have cost. */
+  /** A lower bound on the slices that the node's messages have cost. */
   spent = 0;
   granted = 0;
   perSecond = 0;
   at: Millis;
   /** Since when work has been waiting without a new slice. */
   waitsSince: Millis | undefined;
-  /** Peers that it considers up. */
+  /** The peers that the node considers up. */
   readonly up = new Set<NodeId>();
-  /** When it last asked others about each peer. */
+  /** When the node last probed each peer indirectly. */
   readonly probed = new Map<NodeId, Millis>();
   heardAt: Millis;
-  /** The same by its own clock, which may be slow or stand still. */
+  /** Like `heardAt`, but on the node's own clock, which may be slow or paused. */
   heardAtOwn: Millis | undefined;
   /**
-   * Commits in progress that no client or peer has requested, and whether the disk had just refused one. If the disk
-   * fails, everything that was under way is refused at once, and that is no insistence.
+   * The commits in flight that the node itself initiated, and for each whether the disk had just rejected a write. When
+   * a disk fails, all commits in flight fail together, which must not be mistaken for retries without backoff.
    */
   readonly ownStores = new Map<Ticket, boolean>();
   refusedAt: Millis = -Infinity;
-  /** When the node's insistence was refused in the last second. */
+  /** The times in the last second at which such a retry failed. */
   refusals: Millis[] = [];
 
   constructor(now: Millis) {
@@ -67,7 +67,7 @@ class Account {
 export class ThrottlingChecker {
   readonly #simulator: Simulator;
   readonly #accounts = new Map<NodeId, Account>();
-  /** How often work was found waiting. */
+  /** How many checks found background work waiting. */
   waits = 0;
 
   constructor(simulator: Simulator) {
@@ -79,8 +79,8 @@ export class ThrottlingChecker {
     if (event.kind === "started") this.#accounts.set(node, new Account(now));
     const account = this.#accounts.get(node);
     if (account === undefined) return;
-    // A message that arrives in the same step as its timeout counts as heard. A new link also shows that this
-    // node is not the one that is cut off.
+    // A message that arrives in the same step as its timeout counts as received. A new link also shows that this node
+    // is not the one that is partitioned.
     if (event.kind === "message-received" || event.kind === "peer-connected") {
       account.heardAt = now;
       account.heardAtOwn = event.at;
@@ -96,7 +96,7 @@ export class ThrottlingChecker {
         else if (effect.lane === "background") account.spent += slicesOf(effect.message);
       } else if (effect.kind === "note") {
         const { note } = effect;
-        // Light clients are not asked about other nodes.
+        // Nodes do not probe through light clients.
         if (note.what === "peer-up" && !this.#simulator.isLight(note.peer)) account.up.add(note.peer);
         else if (note.what === "peer-down") account.up.delete(note.peer);
         else if (note.what === "peer-suspect") this.#judgeSuspicion(node, account, note.peer, event.at);
@@ -104,7 +104,7 @@ export class ThrottlingChecker {
     }
   }
 
-  /** Call it at regular intervals. */
+  /** Call this at regular intervals. */
   check(): void {
     for (const node of this.#simulator.running) this.#checkSlices(node);
   }
@@ -183,7 +183,7 @@ export class ThrottlingChecker {
   }
 }
 
-/** The least number of slices that this message must have cost. */
+/** A lower bound on the slices that sending this message has cost. */
 function slicesOf(message: Message): number {
   switch (message.kind) {
     case "transfer-request":
@@ -198,7 +198,7 @@ function slicesOf(message: Message): number {
     case "leaf-reply":
       return message.outcome === "listed" ? 1 : 0;
     case "replica-put":
-      // A hint for several owners counts as one piece. A repair may belong to a client's read and cost nothing.
+      // A hint for several owners counts as one unit of work. A repair may be part of a client's read, which is free.
       return message.purpose === "transfer" ? 0.25 : message.purpose === "hint" ? 0.05 : 0;
     default:
       return 0;

@@ -1,4 +1,4 @@
-/** What checkers see of a cluster. `Simulator` shows it, and so do the small worlds of `exhaustive/`. */
+/** The view of a cluster that checkers use. `Simulator` and the small worlds of `exhaustive/` both implement it. */
 
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { Config } from "../../core/protocol/config.ts";
@@ -8,11 +8,11 @@ import type { View } from "../../core/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import type { HostState } from "../world/host.ts";
 
-/** What is durable on a disk now. */
+/** The current durable contents of a disk. */
 export interface WatchedDisk {
   readonly commitsWaiting: number;
   get(store: RecordStore, address: string): StoredRecord | undefined;
-  /** What would remain if the power failed now. Disks without power failures omit it. */
+  /** The record that would remain if the power failed now. Disks that do not model power failures omit this method. */
   flushed?(store: RecordStore, address: string): StoredRecord | undefined;
   count(store: RecordStore): number;
   /** Addresses after `after` and before `before`, in order. */
@@ -34,6 +34,6 @@ export interface Watched {
   inspect(node: NodeId): NodeView | undefined;
   /** The node's view of the cluster; cheap, unlike `inspect`. */
   viewOf(node: NodeId): View | undefined;
-  /** What a running node has acknowledged and holds only in memory. */
+  /** The writes that a running node has acknowledged but holds only in memory. */
   buffered?(node: NodeId): readonly (readonly [Key, DvvSet])[];
 }

@@ -1,10 +1,10 @@
 /**
- * Changes bucket properties while faults happen, at any node and by several at once. It sets the paper's three
- * usage patterns (section 6) for the buckets that clients use, and other buckets so that there is something to
- * gossip. At the end it checks that all nodes see the same entries, that no acknowledged change was lost, and
- * that puts without settings of their own follow their bucket.
+ * Changes bucket properties during faults, at random nodes and concurrently. It applies the paper's three usage
+ * patterns (section 6) to the buckets that clients use, and also sets other buckets to generate gossip. At the end it
+ * checks that all nodes see the same entries, that no acknowledged change was lost, and that puts without their own
+ * settings use those of their bucket.
  *
- * Limit: SETS_MAX changes, and one more when everything has settled.
+ * Limit: SETS_MAX changes, plus one after the cluster has settled.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -34,7 +34,7 @@ export class BucketChanges {
     this.#parameters = parameters;
   }
 
-  /** Sets the usage patterns first, then draws further changes. */
+  /** Sets the usage patterns first, then schedules random further changes. */
   schedule(from: Millis, until: Millis): void {
     const { n, r, w } = this.#parameters;
     const usage: readonly (readonly [string, Partial<BucketProperties>])[] = [
@@ -49,7 +49,7 @@ export class BucketChanges {
       );
   }
 
-  /** Call it when everything has settled. Sets one more bucket, which all nodes must come to see. */
+  /** Sets one more bucket and checks that all nodes learn of it. Call this once the cluster has settled. */
   judge(): void {
     this.#checkNoneLost();
     this.#setAnother();
@@ -65,7 +65,7 @@ export class BucketChanges {
     this.#checkNoneLost();
   }
 
-  /** Call it when an old disk was restored: a change that only this disk had is gone with it. */
+  /** Call this after an old disk was restored, because changes stored only on that disk are lost. */
   forgetPromises(): void {
     this.#acknowledged.clear();
   }
@@ -98,7 +98,7 @@ export class BucketChanges {
     const simulator = this.#simulator;
     const node = this.#prng.pick(simulator.running);
     if (node === undefined) return;
-    // An older build does not know buffered buckets, so it would not refuse them.
+    // An older build does not know about buffered buckets, so it would not reject them.
     const mayBuffer = (simulator.inspect(node)?.protocol ?? 0) >= BUFFERS_SINCE;
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
     simulator.setBucket(

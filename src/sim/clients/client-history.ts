@@ -1,10 +1,10 @@
 /**
- * Records what clients did and were told, outside all nodes: every put, what its client had seen before, and whether it
- * was acknowledged. The checkers judge the nodes by this record, never by the nodes' own bookkeeping.
+ * Records the client history independently of the nodes: every put, what its client had seen before, and whether it was
+ * acknowledged. The checkers compare the nodes with this history, never with the nodes' own bookkeeping.
  *
- * What a client had seen is a set of puts, not a clock: the versions that its read returned, and everything
- * that those had seen in turn. A put may replace exactly these. Only dots are learned from the nodes: each
- * sibling that they send or store names both its dots and its put.
+ * What a client had seen is modelled as a set of puts, not as a clock: the versions that its read returned, and
+ * transitively everything that those had seen. A put may replace exactly that set. Only dots are learned from the
+ * nodes, because each sibling that they send or store names both its dots and its put.
  *
  * Limit: OPERATIONS_MAX puts for each key.
  */
@@ -13,10 +13,10 @@ import { assert } from "../../base/assert.ts";
 import { type Clock, type DvvSet, covers, joinClocks } from "../../core/replica/dvvset.ts";
 import type { Actor, Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 
-/** More than a run can reach: 30 clients whose puts are refused at once make 100,000 in two minutes. */
+/** More than any run reaches: 30 clients whose puts are rejected immediately make 100,000 puts in two minutes. */
 export const OPERATIONS_MAX = 131_072;
 
-/** A set of puts of one key, by index, with one bit each. */
+/** A bit set of the puts of one key, by index. */
 export class OperationBits {
   #words: Uint32Array;
 
@@ -55,11 +55,11 @@ export interface Acknowledgement {
   readonly needed: number;
   readonly at: Millis;
   readonly coordinator: NodeId;
-  /** The strict commits that were asked for (dw); a power failure does not destroy these. */
+  /** The number of strict commits requested (dw). These copies survive a power failure. */
   readonly flushed?: number | undefined;
   /**
-   * The W that was asked for, and the nodes that answered, if none was a stand-in. A read of more than N - W
-   * such nodes must reach one of them.
+   * The requested W and the nodes that replied, if none was a fallback. A read of more than N - W such nodes must
+   * include one of them.
    */
   readonly strict?: { readonly asked: number; readonly answered: readonly NodeId[] } | undefined;
   /**
@@ -75,30 +75,33 @@ export interface Operation {
   readonly key: Key;
   readonly value: Uint8Array | null;
   readonly context: Clock;
-  /** Everything that its client had seen, directly or indirectly. */
+  /** Every put that this put's client had seen, directly or indirectly. */
   readonly past: OperationBits;
   /** The acknowledgement with the most copies promised; undefined until there is one. */
   acknowledged: Acknowledgement | undefined;
-  /** All of its copies were on disks that the fault budget allows to lose. */
+  /** Whether losing the put is acceptable, because all its copies were lost to faults within the fault budget. */
   forgiven: boolean;
   /**
-   * It may have more than one dot: its client repeated it, or it was forwarded to an older build, which mints
-   * its own dot.
+   * Whether the put may have more than one dot: its client retried it, or it was forwarded to an older build, which
+   * mints its own dot.
    */
   manyDots: boolean;
-  /** Copies that were lost with disks or memory. */
+  /** The number of copies lost to disk faults or with a node's memory. */
   copiesLost: number;
-  /** Records of owners that were lost while a hint still has the put. */
+  /** The number of owners' records that were lost while a hint still had the put. */
   recordsLost: number;
   /**
-   * It was reaped as a tombstone, or replaced by one that was. No disk has it any longer, and it must never return.
+   * Whether the put was reaped as a tombstone, or was replaced by a tombstone that was reaped. It is then on no disk
+   * and must never reappear.
    */
   reaped: boolean;
 }
 
 export class KeyHistory {
   readonly key: Key;
-  /** In this bucket a put may replace what it has not seen, so only invented values and convergence are checked. */
+  /**
+   * With last-write-wins a put may replace puts that it has not seen, so only fabrication and convergence are checked.
+   */
   readonly lastWriteWins: boolean;
   readonly operations: Operation[] = [];
   readonly byId = new Map<OperationId, Operation>();
@@ -135,10 +138,10 @@ export class KeyHistory {
     return covered;
   }
 
-  /** A tombstone with this clock was reaped. */
+  /** Records that a tombstone with this clock was reaped. */
   onReaped(clock: Clock): void {
     this.reapedClock = joinClocks(this.reapedClock, clock);
-    // This includes what its clock had covered before it was shortened.
+    // This includes the puts that the tombstone's clock covered before it was shortened.
     const covered = this.coveredBy(this.reapedClock);
     for (const operation of this.operations) if (covered.has(operation.index)) operation.reaped = true;
   }
@@ -148,7 +151,7 @@ export class KeyHistory {
     this.reapedClock = joinClocks(this.reapedClock, spare);
   }
 
-  /** A value in the record that was proved to be on no disk; undefined if there is none. */
+  /** Finds a resurrected value: one in this record that reaping had proved to be on no disk. */
   backFromTheDead(set: DvvSet): Operation | undefined {
     if (this.reapedClock.length === 0) return undefined;
     const back = set.siblings.find(
@@ -166,7 +169,7 @@ export class KeyHistory {
   }
 }
 
-/** What a client remembers of a key: the context that it would send, and the puts that this stands for. */
+/** What a client remembers of a key: the context that it would send, and the puts that the context represents. */
 export interface Seen {
   readonly context: Clock;
   readonly seen: OperationBits;
@@ -174,7 +177,7 @@ export interface Seen {
   readonly prefer: NodeId | undefined;
 }
 
-/** Names a put in a message to people: `put 12 of carts/ada (3f9a0c)`. */
+/** Formats a put for error messages: `put 12 of carts/ada (3f9a0c)`. */
 export function describePut({ index, key, operation }: Operation): string {
   return `put ${index} of ${key} (${operation.slice(0, 6)})`;
 }
@@ -193,7 +196,7 @@ export class History {
     return history;
   }
 
-  /** Call it before a client puts. `seen`: what the context stands for; undefined for a put without context. */
+  /** Call this before a client puts. `seen` holds the puts that the context represents; undefined without a context. */
   put(
     key: Key,
     put: {
@@ -234,8 +237,8 @@ export class History {
 }
 
 /**
- * The lasting copies that an acknowledgement promises. While a key has more than N holders, some of those
- * waited for will soon drop their copy.
+ * The number of lasting copies that an acknowledgement promises. While a key has more than N holders, some of the nodes
+ * that acknowledged the put will soon drop their copy.
  */
 export function promisedOf(report: { readonly needed: number; readonly counted: number }, n: number): number {
   return Math.max(1, report.needed - Math.max(0, report.counted - n));

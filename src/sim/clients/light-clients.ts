@@ -1,10 +1,10 @@
 /**
- * Runs light clients in half of the seeds. Each is opened at a drawn time and sometimes closed, crashed or
- * frozen; network faults affect it like any node. A light client that has ended never returns: a new one with a
- * new name replaces it. Some are linked to few members and rarely refresh their view, so that members have to
- * forward their requests.
+ * Runs light clients in half of the seeds. Each is opened at a random time and is sometimes closed, crashed or frozen;
+ * network faults affect it like any node. A stopped light client never restarts, but is replaced by one with a new
+ * name. Some light clients have few links and rarely refresh their view, so that members have to forward their
+ * requests.
  *
- * Limit: LIGHTS_MAX at a time.
+ * Limit: LIGHTS_MAX light clients at a time.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -69,13 +69,13 @@ export class LightClients {
     this.#options = options;
   }
 
-  /** Schedules all openings and faults. */
+  /** Schedules the opening of each light client, and all faults. */
   schedule(): void {
     for (const at of this.#plan.opens) this.#at(at, () => this.#open());
     for (const fault of this.#plan.faults) this.#at(fault.at, () => this.#perform(fault));
   }
 
-  /** A sleeping computer opens and closes no tabs: what is due happens when it wakes up. */
+  /** Schedules an action, deferring it while the computer sleeps, since no tabs are opened or closed then. */
   #at(at: Millis, act: () => void): void {
     const simulator = this.#simulator;
     simulator.after(at, () => {

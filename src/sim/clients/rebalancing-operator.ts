@@ -1,7 +1,8 @@
 /**
- * An operator that balances the load. Several times it asks a member for the requests served by each partition, plans
- * which tokens to swap, and commits the plan (core/load/load-plan.ts). Each swap is checked at once: every node keeps
- * its number of tokens, other nodes will accept each new claim, and every preference list keeps its length.
+ * Simulates an operator who balances the load. Several times in a run, the operator fetches the request count of each
+ * partition from a member, plans which tokens to swap, and commits the plan (core/load/load-plan.ts). Each swap is
+ * checked immediately: every node keeps its number of tokens, other nodes will accept each new claim, and every
+ * preference list keeps its length.
  *
  * Limit: one plan at a time, and the last planned view for each node.
  */

@@ -1,8 +1,8 @@
 /**
- * Clients that read and write while faults happen. Each waits for a reply before its next request, which goes
- * to the same node as before or to a random one. A put carries the context of the client's last read or last
- * put of the key, or none. A failed put is sometimes retried at another node under the same operation id. Few
- * keys are hot, so that puts conflict.
+ * Clients that read and write during faults. Each client waits for a reply before it sends its next request, either to
+ * the same node or to a random one. A put carries the context of the client's last read or last put of the key, or no
+ * context. A failed put is sometimes retried at another node with the same operation id. A few keys are hot, so that
+ * puts conflict.
  *
  * Limit: CALLERS_MAX clients with one request each.
  */
@@ -26,14 +26,14 @@ import { WALL_START } from "../world/host.ts";
 import { QuorumChecker } from "../checkers/quorum-checker.ts";
 
 export const CALLERS_MAX = 64;
-/** A reply may come this long after the request's timeout: timers fire late, and steps take turns. */
+/** A reply may arrive this long after the request's timeout, because timers fire late and steps are queued. */
 const ANSWER_SLACK_MS: Millis = 3_000;
 const THROTTLE_MS_MAX = 60_000;
 const DEFAULT_TIMEOUT_MS: Millis = 5_000;
 
 export interface Workload {
   readonly callers: number;
-  /** The longest pause between a reply and the next request; each pause is drawn. */
+  /** The upper bound of the random pause between a reply and the next request. */
   readonly thinkMsMax: Millis;
   readonly hotKeys: readonly Key[];
   readonly coldKeys: readonly Key[];
@@ -44,8 +44,8 @@ export interface Workload {
   /** The probability that a request is a get; all others are puts. */
   readonly getProbability: number;
   /**
-   * The probability that a put has no context, or the context of the client's own last put of the key.
-   * Otherwise it has that of its last read.
+   * The probabilities that a put has no context, and that it has the context of the client's own last put of the key.
+   * All other puts use the context of the client's last read.
    */
   readonly blindProbability: number;
   readonly chainProbability: number;
@@ -59,7 +59,7 @@ export interface Workload {
   readonly shortTimeoutProbability: number;
   /** The probability that a request sets pr or pw, from 0 to n. */
   readonly ownersProbability: number;
-  /** Puts state no policy: their bucket decides (`bucket-changes.ts`). */
+  /** Whether puts omit the conflict policy, so that their bucket's policy applies (`bucket-changes.ts`). */
   readonly leavesPolicyToBuckets: boolean;
 }
 
@@ -68,7 +68,7 @@ export function isSessionKey(key: Key): boolean {
   return key.startsWith("sessions/");
 }
 
-/** `long`: for a long run, in which clients pause longer. */
+/** Samples a workload. Set `long` for a long run, in which clients pause longer. */
 export function sampleWorkload(prng: Prng, long = false): Workload {
   const keys = (bucket: string, count: number): Key[] =>
     Array.from({ length: count }, (_, i) => `${bucket}/${i}` as Key);
@@ -101,11 +101,11 @@ export interface CallerOptions {
   readonly timerLatenessMs: Millis;
   /** The share of requests that go to a light client, while there is one. */
   readonly lightShare?: number;
-  /** Some nodes found a cluster of their own although there is one. */
+  /** Whether some nodes bootstrap a separate cluster although one already exists. */
   readonly foundedApart?: boolean;
-  /** Since when no member has been dormant. */
+  /** The time since which no member has been dormant. */
   readonly wholeSince?: () => Millis;
-  /** Buckets whose history is kept, by builds that can. */
+  /** The buckets that keep history, on builds that support it. */
   readonly keptBuckets?: readonly string[];
 }
 
@@ -120,7 +120,7 @@ export class Callers {
   readonly #strictQuorums: QuorumChecker;
   #stopped = false;
   #unfinished = 0;
-  /** The members that clients may ask; undefined: all that run. */
+  /** The members that clients may send requests to; undefined means all running members. */
   #reach: readonly NodeId[] | undefined;
   #mustSucceed: ((kind: "get" | "put", key: Key) => boolean) | undefined;
 
@@ -155,17 +155,17 @@ export class Callers {
     this.#stopped = true;
   }
 
-  /** From now on clients ask only these members. */
+  /** Restricts all further requests to these members. */
   reach(nodes: readonly NodeId[]): void {
     this.#reach = nodes;
   }
 
-  /** From now on requests with the cluster's defaults must succeed if `which` says so; undefined: none must. */
+  /** Requires further requests with default settings to succeed if `which` selects them. Undefined lifts this. */
   mustSucceed(which: ((kind: "get" | "put", key: Key) => boolean) | undefined): void {
     this.#mustSucceed = which;
   }
 
-  /** Puts at one node. After the acknowledgement it reads at another node, which must show the put. */
+  /** Puts at one node and, after the acknowledgement, reads at another node, which must return the put. */
   putThenGet(writer: NodeId, reader: NodeId, key: Key): void {
     this.#get(writer, key, {}, (before) => {
       if (before?.outcome !== "got") return;
@@ -195,7 +195,7 @@ export class Callers {
     });
   }
 
-  /** Puts without a context or settings of its own. All nodes know the bucket, so its properties must apply. */
+  /** Puts without a context or settings. All nodes know the bucket, so the bucket's properties must apply. */
   putByBucket(node: NodeId, key: Key, { name, properties }: BucketEntry): void {
     const { operation, write } = this.#newPut(node, key, utf8Encode(`${key} by its bucket`), undefined);
     this.#ask(
@@ -221,7 +221,7 @@ export class Callers {
     );
   }
 
-  /** The owners were too busy to coordinate, and the stand-in already keeps as many hints as it may. */
+  /** Whether the put failed because the owners were too busy to coordinate and the fallback's hint store is full. */
   #hasNoRoom(result: ClientResult | undefined): boolean {
     if (result?.outcome !== "failed" || result.failure.code !== "storage" || result.report === undefined) return false;
     const { coordinator, hintedFor } = result.report;
@@ -264,7 +264,7 @@ export class Callers {
     } else this.#put(caller, node, key);
   }
 
-  /** The members that clients may ask, and all light clients. */
+  /** The members that clients may send requests to, and all light clients. */
   #askable(): readonly NodeId[] {
     return [...this.#members(), ...this.#simulator.lights];
   }
@@ -285,7 +285,7 @@ export class Callers {
     if (!strict || result?.outcome === "got" || result?.outcome === "put") return;
     const code = result?.outcome === "failed" ? result.failure.code : undefined;
     if (code === "too-many-siblings") return;
-    // If others refuse a request, a member can handle it itself; a light client cannot.
+    // If its peers reject a request, a member can coordinate the request itself, but a light client cannot.
     if (code === "overloaded" && this.#simulator.isLight(node)) return;
     throw new InvariantViolation(
       "served",
@@ -295,8 +295,8 @@ export class Callers {
   }
 
   /**
-   * Whether the node can be served at all. A light client needs a member that clients may ask and whose build
-   * knows light clients.
+   * Whether requests at this node can be served at all. A light client must know a member that clients may use and
+   * whose build supports light clients.
    */
   #knowsSomebody(node: NodeId): boolean {
     if (!this.#simulator.isLight(node)) return true;
@@ -357,14 +357,14 @@ export class Callers {
   }
 
   /**
-   * Two clusters that were founded separately know nothing of each other until a node of one hears of the
-   * other. A put that one side acknowledged with fewer copies than W, because it had too few nodes, is out of
-   * reach while those nodes are.
+   * Whether a read at this node can be expected to see the put. Two separately bootstrapped clusters are unaware of
+   * each other until two of their nodes meet. If one side had too few nodes and acknowledged a put with fewer than W
+   * copies, the put is unreachable for as long as those nodes are.
    */
   #hasMet(node: NodeId, { acknowledged }: Operation): boolean {
     const simulator = this.#simulator;
     const view = simulator.viewOf(node);
-    // Quorums of a ring without its dormant members need not meet those of the whole ring (docs/guarantees.md).
+    // Quorums of a ring without its dormant members need not overlap those of the whole ring (docs/guarantees.md).
     if (acknowledged !== undefined && acknowledged.at <= (this.#options.wholeSince?.() ?? -Infinity)) return false;
     if (this.#options.foundedApart !== true || acknowledged === undefined) return true;
     const { coordinator, needed, strict } = acknowledged;
@@ -394,7 +394,7 @@ export class Callers {
     return kept ? WALL_START + Math.floor(this.#simulator.now) : this.#simulator.wallAt(node);
   }
 
-  /** Records a put and returns it with what the client sends, without settings of its own. */
+  /** Records a put in the history, and returns it together with the write to send, which uses default settings. */
   #newPut(
     node: NodeId,
     key: Key,
@@ -475,7 +475,7 @@ export class Callers {
     );
   }
 
-  /** `node`: the node that the client asked. */
+  /** Checks the acknowledgement of a put and records the durability that it promises. */
   #acknowledged(
     operation: Operation,
     result: ClientResult & { readonly outcome: "put" },
@@ -517,8 +517,8 @@ export class Callers {
   }
 
   /**
-   * The r or w that applied to a request without its own. Nodes may see different entries of its bucket, so
-   * this derives a lower bound from what the request needed.
+   * The r or w that applied to a request that did not set one. Nodes may see different versions of the bucket's
+   * properties, so this derives a lower bound from the number of replies that the request needed.
    */
   #defaultOf(ofCluster: number, { needed, counted, ownersNeeded, strictNeeded }: RequestReport): number {
     if (!this.#workload.leavesPolicyToBuckets) return ofCluster;
@@ -557,7 +557,7 @@ export class Callers {
       done(result);
     };
     const request = ask(close);
-    // The slack covers a clock that drifts by a tenth, but not the slow ones of seeds with tables.
+    // The slack covers a clock drift of 10%, but not the much slower clocks in seeds with tables.
     const rate = simulator.clockRateOf(node);
     const patience =
       (timeoutMs ?? DEFAULT_TIMEOUT_MS) / (rate < 0.9 ? rate : 1) + ANSWER_SLACK_MS + this.#options.timerLatenessMs;

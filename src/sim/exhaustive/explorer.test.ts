@@ -65,7 +65,7 @@ describe("a search", () => {
     expect([...(violation?.path ?? [])].sort()).toEqual([0, 0, 1]);
   });
 
-  test("checks the states at rest", () => {
+  test("checks the quiescent states", () => {
     const { violation } = explore(counters(7, 1), 100);
     expect((violation!.error as Error).message).toBe("seven");
     expect(violation?.path).toHaveLength(8);

@@ -1,11 +1,11 @@
 /**
- * Visits and checks every state that a small world can reach, breadth first, so that the path to a violation is
- * one of the shortest and needs no shrinking. It ends as complete (a proof), overflowed (more than `statesMax`
- * states) or violated.
+ * A model checker: visits and checks every state that a small world can reach. The search is breadth first, so the path
+ * to a violation is a shortest one and needs no shrinking. A search ends as complete (a proof), overflowed (more than
+ * `statesMax` states) or violated.
  *
- * States are identified by fingerprints of 64 bits (`fingerprint.ts` gives the risk of a collision). The table
- * keeps for each state its fingerprint, its predecessor and the action between them; the states themselves are
- * kept only for the current layer and the next.
+ * States are identified by 64-bit fingerprints (`fingerprint.ts` gives the risk of a collision). For each state, the
+ * table keeps its fingerprint, its predecessor and the action between them. The states themselves are kept only for the
+ * current and the next depth.
  */
 
 import { Fingerprint } from "./fingerprint.ts";
@@ -13,19 +13,19 @@ import { Fingerprint } from "./fingerprint.ts";
 /** A world whose states are immutable values. */
 export interface Explorable<State, Action> {
   initial(): State;
-  /** Everything that may happen next, always in the same order. */
+  /** The actions enabled in this state, always in the same order. */
   actions(state: State): readonly Action[];
   /** The state after this action. Throws if an invariant fails. */
   apply(state: State, action: Action): State;
-  /** Adds everything that distinguishes this state from others. */
+  /** Adds to the fingerprint everything that distinguishes this state from others. */
   mark(state: State, into: Fingerprint): void;
-  /** Whether nothing has to happen any longer; optional events may still be possible. */
+  /** Whether the state is quiescent: no mandatory action is pending, although optional ones may be enabled. */
   atRest(state: State): boolean;
-  /** Checks a state at rest. Throws if an invariant fails. */
+  /** Checks a quiescent state. Throws if an invariant fails. */
   judgeRest(state: State): void;
 }
 
-/** Thrown by a world whose own tables are full. */
+/** Thrown by a world whose own lookup tables are full. */
 export class SearchOverflowError extends Error {
   override readonly name = "SearchOverflowError";
 }
@@ -35,7 +35,7 @@ export interface SearchOutcome<Action> {
   readonly states: number;
   /** The number of actions taken, including those that led to known states. */
   readonly transitions: number;
-  /** The number of states at rest. */
+  /** The number of quiescent states. */
   readonly finals: number;
   /** The length of the shortest path to the farthest state. */
   readonly depthMax: number;
@@ -65,7 +65,7 @@ class StateTable {
     return this.#size;
   }
 
-  /** "full": the state is new, but there is no room for it. */
+  /** Adds a state. Returns "full" if the state is new but the table has no room for it. */
   add(high: number, low: number, parent: number, action: number): "new" | "known" | "full" {
     let slot = this.#find(high, low);
     if (this.#slots[slot] !== 0) return "known";

@@ -28,7 +28,7 @@ test("the order of maps and sets counts, because code may iterate over them", ()
   expect(fingerprintOf(new Map(pairs))).not.toBe(fingerprintOf(new Map(pairs.reverse())));
 });
 
-test("lists that differ slightly have different fingerprints", () => {
+test("arrays that differ slightly have different fingerprints", () => {
   const seen = new Map<string, string>();
   fc.assert(
     fc.property(fc.array(fc.integer({ min: -3, max: 3 }), { maxLength: 8 }), (list) => {

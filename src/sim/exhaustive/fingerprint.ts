@@ -41,7 +41,7 @@ export class Fingerprint {
   #b = 0;
   #count = 0;
 
-  /** Starts again. */
+  /** Resets the fingerprint to its initial state. */
   reset(): this {
     this.#a = 0x2f0b4c5d;
     this.#b = 0x1b56c4e9;
@@ -49,7 +49,7 @@ export class Fingerprint {
     return this;
   }
 
-  /** Adds a whole number of 32 bits. */
+  /** Adds a 32-bit integer. */
   word(x: number): void {
     const k = Math.imul(rotateLeft(Math.imul(x, 0xcc9e2d51), 15), 0x1b873593);
     const l = Math.imul(rotateLeft(Math.imul(x, 0x239b961b), 16), 0xab0e9789);

@@ -36,7 +36,7 @@ export class ImmutableDisk implements WatchedDisk {
   readonly loads: readonly Load[];
   /** Sorted by store, then by address. */
   readonly #shelf: readonly Shelved[];
-  /** The leaf sums other than 0, sorted by leaf. */
+  /** The nonzero sums of the Merkle leaves, sorted by leaf. */
   readonly leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[];
   #print: readonly number[] | undefined;
 
@@ -78,7 +78,7 @@ export class ImmutableDisk implements WatchedDisk {
     );
   }
 
-  /** The disk with one more waiting operation. */
+  /** Returns the disk with this operation queued. */
   asked(operation: Store | Scan | LoadLeaves | Load): ImmutableDisk {
     return operation.kind === "load"
       ? new ImmutableDisk(this.meta, this.#shelf, this.leaves, this.line, [...this.loads, operation])
@@ -101,7 +101,7 @@ export class ImmutableDisk implements WatchedDisk {
     );
   }
 
-  /** The disk after its node has ended: nothing waits any longer. */
+  /** Returns the disk after its node has stopped, with all pending operations discarded. */
   dropped(): ImmutableDisk {
     return new ImmutableDisk(this.meta, this.#shelf, this.leaves, [], []);
   }

@@ -1,7 +1,7 @@
 /**
- * The shared tables of a small world. Node steps (`node-states.ts`), messages, contexts and histories are
- * computed once and looked up later; equal ones have the same number, so that states can be compared by
- * numbers. The tables only grow, and their entries never change.
+ * The interning tables of a small world. Node steps (`node-states.ts`), messages, contexts and histories are computed
+ * once and then looked up. Equal values get the same number, so that states can be compared by number. The tables only
+ * grow, and their entries never change.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -28,7 +28,7 @@ import {
 } from "./world-state.ts";
 
 const LOCAL_STATES_MAX = 4_000_000;
-/** The factor between the request ids of different clients. */
+/** The limit on the length of a client's script. Each client gets a range of this many request ids. */
 export const STEPS_PER_CLIENT_MAX = 64;
 const NOTHING: readonly never[] = [];
 
@@ -38,8 +38,8 @@ function isMembership({ kind }: Message): boolean {
 
 export class InternedStates {
   /**
-   * Time hardly passes, so settings are chosen that keep measurements out of the states: token buckets would
-   * not refill, and reply times and logs would multiply the states without any effect on the result.
+   * These settings keep measurements out of the states. Time hardly passes, so token buckets would not refill, and
+   * reply times and logs would multiply the states without affecting the result.
    */
   readonly config: Config = {
     ...defaultConfig,
@@ -48,7 +48,7 @@ export class InternedStates {
     recentWritesMax: 0,
     hedges: false,
     loadFromPerSecond: Number.POSITIVE_INFINITY,
-    // Measured latencies would be part of every state, so that hardly two paths would lead to the same one.
+    // Measured latencies would be part of every state, so different paths would almost never reach the same state.
     foregroundTargetMs: Number.POSITIVE_INFINITY,
   };
   readonly #configs: readonly Config[];
@@ -135,8 +135,8 @@ export class InternedStates {
   }
 
   /**
-   * The history after a change to a copy of it. `name` must distinguish this change from all others with a
-   * different result.
+   * Applies a change to a copy of the history and caches the result. `name` is the cache key, so changes with different
+   * results need different names.
    */
   knownAfter(known: Known, name: string | number, change: (history: History) => void): Known {
     let after = known.after.get(name);
@@ -222,7 +222,7 @@ export class InternedStates {
   }
 }
 
-/** A copy of the history that may be changed. */
+/** Returns a mutable copy of the history. */
 export function copyOf(history: History): History {
   const copy = new History();
   for (const [key, ofKey] of history.keys) {
@@ -242,7 +242,7 @@ export function copyOf(history: History): History {
   return copy;
 }
 
-/** Histories with the same puts have the same name, in whatever order the puts began. */
+/** Histories with the same puts have the same fingerprint, regardless of the order in which the puts began. */
 function nameOfHistory(history: History): string {
   return fingerprintOf(
     [...history.keys.values()]

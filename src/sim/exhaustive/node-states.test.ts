@@ -17,7 +17,9 @@ const connected: NodeEvent = { at: 0, kind: "peer-connected", peer: "2".repeat(3
 const lost: NodeEvent = { at: 0, kind: "peer-lost", peer: "2".repeat(32) as NodeId };
 const wake: NodeEvent = { at: 0, kind: "wake" };
 
-/** Counts its events and remembers the last one. Its `memory` shows that last event only if it is honest. */
+/**
+ * A node that counts its events and remembers the last one. Its `memory` includes that event only if `honest` is set.
+ */
 function counting(honest: boolean, made: { count: number }): () => ExploredNode {
   return () => {
     made.count++;
@@ -65,7 +67,7 @@ describe("node states", () => {
     ).toBe(first);
   });
 
-  test("recreate a node from its events if it has moved on", () => {
+  test("recreate a node by replaying its events if its instance has already taken another step", () => {
     const { start, step, states, made } = stepsOf(true, false);
     const { after } = step(start, connected);
     step(after, wake);
@@ -78,7 +80,7 @@ describe("node states", () => {
     expect(states.viewOf(after).requests).toBe(1);
   });
 
-  test("detect a memory that is incomplete", () => {
+  test("detect a node whose `memory` omits part of its state", () => {
     const hidden = stepsOf(false, true);
     const { after } = hidden.step(hidden.start, connected);
     expect(hidden.step(hidden.start, lost).after).toBe(after);

@@ -1,12 +1,12 @@
 /**
- * A real node as a table: its memory is a state, and each event leads to another state with some effects. A
- * node can be neither copied nor reset, but it is deterministic and has few states in a small world: a hundred
- * thousand of them form many millions of states of the world. So a real node takes each step once, and the
- * result is looked up from then on.
+ * Memoizes a real node as a transition table: the node's memory is a state, and each event leads to another state and
+ * some effects. A node can be neither copied nor reset, but it is deterministic and has few states in a small world: a
+ * hundred thousand node states combine into many millions of world states. A real node therefore takes each step once,
+ * and the result is looked up afterwards.
  *
- * A state is identified by the fingerprint of the node's `memory`. Nodes are kept for the latest KEPT_MAX states;
- * others are recreated by repeating their events. Nodes with equal `memory` must behave the same: `verify` checks that
- * by taking each new step from a second path too. Limits: KEPT_MAX nodes, `statesMax` states.
+ * A state is identified by the fingerprint of the node's `memory`. Node instances are kept for the latest KEPT_MAX
+ * states; others are recreated by replaying their events. Nodes with equal `memory` must behave identically, which
+ * `verify` checks by also taking each new step from a second path. Limits: KEPT_MAX nodes, `statesMax` states.
  */
 
 import type { Effect } from "../../core/protocol/effect.ts";
@@ -19,13 +19,13 @@ import { SimulationError } from "../world/host.ts";
 
 const KEPT_MAX = 2_048;
 
-/** What the explorer needs from a node; `DynamoNode` is one. */
+/** The interface that the explorer needs from a node. `DynamoNode` implements it. */
 export interface ExploredNode extends SimulatedNode {
-  /** Everything that the node remembers, as plain data. */
+  /** The node's entire state, as plain data. */
   readonly memory: unknown;
 }
 
-/** What a kind of node is made with, takes, returns and shows. */
+/** The types of the options, events, effects and view of one kind of node. */
 export interface NodeKind {
   readonly options: { readonly id: string };
   readonly event: { readonly kind: string };
@@ -83,7 +83,7 @@ export class NodeStates<K extends NodeKind = WholeNodes> {
   readonly #entries: Entry<K>[] = [];
   readonly #byMemory = new Map<string, Entry<K>>();
   readonly #steps: LocalStep<K>[] = [];
-  /** States that still have their node, oldest first; some may have lost it since. */
+  /** The states that were given a node instance, oldest first. Some may no longer have it. */
   #kept: Entry<K>[] = [];
 
   constructor(makeNode: (options: K["options"]) => Stepping<K>, statesMax: number, verify: boolean) {
@@ -113,7 +113,7 @@ export class NodeStates<K extends NodeKind = WholeNodes> {
     return step;
   }
 
-  /** What the node shows in this state. */
+  /** The result of the node's `inspect` in this state. */
   viewOf(state: LocalState<K>): K["view"] {
     const entry = state as Entry<K>;
     if (entry.view === undefined) {
@@ -156,8 +156,8 @@ export class NodeStates<K extends NodeKind = WholeNodes> {
   }
 
   /**
-   * Returns a node in this state. If none is kept, it takes the node of the nearest earlier state and repeats
-   * the events since then.
+   * Returns a node in this state. If no instance is cached, takes the node of the nearest earlier state and replays the
+   * events since then.
    */
   #remade(entry: Entry<K>): Stepping<K> {
     const events: K["event"][] = [];

@@ -1,10 +1,11 @@
 /**
  * `npm run sim:explore -- [--tables] [--world NAME]... [--json] [--verify]`
  *
- * Searches every state of the worlds in `explored-worlds.ts` and `explored-table-worlds.ts`, of the latter alone, or of
- * the named ones. If an invariant fails, it prints a shortest schedule that leads there. The exit code is 1 if an
- * invariant fails or a world is too large. `--verify` also takes each node step from a second path, if there is one,
- * and compares the results. That takes longer, and shows that no two different states are treated as one.
+ * Searches every state of the worlds in `explored-worlds.ts` and `explored-table-worlds.ts`. `--tables` selects only
+ * the table worlds, and `--world` selects worlds by name. If an invariant fails, the command prints a shortest schedule
+ * that leads to the failure. The exit code is 1 if an invariant fails or a world is too large. `--verify` also takes
+ * each node step from a second path, if there is one, and compares the results. This is slower, but checks that no two
+ * different states are treated as one.
  */
 
 import { DynamoNode } from "../../core/dynamo-node.ts";

@@ -15,7 +15,7 @@ const put = (at: number, key = "carts/ada"): ClientStep => ({ do: "put", at, key
 const shipped = (options: NodeOptions): ExploredNode => new DynamoNode(options);
 /** Each key has one owner: a for carts/ada, b for carts/bob. */
 const apart = { members: 2, parameters: parametersFrom({ n: 1, r: 1, w: 1, partitions: 2 }), makeNode: shipped };
-/** a and b own carts/ada, and c is their stand-in. */
+/** a and b own carts/ada, and c is their fallback. */
 const pair = { members: 3, parameters: parametersFrom({ n: 2, r: 1, w: 2, partitions: 4 }), makeNode: shipped };
 
 function named(name: string): Omit<SmallWorldOptions, "makeNode"> {
@@ -65,9 +65,9 @@ describe("the states of a small world", () => {
 
   test("with one put and one crash of its owner include every point of the crash", () => {
     const world = new SmallWorld({ ...apart, members: 1, clients: [[put(0)]], faults: [{ kind: "crash", node: 0 }] });
-    // Without a crash there are 4 states. A crash can happen at 5 points, each with the states "down" and
-    // "restarted": before the put, while it loads, while it is being stored and is lost, the same but it is
-    // kept, and after it. After the first of these the put still follows, with 3 more states: loading, storing,
+    // Without a crash there are 4 states. A crash can happen at 5 points, each with the states "down" and "restarted":
+    // before the put, during its load, during its commit (which is lost), during its commit (which survives), and after
+    // the put. After a crash at the first point the put still runs, which adds 3 states: loading, storing,
     // acknowledged.
     expect(explore(world, STATES_MAX)).toMatchObject({ states: 4 + 2 * 5 + 3, finals: 6, complete: true });
   });
@@ -94,7 +94,7 @@ describe("the states of a small world", () => {
     expect(explore(world, STATES_MAX)).toMatchObject({ complete: true, violation: undefined });
   });
 
-  test("overflow if there are too many states of single nodes", () => {
+  test("overflow if there are too many distinct node states", () => {
     const world = new SmallWorld({ ...named("two-puts"), makeNode: shipped, localStatesMax: 60 });
     expect(explore(world, STATES_MAX)).toMatchObject({ complete: false, overflowed: true, violation: undefined });
   });
@@ -102,7 +102,7 @@ describe("the states of a small world", () => {
 
 // Paper: E13.
 describe("every explored world", () => {
-  test("has a unique name and a question", () => {
+  test("has a unique name and a description", () => {
     expect(new Set(exploredWorlds.map((world) => world.name)).size).toBe(exploredWorlds.length);
     for (const world of exploredWorlds) expect(world.about).not.toBe("");
   });
@@ -181,7 +181,7 @@ describe("the search finds", () => {
     expect(story.at(-1)).toContain("client 1 has no reply");
   });
 
-  test("a node that throws out of step", () => {
+  test("a node whose `step` throws", () => {
     const makeNode = withChangedEffects((_, event, effects) => {
       if (event.kind === "client-put") throw new Error("broken");
       return effects;

@@ -1,11 +1,11 @@
 /**
- * A few real nodes, clients with scripts, and faults that happen at most once each. The explorer chooses every
- * next `Action`. States are immutable, so it can continue from each in every direction.
+ * A model for the explorer: a few real nodes, scripted clients, and faults that happen at most once each. The explorer
+ * chooses every next `Action`. States are immutable, so the explorer can try every action from each state.
  *
- * Time does not pass, so no timer fires, except through the fault "time-passes". Membership messages, the reads
- * of a restarted node and commits of metadata alone happen at once, in a fixed order. All other messages stay
- * in order only within their lane. States that differ only in request ids, tickets or epochs count as
- * different, which costs time but hides nothing.
+ * Time does not pass and no timer fires, except through the fault "time-passes". Membership messages, the reads of a
+ * restarted node and metadata-only commits complete immediately, in a fixed order. All other messages are ordered only
+ * within their lane. States that differ only in request ids, tickets or epochs count as different, which costs time but
+ * hides no bugs.
  */
 
 import { ringOf } from "../../core/ring/ring.ts";
@@ -32,7 +32,7 @@ import {
 import { Transition } from "./transition.ts";
 import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
 
-/** Ends after a minute if the world does not settle. */
+/** Give up after one minute of virtual time if the world does not settle. */
 const SETTLE_STEP_MS = 500;
 const SETTLE_STEPS_MAX = 120;
 const NOTHING: readonly never[] = [];
@@ -53,12 +53,12 @@ export class SmallWorld implements Explorable<WorldState, Action> {
     this.#ledger = new InternedStates(options);
   }
 
-  /** The number of states of single nodes so far. */
+  /** The number of distinct node states found so far. */
   get localStates(): number {
     return this.#ledger.locals.size;
   }
 
-  // For the explorer
+  // Implementation of `Explorable`
 
   initial(): WorldState {
     return (this.#initial ??= this.#prepare());
@@ -125,7 +125,7 @@ export class SmallWorld implements Explorable<WorldState, Action> {
     }
   }
 
-  // For people
+  // Describing paths
 
   /**
    * Describes a path line by line, with all events and effects of the nodes. If the path ends at rest, it
@@ -159,7 +159,8 @@ export class SmallWorld implements Explorable<WorldState, Action> {
   // Internals
 
   /**
-   * Each member holds what it owns. What a joining member owns is held by all others, one of which owned it before.
+   * Makes each member hold the partitions that it owns. A partition owned by a joining member is instead held by all
+   * other members, one of which was its previous owner.
    */
   #hold(view: View & { members: Member[] }, joining: readonly number[]): void {
     const ring = ringOf(view);
@@ -228,7 +229,7 @@ export class SmallWorld implements Explorable<WorldState, Action> {
     return { ...turn.done(), faultsUsed: 0 };
   }
 
-  /** The actions that must happen at some time, and all possible ones. */
+  /** Returns the actions that must eventually happen (`due`), and all enabled actions. */
   #look(state: WorldState): { readonly due: Action[]; readonly all: Action[] } {
     if (this.#actionsOf?.state === state) return this.#actionsOf;
     const due = this.#due(state);

@@ -1,7 +1,7 @@
 /**
- * Performs one action on a state of a small world, and everything that follows from it at once: the steps of
- * nodes, disks and links. The checkers see every record, write and reply. The given state never changes; `done`
- * returns the new one.
+ * Performs one action on a state of a small world, together with the steps of nodes, disks and links that follow from
+ * it immediately. The checkers see every record, write and reply. The given state is never modified; `done` returns the
+ * new state.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -36,7 +36,7 @@ import {
 } from "./world-state.ts";
 
 const NOTHING: readonly never[] = [];
-/** Event kinds as part of the names of steps. */
+/** A code for each kind of event, used in the cache keys of steps. */
 const NAMES = {
   started: 0,
   stored: 1,
@@ -58,7 +58,7 @@ export class Transition implements Watched {
   readonly #ledger: InternedStates;
   readonly #options: SmallWorldOptions;
   readonly #state: { -readonly [Part in keyof WorldState]: WorldState[Part] };
-  /** Membership messages on their way. All are delivered before the action is done. */
+  /** Membership messages in flight. All are delivered before the action completes. */
   readonly #told: Parcel[] = [];
   /** Final reads that have no reply yet. */
   #reading = 0;
@@ -121,16 +121,16 @@ export class Transition implements Watched {
     }
   }
 
-  /** Ends the node; its disk keeps what is durable. */
+  /** Stops the node; its disk keeps what is durable. */
   end(place: Place): void {
     this.#crash(place, 0);
   }
 
-  // The end of the world
+  // Running the world to completion
 
   /** Restarts all stopped nodes and renews every link, so that hints are delivered. */
   reunite(without: readonly Place[] = NOTHING): void {
-    // Unused faults no longer matter. Marking all as used makes more states end in the same one.
+    // Unused faults no longer matter. Marking them all as used lets more paths reach the same final state.
     this.#state.faultsUsed = -1;
     this.#state.nodes.forEach((local, place) => {
       if (local === undefined && !this.#isWiped(place) && !without.includes(place)) this.#start(place);
@@ -178,7 +178,7 @@ export class Transition implements Watched {
     this.drain();
   }
 
-  /** Delivers all late copies. False if there were none. */
+  /** Delivers all delayed duplicate messages. Returns false if there were none. */
   receiveLate(): boolean {
     if (this.#state.late.length === 0) return false;
     while (this.#state.late.length > 0) {
@@ -206,7 +206,7 @@ export class Transition implements Watched {
     new ConvergenceChecker(this, this.#state.known.history).checkNothingLost();
   }
 
-  // For the checkers
+  // Implementation of `Watched`, for the checkers
 
   get now(): Millis {
     return this.#state.now;
@@ -297,8 +297,8 @@ export class Transition implements Watched {
   }
 
   /**
-   * The puts that a get must show. Without faults these are all that were acknowledged before it, if the
-   * quorums overlap; with faults, only those for which the quorums of owners overlap.
+   * The puts that a get must return. Without faults, these are all puts acknowledged before the get, provided that the
+   * quorums overlap. With faults, they are only the puts for which the quorums of owners overlap.
    */
   #mustSee(key: Key, ofOwners: boolean): readonly OperationId[] {
     const faultless = (this.#options.faults?.length ?? 0) === 0;
@@ -352,7 +352,7 @@ export class Transition implements Watched {
           "answered",
           `a put that needed ${needed} copies was acknowledged after ${answered.length}`,
         );
-      // Depends on the disks as they are now, so this is checked each time.
+      // This check depends on the current contents of the disks, so its result cannot be cached.
       const judged = copyOf(this.#state.known.history);
       const promised = judged.of(key).byId.get(id)!;
       new DurabilityChecker(this, judged).onAcknowledged(promised, needed, byOwners?.answered);
@@ -441,7 +441,7 @@ export class Transition implements Watched {
     }
   }
 
-  /** Does what is not explored: delivers membership messages and completes commits of metadata alone. */
+  /** Performs the steps whose order is not explored: membership messages and metadata-only commits. */
   #follow(): void {
     for (;;) {
       const parcel = this.#told.shift();
@@ -502,7 +502,7 @@ export class Transition implements Watched {
   }
 
   #wipe(place: Place): void {
-    // What is forgiven depends on the disks, so no name could identify this change.
+    // Which puts are forgiven depends on the disks, so this change cannot be cached by name.
     const history = copyOf(this.#state.known.history);
     new DurabilityChecker(this, history).onWipe(this.#ledger.ids[place]!);
     this.#state.known = this.#ledger.knownAs(history);
@@ -538,13 +538,13 @@ export class Transition implements Watched {
     return (this.#state.wiped & (1 << place)) !== 0;
   }
 
-  /** This end accepts no more messages. */
+  /** Takes down this end of the link, so that it accepts no more messages. */
   #down(node: Place, peer: Place): void {
     this.#mark(this.#ledger.pairOf(node, peer), node < peer ? LOWER_END : HIGHER_END, false);
     this.#empty(peer, node);
   }
 
-  /** Messages on their way are lost. */
+  /** Discards the messages in flight in this direction. */
   #empty(from: Place, to: Place): void {
     for (const lane of LANES) {
       const number = this.#ledger.laneOf(from, to, lane);
@@ -663,7 +663,7 @@ export class Transition implements Watched {
   }
 }
 
-/** A copy of the list with one item replaced. */
+/** Returns a copy of the array with one element replaced. */
 function replaced<T>(list: readonly T[], at: number, item: T): readonly T[] {
   const copy = list.slice();
   copy[at] = item;

@@ -28,20 +28,20 @@ export interface ClientStep {
   readonly operation?: string;
   readonly r?: number;
   readonly w?: number;
-  /** The required number of owners. If pr and pw overlap, a get sees the put even with faults. */
+  /** The required number of owners. If the pr and pw quorums overlap, a get sees the put even with faults. */
   readonly pr?: number;
   readonly pw?: number;
 }
 
 /** A fault happens at most once, at any point. */
 export type Fault =
-  /** The node ends and restarts at any later point. */
+  /** The node crashes, and restarts at any later point. */
   | { readonly kind: "crash"; readonly node: Place }
-  /** The node ends and its disk is lost for good. */
+  /** The node stops and its disk is lost permanently. */
   | { readonly kind: "wipe"; readonly node: Place }
-  /** These links fail; each returns at any later point. */
+  /** These links fail; each is restored at any later point. */
   | { readonly kind: "cut"; readonly links: readonly (readonly [Place, Place])[] }
-  /** The first commit in the queue of the disk fails; it may be applied all the same. */
+  /** The first commit in the disk's queue fails, although it may still be applied. */
   | { readonly kind: "fail-commit"; readonly node: Place }
   | { readonly kind: "fail-load"; readonly node: Place }
   /** The network keeps a copy of the next message on some lane of this link, and delivers it at any later time. */
@@ -62,11 +62,11 @@ export interface SmallWorldOptions {
   readonly restarted?: readonly Place[];
   readonly clients: readonly (readonly ClientStep[])[];
   readonly faults?: readonly Fault[];
-  /** Settings that differ at a node. */
+  /** Overrides settings for individual nodes. */
   readonly configOf?: (place: Place) => Partial<Config>;
-  /** Commits of metadata wait like any others. */
+  /** Whether the order of metadata commits is explored too. By default they complete immediately. */
   readonly exploresMembershipCommits?: boolean;
-  /** Stops with an error if single nodes have more states than this. */
+  /** The search overflows if there are more distinct node states than this. */
   readonly localStatesMax?: number;
   /** Checks that the `memory` of nodes is complete. */
   readonly verifiesMemory?: boolean;
@@ -95,11 +95,11 @@ export type Action =
       readonly to: Place;
       readonly lane: Lane;
     }
-  /** A copy that the network kept arrives. */
+  /** A delayed duplicate of a message arrives. */
   | { readonly kind: "deliver-late"; readonly late: number }
   | { readonly kind: "time-passes"; readonly fault: number; readonly ms: Millis };
 
-/** A data message on its way. */
+/** A data message in flight. */
 export interface Parcel {
   readonly number: number;
   readonly from: Place;
@@ -124,7 +124,7 @@ export interface ClientState {
   readonly step: number;
   readonly waits: boolean;
   readonly seen: Seen | undefined;
-  /** Puts that were acknowledged when the present get began. */
+  /** The puts that had been acknowledged when the current get began. */
   readonly mustSee: readonly OperationId[];
 }
 
@@ -132,14 +132,14 @@ export interface ClientState {
 export interface Known {
   readonly number: number;
   readonly history: History;
-  /** The results of changes that depend only on their name. */
+  /** Caches the results of changes that are fully determined by their name. */
   readonly after: Map<string | number, Known>;
 }
 
 /** A link has one end at each of its two nodes. An end is up until it notices that the link is dead. */
 export const LOWER_END = 1;
 export const HIGHER_END = 2;
-/** Messages that are sent now will arrive. */
+/** Set while the link works, so that messages sent now will arrive. */
 export const WHOLE = 4;
 
 export interface WorldState {
@@ -149,24 +149,24 @@ export interface WorldState {
   /** How often each node has started. */
   readonly starts: readonly number[];
   readonly disks: readonly ImmutableDisk[];
-  /** One bit for each node. */
+  /** A bit mask of the wiped nodes. */
   readonly wiped: number;
   readonly faultsUsed: number;
-  /** For each pair of nodes. */
+  /** The state bits of the link between each pair of nodes. */
   readonly links: readonly number[];
-  /** For each direction of each pair and each lane. */
+  /** The messages in flight, for each lane in each direction of each pair. */
   readonly lanes: readonly (readonly Parcel[])[];
-  /** Copies that the network will deliver later. */
+  /** Duplicate messages that the network will deliver later. */
   readonly late: readonly Parcel[];
   readonly clients: readonly ClientState[];
   readonly known: Known;
 }
 
-/** A step of a node, split into what the world has to do. */
+/** A step of a node, split into the operations that the world must perform. */
 export interface Move {
   readonly step: LocalStep;
   readonly deeds: readonly Deed[];
-  /** Whether it stores or sends records, which the checkers must see. */
+  /** Whether the step stores or sends records, which the checkers must see. */
   readonly shows: boolean;
 }
 
@@ -206,7 +206,7 @@ const descriptions: Formats<Action, "kind"> = {
   "time-passes": (action) => `${action.ms} ms pass`,
 };
 
-/** Describes an action for people. */
+/** Returns a readable description of an action. */
 export function describe(action: Action): string {
   return (descriptions[action.kind] as (action: Action) => string)(action);
 }

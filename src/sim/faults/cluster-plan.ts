@@ -1,8 +1,8 @@
 /**
- * Draws the cluster of one seed: its founder, when other nodes join, and their parameters, capacities, zones
- * and limits. Most clusters are small and short-lived, because small ones run into most dangers soonest.
- * Three in ten are large (at least LARGE_NODES_MIN nodes) and run long (at least LONG_MS), for problems that
- * only many nodes and much time cause.
+ * Samples the cluster of one seed: its bootstrap node (the founder), when other nodes join, and their parameters,
+ * capacities, zones and limits. Most clusters are small and short-lived, because small clusters reach most edge cases
+ * soonest. Three in ten are large (at least LARGE_NODES_MIN nodes) and run long (at least LONG_MS), to find problems
+ * that need many nodes and much time.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -33,7 +33,7 @@ export interface ClusterPlan {
   readonly workloadFrom: Millis;
   /** Faults and requests end at this time. */
   readonly faultsUntil: Millis;
-  /** Messages and records are encoded and decoded on their way. */
+  /** Whether messages and records pass through their real encoder and decoder. */
   readonly usesCodec: boolean;
   readonly large: boolean;
 }
@@ -89,8 +89,8 @@ export function sampleCluster(prng: Prng): ClusterPlan {
 }
 
 /**
- * How much background work yields to client requests: hardly ever in some clusters, always in others. The
- * minimum must still be enough to finish it.
+ * Samples how much background work yields to client requests: hardly ever in some clusters, always in others. The
+ * minimum rate must still be enough to finish the work.
  */
 function sampleAdmission(prng: Prng): Partial<Config> {
   return {
@@ -114,8 +114,8 @@ function sampleLimits(prng: Prng): Partial<Config> {
 }
 
 /**
- * Draws the log of recent writes: none, one that soon overflows, or (mostly) one that holds everything. With
- * a small log there is often room for only a few hints, so that the log is needed at all.
+ * Samples the size of the recent-writes log: none, so small that it soon overflows, or (mostly) large enough for every
+ * write. A small log often comes with a small hint limit, so that nodes actually need the log.
  */
 function sampleLog(prng: Prng): Partial<Config> {
   const recentWritesMax = prng.pick([0, 16, 65_536, 65_536])!;
@@ -135,8 +135,7 @@ function sampleViewLimits(prng: Prng): Partial<Config> {
 }
 
 /**
- * Half of the clusters keep replaced records of the bucket `carts`, some only for seconds, some with hardly
- * any space for them.
+ * Half of the clusters keep the history of the bucket `carts`, some only for seconds and some with very little space.
  */
 function sampleHistory(prng: Prng): Partial<Config> {
   if (!prng.chance(0.5)) return {};

@@ -1,11 +1,11 @@
 /**
- * Decides which losses of data the protocol claims to survive. The fault injector asks here before it takes
- * anything from a disk. Losses that are allowed are recorded in the history, so that the checkers do not
- * blame the nodes for them.
+ * The fault budget: decides which data losses the protocol claims to survive. The fault injector consults it before
+ * removing anything from a disk. Allowed losses are recorded in the history, so that the checkers do not blame the
+ * nodes for them.
  *
- * A loss is within the budget if afterwards fewer than W copies of every acknowledged put are lost, another disk still
- * has a copy, and for every partition some node's disk says that the node holds it. A put acknowledged with only one
- * copy is promised no more than that disk: a wiped disk may take it along, and it counts as forgiven.
+ * A loss is within the budget if, afterwards, every acknowledged put has lost fewer than W copies and is still on
+ * another disk, and every partition has a holder according to some node's disk. A put acknowledged with only one copy
+ * is only as durable as that disk: if the disk is wiped, the put may be lost and is marked `forgiven`.
  */
 
 import { keyOfRecord } from "../../core/ring/address.ts";
@@ -22,7 +22,7 @@ export class Budget {
   readonly #history: History;
   readonly #durability: DurabilityChecker;
   readonly #copies: PutCopies;
-  /** Whether any disk has ever known a cluster. */
+  /** Whether any disk has ever stored a view of the cluster. */
   #founded = false;
 
   constructor(simulator: Simulator, history: History, durability: DurabilityChecker) {
@@ -33,7 +33,8 @@ export class Budget {
   }
 
   /**
-   * Asks to lose the whole disk. Returns how many acknowledged puts are forgiven; undefined if the loss is not allowed.
+   * Accounts for the loss of a whole disk. Returns the number of acknowledged puts forgiven, or undefined if the loss
+   * would exceed the budget.
    */
   loseDisk(node: NodeId): number | undefined {
     for (const { history, operation } of this.#promisedAt(node))
@@ -41,7 +42,7 @@ export class Budget {
     return this.everythingHeld(node) ? this.#durability.onWipe(node) : undefined;
   }
 
-  /** Asks to lose or damage one record. False if that is not allowed. */
+  /** Accounts for the loss or corruption of one record. Returns false if that would exceed the budget. */
   loseRecord(node: NodeId, address: string): boolean {
     const history = this.#history.keys.get(keyOfRecord(address));
     if (history === undefined) return true;
@@ -72,9 +73,9 @@ export class Budget {
   }
 
   /**
-   * The power of all these nodes fails at once; at most this share of their unflushed commits survives. That
-   * may exceed any budget. So a put that was acknowledged without a strict commit is forgiven if its last
-   * copy is lost this way; the checkers make sure that nothing else is lost.
+   * Cuts the power of all these nodes simultaneously; at most `share` of their unflushed commits survives. This may
+   * exceed any budget, so a put that was acknowledged without a strict commit is forgiven if its last copy is lost this
+   * way. The checkers verify that nothing else is lost.
    */
   losePower(nodes: readonly NodeId[], share: number, count: (what: string) => void): void {
     const gone = nodes.map((node) => {
@@ -94,8 +95,8 @@ export class Budget {
   }
 
   /**
-   * Whether each partition has a node, other than `but`, whose disk says that it holds it. Also true until
-   * some disk knows a cluster.
+   * Whether every partition is held by some node other than `but`, according to that node's disk. Also true as long as
+   * no disk has stored a view.
    */
   everythingHeld(but?: NodeId): boolean {
     let held: Uint8Array | undefined;
@@ -123,8 +124,8 @@ export class Budget {
   }
 
   /**
-   * Fewer than W of the promised copies may be lost, and another copy must remain. The latter applies even to puts that
-   * were never acknowledged: if every copy were damaged, nobody could tell the state of the key again.
+   * Fewer than W of the promised copies may be lost, and another copy must remain. The second rule applies even to
+   * unacknowledged puts: if every copy were corrupt, the state of the key could never be determined again.
    */
   #mayLose(history: KeyHistory, operation: Operation, copiesMin = 2): boolean {
     const { acknowledged, copiesLost } = operation;

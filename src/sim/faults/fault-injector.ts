@@ -1,10 +1,10 @@
 /**
- * Carries out a fault plan on a running cluster. It skips actions that the protocol does not claim to survive:
- * - losses that would take the last copy of an acknowledged put or the last holder of a partition
- * - a second lost disk, or one before all transfers are done: quorums must be possible without its node
- * - more than NEWCOMERS_MAX newcomers; absences of more than half of the nodes
- * - departures that leave fewer than N nodes with data, or of the founder, through which newcomers join
- * - removals where W is 1: the removed disk might hold the only copy
+ * Applies a fault plan to a running cluster. It skips actions that the protocol does not claim to survive:
+ * - losses that would destroy the last copy of an acknowledged put or the last holder of a partition
+ * - a second wiped disk, or a wipe before all transfers are done, since quorums must be possible without the wiped node
+ * - more than NEWCOMERS_MAX new nodes, or the absence of more than half of the nodes
+ * - departures that leave fewer than N nodes with data, and that of the bootstrap node, through which new nodes join
+ * - removals when W is 1, since the removed disk might hold the only copy
  *
  * Limit: one disk snapshot for each `old-disk` action in progress.
  */
@@ -25,9 +25,9 @@ import type { DiskPicture } from "../world/virtual-storage.ts";
 export const NEWCOMERS_MAX = 3;
 /** No node has this id. */
 const NOBODY = "f".repeat(32) as NodeId;
-/** By then other nodes have noticed that a node is away. */
+/** After this delay, the other nodes have noticed that a node is absent. */
 const REMOVE_AFTER_MS = 5_000;
-/** How long the founder stays down if it crashes while it is cut off. */
+/** How long the bootstrap node stays down if it crashes while it is partitioned. */
 const SHORT_MS = 300;
 const SLOW_FACTOR = 20;
 
@@ -35,7 +35,7 @@ export interface FaultInjectorWorld {
   readonly simulator: Simulator;
   readonly budget: Budget;
   readonly plan: ClusterPlan;
-  /** The founder, and the seed of all others. */
+  /** The node that bootstrapped the cluster. It is the seed node of all others. */
   readonly founder: NodeId;
   /** Called when an action was carried out. */
   count(what: string): void;
@@ -48,10 +48,10 @@ export class FaultInjector {
   readonly #departing = new Set<NodeId>();
   /** Nodes whose departure was accepted, and the node that accepted it. */
   readonly #accepted = new Map<NodeId, NodeId>();
-  /** If it is set, a restored disk also gets its old rows of tables, and this is told. */
+  /** If this callback is set, restoring a disk also restores its old table data, and the callback is then called. */
   onTablesRestored: ((node: NodeId) => void) | undefined;
   #newcomers = 0;
-  /** No node starts or ends while the computer sleeps. */
+  /** No node starts or stops while the computer sleeps. */
   #asleepUntil = 0;
   #wiped = false;
   #ended = false;
@@ -60,7 +60,7 @@ export class FaultInjector {
     this.#world = world;
   }
 
-  /** Whether a disk was lost for good. */
+  /** Whether a disk was lost permanently. */
   get wiped(): boolean {
     return this.#wiped;
   }
@@ -71,13 +71,14 @@ export class FaultInjector {
   }
 
   /**
-   * Whether a node that ends now may restart: it is not absent until the end of the faults, and the computer is awake.
+   * Whether a node that stops now may restart: the computer is awake, and the node is not scheduled to stay absent
+   * until the faults end.
    */
   mayStart(node: NodeId): boolean {
     return !this.#absent.has(node) && this.#world.simulator.now >= this.#asleepUntil;
   }
 
-  /** Runs it now, or when the computer wakes up. */
+  /** Calls `run` now, or when the computer wakes up. */
   whenAwake(run: () => void): void {
     const { simulator } = this.#world;
     if (simulator.now >= this.#asleepUntil) run();
@@ -93,7 +94,7 @@ export class FaultInjector {
     }
   }
 
-  /** Adds latency between the founder and everyone else, from `from` to `until`. */
+  /** Adds latency between the bootstrap node and all other nodes, from `from` to `until`. */
   moveFounderAway({ from, until, byMs }: Distance): void {
     const { simulator, founder } = this.#world;
     this.#later(from, () => simulator.network.moveAway(founder, byMs));
@@ -101,7 +102,8 @@ export class FaultInjector {
   }
 
   /**
-   * After `afterMs` this node crashes, or it or the founder is cut off or slow, or the cluster splits into two halves.
+   * Injects a triggered fault after `afterMs`: this node crashes or is isolated, the bootstrap node is isolated or
+   * slowed down, or the cluster splits into two halves.
    */
   ambush(node: NodeId, { how, afterMs, downMs }: Ambush, prng: Prng): void {
     const { simulator, founder } = this.#world;
@@ -129,7 +131,7 @@ export class FaultInjector {
     });
   }
 
-  /** Undefined if there are NEWCOMERS_MAX already. `pick` chooses its zone. */
+  /** Adds a node, whose zone `pick` chooses. Returns undefined if NEWCOMERS_MAX nodes were already added. */
   addNewcomer(pick: number, via: NodeId): NodeId | undefined {
     if (this.#newcomers >= NEWCOMERS_MAX) return undefined;
     const { simulator, plan, founder } = this.#world;
@@ -138,22 +140,22 @@ export class FaultInjector {
     return simulator.add({ name: `m${++this.#newcomers}`, config, seeds: [...new Set([via, founder])] });
   }
 
-  /** Crashes the node, puts this older picture on its disk if the budget allows, and starts it again. */
+  /** Crashes the node, restores its disk from this snapshot if the budget allows, and restarts it. */
   restore(node: NodeId, picture: DiskPicture, downMs: Millis): void {
     const { simulator, budget } = this.#world;
     if (this.#ended || simulator.stateOf(node) === "wiped" || picture.meta === undefined) return;
     simulator.crash(node);
-    // A restored era is judged by weaker rules, so most seeds leave the rows of tables as they are.
+    // An era with a restored disk is checked by weaker rules, so most seeds leave the table data unchanged.
     const disk = simulator.diskOf(node);
     const tables = this.onTablesRestored ? (picture.tables ?? []) : [...disk.tables];
     if (budget.turnBack(node, { ...picture, tables })) this.#turnedBack(node);
-    // The budget is that of the buckets. If it forbids the old records, the rows of tables go back alone.
+    // The budget applies only to buckets. If it forbids restoring the records, restore only the table data.
     else if (this.onTablesRestored) disk.goBackTo({ ...disk.picture(), tables });
     this.onTablesRestored?.(node);
     if (!this.#absent.has(node)) this.#later(downMs, () => simulator.restart(node));
   }
 
-  /** From now on nothing that was scheduled has any effect. */
+  /** Cancels all scheduled actions. */
   end(): void {
     this.#ended = true;
   }
@@ -163,14 +165,14 @@ export class FaultInjector {
     if (this.#did(action)) this.#world.count(`fault ${action.kind === "cut" ? `cut ${action.shape}` : action.kind}`);
   }
 
-  /** False if there was no suitable node or the budget forbade it. */
+  /** Performs the action. Returns false if there was no suitable node or the budget forbade it. */
   #did(action: Exclude<FaultAction, { kind: "old-disk" }>): boolean {
     const { simulator, budget } = this.#world;
     const { running } = simulator;
     if (action.kind === "suspend") {
       this.#asleepUntil = simulator.now + action.durationMs;
-      // Light clients are tabs of the same computer. If they stayed awake, they would refuse a hundred calls
-      // a second for hours.
+      // Light clients are tabs of the same computer. If they stayed awake, they would reject a hundred requests a
+      // second for hours.
       for (const each of [...running, ...simulator.lights]) simulator.freeze(each, action.durationMs);
       return true;
     }
@@ -293,15 +295,15 @@ export class FaultInjector {
     });
   }
 
-  /** The restored disk may have been the only one that recorded a departure: what this node accepted may be undone. */
+  /** The restored disk may have been the only record of a departure, so departures this node accepted may be undone. */
   #turnedBack(node: NodeId): void {
     this.#world.count("fault old-disk");
     for (const [who, by] of [...this.#accepted]) if (by === node) this.#accepted.delete(who);
   }
 
   /**
-   * Call it when everything has healed. An operator removes the members whose disks are gone, if the run has
-   * departures at all. False if there is nothing to remove.
+   * Has an operator remove the members whose disks are lost, if the run has any departures. Returns false if there is
+   * nothing to remove. Call this after all faults have healed.
    */
   removeLost(): boolean {
     const { simulator } = this.#world;
@@ -316,7 +318,7 @@ export class FaultInjector {
   }
 
   /**
-   * Call it when everything has settled. Returns a node that is still a member although its departure was accepted.
+   * Returns a node that is still a member although its departure was accepted. Call this once the cluster has settled.
    */
   stayed(): NodeId | undefined {
     const { simulator } = this.#world;
@@ -345,10 +347,10 @@ export class FaultInjector {
         this.#world.count(refusal === undefined ? "removed" : `removal refused: ${refusal.code}`);
         if (refusal === undefined) this.#accepted.set(node, operator);
       });
-    // The delay is needed because other nodes may believe for a while that it is still reachable.
+    // The removal is delayed because other nodes may consider the victim reachable for a while.
     const remove = (): void => {
       if (simulator.stateOf(operator) !== "running") return;
-      // Operators make mistakes: these two requests must always be refused.
+      // Operators make mistakes: the first two requests must always be rejected.
       ask(NOBODY);
       ask(operator);
       ask(victim);
@@ -364,7 +366,7 @@ export class FaultInjector {
     });
   }
 
-  /** Members with data that the cluster can do without. */
+  /** The members with data that may depart without leaving fewer than N. */
   #dispensable(nodes: readonly NodeId[]): NodeId[] {
     const { simulator, plan, founder } = this.#world;
     const takers = simulator.nodes.filter(
@@ -378,7 +380,7 @@ export class FaultInjector {
     return nodes.filter((node) => node !== founder && takers.includes(node));
   }
 
-  /** According to the view of `by`, or of any running node. */
+  /** Whether the node is a member in the view of `by` or, without `by`, of any running node. */
   #isMember(node: NodeId, by?: NodeId): boolean {
     const { simulator } = this.#world;
     return (by === undefined ? simulator.running : [by]).some((other) => {
@@ -388,7 +390,7 @@ export class FaultInjector {
     });
   }
 
-  /** According to the views of all running nodes. */
+  /** Whether the node has departed in the views of all running nodes. */
   #isGone(node: NodeId): boolean {
     const { simulator } = this.#world;
     return simulator.running.every((other) => {
@@ -407,8 +409,8 @@ export class FaultInjector {
   }
 
   /**
-   * Runs it after this delay, once the computer is awake. Not after the end of all faults, which undoes every
-   * fault anyway.
+   * Calls `run` after this delay, once the computer is awake. The call is skipped after the fault phase has ended,
+   * since that undoes every fault anyway.
    */
   #later(delayMs: Millis, run: () => void): void {
     const { simulator } = this.#world;
@@ -447,8 +449,8 @@ export class FaultInjector {
   }
 
   /**
-   * With w = 1 a transfer would wait for the dead member as a source; with w = n a hint for a former owner
-   * would wait for it.
+   * A wipe needs 1 < w < n. With w = 1 a transfer would wait for the dead member as its source, and with w = n a hint
+   * for a former owner would wait for that member.
    */
   #mayWipe(): boolean {
     const { simulator, plan } = this.#world;

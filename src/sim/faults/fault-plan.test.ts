@@ -4,14 +4,14 @@ import { describeFault, sampleFaultPlan, faultClasses } from "./fault-plan.ts";
 
 const plans = Array.from({ length: 400 }, (_, i) => sampleFaultPlan(Prng.fromNumber(i + 1), 5_000, 60_000));
 
-test("each fault class is on in about half of the seeds", () => {
+test("each fault class is enabled in about half of the seeds", () => {
   for (const name of faultClasses) {
     const on = plans.filter((plan) => plan.classes.has(name)).length;
     expect([name, on > 140 && on < 260]).toEqual([name, true]);
   }
 });
 
-test("faults are in order of time, and the end of the plan waits for a sleeping computer", () => {
+test("faults are sorted by time, and a sleeping computer delays the end of the plan", () => {
   for (const { actions, endsAt, classes } of plans) {
     expect(endsAt === 60_000).toBe(!classes.has("suspends"));
     let last = 5_000;

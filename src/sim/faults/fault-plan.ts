@@ -1,11 +1,11 @@
 /**
- * Draws what goes wrong in one seed (swarm testing). Each class of faults is on with probability one half and has a
- * strength of its own, so that some seeds have many faults of one kind and others a few of every kind. Some classes
- * last for the whole run (message loss, drifting clocks), the others are actions at drawn times until `endsAt`.
+ * Samples the faults of one seed (swarm testing). Each fault class is enabled with probability one half and has its own
+ * intensity, so that some seeds have many faults of one kind and others a few of every kind. Some classes last for the
+ * whole run (message loss, drifting clocks); the others are actions at random times until `endsAt`.
  *
- * The invariants must hold within this budget: any number of crashes with the disk intact; lost or lying disks only as
- * long as every acknowledged put remains on another disk and every partition has a holder. Whether an action is within
- * the budget shows only when its time comes: `fault-injector.ts` checks it then, and skips it if it is not.
+ * The invariants must hold within this budget: any number of crashes with the disk intact, and lost or corrupt disks
+ * only as long as every acknowledged put remains on another disk and every partition has a holder. Whether an action is
+ * within the budget is known only when it is due, so `fault-injector.ts` checks it then and skips it if necessary.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -65,28 +65,28 @@ export type FaultClass = (typeof faultClasses)[number];
 export type CutShape = "groups" | "partial" | "bridge" | "one-way";
 
 type Fault =
-  /** `share`: of the nodes in the first group, or of the pairs that are cut. */
+  /** `share` is the fraction of nodes in the first group, or of node pairs that are disconnected. */
   | { readonly kind: "cut"; readonly shape: CutShape; readonly share: number; readonly durationMs: Millis }
   | { readonly kind: "mute"; readonly durationMs: Millis }
   | { readonly kind: "break-link" }
   | { readonly kind: "crash"; readonly downMs: Millis }
-  /** All nodes end at once. At most this share, in percent, of their unflushed commits survives. */
+  /** All nodes stop simultaneously. At most `keeps` percent of their unflushed commits survive. */
   | { readonly kind: "power-cut"; readonly downMs: Millis; readonly keeps: number }
-  /** Closes the tab, with a goodbye; a short `downMs` is a reload. */
+  /** The tab is closed and notifies its peers. A short `downMs` simulates a reload. */
   | { readonly kind: "close"; readonly downMs: Millis }
-  /** Vanishes without a goodbye until all faults end. */
+  /** The node disappears without notifying its peers, until all faults end. */
   | { readonly kind: "absence" }
   | { readonly kind: "freeze"; readonly durationMs: Millis }
   /** The computer sleeps: all nodes freeze. */
   | { readonly kind: "suspend"; readonly durationMs: Millis }
   | { readonly kind: "slow"; readonly factor: number; readonly durationMs: Millis }
-  /** Answers pings, but its replies to requests come this much later, or never if it is 0. */
+  /** The node answers pings, but its replies to requests are delayed by `delayMs`, or never arrive if that is 0. */
   | { readonly kind: "gray"; readonly delayMs: Millis; readonly durationMs: Millis }
   /** Timers fire only at whole multiples of `throttleMs`. */
   | { readonly kind: "hide"; readonly throttleMs: Millis; readonly durationMs: Millis }
   /** A tab is opened or duplicated. Either way it is a new node: a duplicate gets an identity of its own. */
   | { readonly kind: "newcomer" }
-  /** A tab leaves the cluster for good, by the regular procedure. */
+  /** A tab leaves the cluster permanently, by the regular procedure. */
   | { readonly kind: "leave" }
   /** An operator removes a node: its disk was lost, or it is away and returns later with its data. */
   | { readonly kind: "remove"; readonly downMs: Millis }
@@ -96,7 +96,7 @@ type Fault =
   | { readonly kind: "wipe" }
   /** The node restarts with what was on its disk `ageMs` ago. */
   | { readonly kind: "old-disk"; readonly ageMs: Millis; readonly downMs: Millis }
-  /** Comes with a crash; otherwise the node's memory would hide the damage. */
+  /** The node also crashes, because its cache would otherwise hide the corruption. */
   | { readonly kind: "lose-record" | "flip-bit"; readonly downMs: Millis }
   | { readonly kind: "wall-clock-jump"; readonly byMs: Millis };
 
@@ -110,9 +110,9 @@ export interface FaultPlan {
   readonly timerLatenessMs: Millis;
   readonly skewedClocks: boolean;
   readonly driftingClocks: boolean;
-  /** In order of time. */
+  /** Sorted by time. */
   readonly actions: readonly FaultAction[];
-  /** No fault comes later. This is `until` plus the time that the computer slept. */
+  /** The end of the fault phase: `until` plus the time that the computer slept. */
   readonly endsAt: Millis;
 }
 
@@ -124,13 +124,13 @@ const SLOW_COMMIT_MS = { min: 100, max: 1_000 };
 export interface FaultFocus {
   readonly classes: ReadonlySet<FaultClass>;
   readonly hurry: number;
-  /** Links are slow. */
+  /** Whether links are slow. */
   readonly sluggish?: boolean;
-  /** Commits are slow, so that a crash can make a node forget what it learned some time ago. */
+  /** Whether commits are slow, so that a crash can make a node forget what it learned some time ago. */
   readonly slowCommits?: boolean;
 }
 
-/** Draws the faults of a run between `from` and `until`, leaving out the classes in `without`. */
+/** Samples the faults of a run between `from` and `until`, omitting the classes in `without`. */
 export function sampleFaultPlan(
   prng: Prng,
   from: Millis,
@@ -192,8 +192,8 @@ function sampleStorage(prng: Prng, classes: Classes): StorageProfile {
 }
 
 /**
- * A class of recurring actions: the mean time between two of them, before the strength of the class scales
- * it, and how to draw one.
+ * A class of recurring actions: the mean time between two actions, before it is scaled by the intensity of the class,
+ * and a function that samples one action.
  */
 interface Recurring {
   readonly on: FaultClass;
@@ -291,7 +291,7 @@ function sampleActions(
   }
   actions.sort((a, b) => a.at - b.at);
   if (!classes.has("suspends")) return { actions, endsAt: until };
-  // At most once. The sleep delays all later actions by its duration.
+  // The computer sleeps at most once. The sleep delays all later actions by its duration.
   const at = from + prng.below(until - from);
   const durationMs = prng.pick([60_000, 600_000, 2 * HOUR_MS])!;
   const suspend: FaultAction = { kind: "suspend", at, pick: 0, durationMs };
@@ -302,7 +302,7 @@ function sampleActions(
   return { actions: [...before, suspend, ...after], endsAt: until + durationMs };
 }
 
-/** One readable line: `12.250 cut bridge 50% for 3.0 s`. */
+/** Formats an action as one line: its time, its kind and its parameters. */
 export function describeFault(action: FaultAction): string {
   const { at, pick: _, kind, ...rest } = action;
   const details = Object.entries(rest).map(([name, value]) => `${name}=${String(value)}`);

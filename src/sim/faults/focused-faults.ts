@@ -1,10 +1,10 @@
 /**
- * Focused seeds. Usually every class of faults is on with probability one half, so about twenty happen at
- * once, and a bug that needs three particular faults in a row hardly ever shows. Therefore one seed in five
- * is a small cluster with few keys, many clients and strict quorums. Only the fault classes of one theme may
- * be on there, and they strike often.
+ * Focused seeds. Normally each fault class is enabled with probability one half, so about twenty are active at the same
+ * time, and a bug that needs three particular faults in a row is rarely triggered. One seed in five is therefore a
+ * small cluster with few keys, many clients and strict quorums. It enables only the fault classes of one theme, and
+ * injects them frequently.
  *
- * Focused seeds use a random generator of their own, so that all other seeds stay as they were.
+ * Focused seeds use their own random generator, so that they do not affect other seeds.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -33,16 +33,16 @@ export type ThemeName =
   | "sleep"
   | "catching up";
 
-/** The classes that may be on, those that must be, and what the cluster is like where that matters. */
+/** The fault classes that are always enabled, those that may be, and any constraints on the cluster. */
 export interface Theme {
   readonly name: ThemeName;
   readonly always: FaultClass | readonly FaultClass[];
   readonly maybe: readonly FaultClass[];
-  /** N is one of these. */
+  /** The possible values of the replication factor N. */
   readonly copies?: readonly number[];
   /**
-   * At first the founder is alone. Then this many newcomers join within a second, and the founder may be cut
-   * off from them while they join.
+   * The bootstrap node starts alone. Then this many nodes join within a second, and the bootstrap node may be
+   * partitioned from them while they join.
    */
   readonly crowd?: readonly [min: number, max: number];
   /** Links are slow, and nodes accept only a few requests from each other. */
@@ -52,7 +52,7 @@ export interface Theme {
   readonly removeAfterMs?: readonly Millis[];
   /** How many keys there are; FEW_KEYS if undefined. */
   readonly keys?: readonly [min: number, max: number];
-  /** Settings that the theme depends on and that are therefore not drawn. */
+  /** Settings that the theme depends on, which are therefore fixed instead of sampled. */
   readonly config?: Partial<Config>;
 }
 
@@ -64,7 +64,7 @@ export const themes: readonly Theme[] = [
   { name: "joins and disks", always: "newcomers", maybe: [...disks, "crashes", "power-cuts", "partitions"] },
   { name: "leaves", always: "leaves", maybe: ["newcomers", "crashes", "full-disks", ...network] },
   { name: "removals", always: "removals", maybe: ["newcomers", "leaves", "crashes", ...network] },
-  // Newcomers that find each other before they find the nodes that have the data.
+  // New nodes that find each other before they find the nodes that have the data.
   {
     name: "crowds",
     always: "newcomers",
@@ -75,11 +75,11 @@ export const themes: readonly Theme[] = [
     // With so many puts there would be more history than can be read in time.
     config: { history: {} },
   },
-  // With a single copy, a put and the next get share no second replica. And a put that its owner is too busy
-  // to accept stays on another node.
+  // With N = 1, a put and the next get share no second replica, and a put that the owner is too busy to accept stays on
+  // another node.
   { name: "one copy", always: "newcomers", maybe: [...network, "crashes"], copies: [1], sluggish: true },
-  // Each proof that a tombstone may be reaped gives all links new epochs. Messages in flight at that time
-  // must still count.
+  // Each proof that a tombstone may be reaped renews the epochs of all links. Messages in flight at that time must
+  // still be accepted.
   {
     name: "deletes",
     always: "jitter",
@@ -87,7 +87,7 @@ export const themes: readonly Theme[] = [
     copies: [2, 2, 3],
     reapAfterMs: [0, 500],
   },
-  // A computer wakes up: no node has heard from any other for an hour.
+  // A computer wakes up, and no node has received a message from any other for an hour.
   {
     name: "sleep",
     always: ["suspends", "long-absences"],
@@ -95,8 +95,8 @@ export const themes: readonly Theme[] = [
     copies: [2, 3, 3, 5],
     removeAfterMs: [10_000, 20_000, 30_000],
   },
-  // Disks report failed commits that they have written nevertheless, and only the log of recent writes tells
-  // what a node has missed.
+  // Disks report commits as failed although they were written, and only the recent-writes log reveals what a node has
+  // missed.
   {
     name: "catching up",
     always: ["failed-commits", "partitions", "crashes"],
@@ -107,9 +107,9 @@ export const themes: readonly Theme[] = [
 ];
 
 /**
- * A fault that strikes shortly after a node has emitted a certain note, because many bugs show only between
- * two steps in quick succession. The node crashes or is cut off; or the founder is cut off, crashes as well,
- * or gets slow links; or the cluster splits into two halves.
+ * A triggered fault: it is injected shortly after a node emits a certain trace event, because many bugs appear only
+ * between two steps in quick succession. Either the node crashes or is isolated; or the bootstrap node is isolated,
+ * crashes as well, or gets slow links; or the cluster splits into two halves.
  */
 export interface Ambush {
   readonly how: "crash" | "cut-off" | "halves" | "founder-cut-off" | "founder-crash" | "founder-slow";
@@ -140,7 +140,7 @@ const IN_CROWDS: readonly Ambush["how"][] = [
 ];
 const BY_CROWDS: readonly Note["what"][] = ["partition-held", "partition-opened", "phase"];
 
-/** While the founder is far away, newcomers hear of each other long before the founder hears of any of them. */
+/** Extra latency for the bootstrap node, so that new nodes learn of each other long before it learns of any of them. */
 export interface Distance {
   readonly from: Millis;
   readonly until: Millis;
@@ -157,7 +157,7 @@ export interface Focus {
   readonly sluggish: boolean;
   readonly slowCommits: boolean;
   readonly plan: ClusterPlan;
-  /** If set, they replace the usual values. */
+  /** If set, these replace the usual values. */
   readonly reapAfterMs: Millis | undefined;
   readonly removeAfterMs: Millis | undefined;
   narrow(workload: Workload): Workload;
@@ -174,20 +174,20 @@ export function seedsOfTheme(name: ThemeName, from: number): { readonly first: n
   return { first: own + step * Math.max(0, Math.ceil((from - own) / step)), step };
 }
 
-/** The cluster of a seed, without running it. */
+/** Returns the cluster plan of a seed without running the seed. */
 export function clusterOfSeed(seed: number): ClusterPlan {
   const usual = sampleCluster(Prng.fromNumber(seed).fork().fork());
   return sampleFocus(seed, usual)?.plan ?? usual;
 }
 
-/** Undefined for four seeds in five. */
+/** Returns undefined for the four seeds in five that are not focused. */
 export function sampleFocus(seed: number, usual: ClusterPlan): Focus | undefined {
   if (seed % FOCUSED !== FOCUSED - 1) return undefined;
   const prng = Prng.fromNumber(seed ^ FOCUS);
-  // The themes take turns, so that none is missing for long.
+  // Rotate through the themes, so that even a short range of seeds covers them all.
   const theme = themes[Math.floor(seed / FOCUSED) % themes.length]!;
   const classes = new Set([...alwaysOf(theme), ...theme.maybe.filter(() => prng.chance(0.5))]);
-  // With many nodes, a few clients would hardly ever ask the one that is cut off.
+  // With many nodes, a few clients would rarely send a request to the isolated node.
   const callers = theme.crowd === undefined ? prng.between(2, 8) : prng.between(8, 30);
   const keys = Array.from({ length: prng.between(...(theme.keys ?? FEW_KEYS)) }, (_, i) => `carts/${i}` as Key);
   const getProbability = prng.between(30, 70) / 100;
@@ -200,7 +200,7 @@ export function sampleFocus(seed: number, usual: ClusterPlan): Focus | undefined
     afterMs: prng.pick([0, 5, 100, 1_000])!,
     downMs: prng.pick([200, 1_000, 5_000])!,
   };
-  // Strikes while the founder is still waiting for the news that a newcomer holds a partition.
+  // Triggers before the bootstrap node has learned that a new node holds a partition.
   const whenAway: Ambush = {
     how: "founder-cut-off",
     what: "partition-held",
@@ -231,8 +231,8 @@ export function sampleFocus(seed: number, usual: ClusterPlan): Focus | undefined
       getProbability,
       ownQuorumProbability: 0,
       shortTimeoutProbability: 0,
-      // A put with a context goes to the node that answered the read, which is the founder as long as
-      // newcomers do not serve reads. Blind puts reach the newcomers.
+      // A put with a context goes to the node that answered the read, which is the bootstrap node as long as the new
+      // nodes do not serve reads. Puts without a context do reach the new nodes.
       ...(theme.crowd === undefined ? {} : { blindProbability: 0.5 }),
     }),
   };
@@ -258,7 +258,7 @@ function samplePlan(
   }));
   const crowdAt = crowd === undefined ? undefined : prng.between(workloadFrom + 1_000, workloadFrom + 6_000);
   const together = crowd === undefined ? 0 : prng.between(...crowd);
-  // Joining almost at once, they hold a partition before anyone else has heard that any of them does.
+  // Nodes that join almost simultaneously each hold a partition before anyone has learned that the others do.
   const spread = isAway ? 20 : prng.pick([20, 100, 1_000])!;
   for (let i = 0; i < together; i++)
     joins.push({ at: (crowdAt ?? 0) + prng.below(spread), capacity: 1, zone: `zone-${count + i}` });

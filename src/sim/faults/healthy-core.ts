@@ -1,11 +1,11 @@
 /**
- * Checks liveness after the faults: a core of healthy nodes must serve and converge while all others stay dead
- * or cut off. States in order:
- * - choosing: at least N members that hold everything they own; the phase is skipped if there are too few
- * - grace: for GRACE_MS the core may detect the missing nodes and fail requests
- * - recovering: with dormancy, within RECOVER_MS_MAX the core must become a healthy ring without the others
+ * Checks liveness after the faults: a core of healthy nodes must serve requests and converge while all other nodes stay
+ * down or partitioned. The stages are:
+ * - choosing: pick at least N members that hold everything they own; the phase is skipped if there are too few
+ * - grace: for GRACE_MS, requests may fail while the core detects the missing nodes
+ * - recovering: with dormancy, the core must become a healthy ring without the others within RECOVER_MS_MAX
  * - serving: for SERVING_MS every request must succeed, except gets of keys without a quorum member in the core
- * - agreeing: requests stop; within AGREE_MS_MAX the core must agree on one ring and on all records
+ * - agreeing: requests stop, and within AGREE_MS_MAX the core must agree on one ring and on all records
  *
  * Lost writes are checked later, when all nodes are back.
  */
@@ -26,7 +26,7 @@ import type { Callers } from "../clients/workload.ts";
 const WAKE_MS: Millis = 15_000;
 const GRACE_MS: Millis = 40_000;
 const RECOVER_MS_MAX: Millis = 360_000;
-/** Health must last this long: nodes still pass on tokens some seconds after a view has changed. */
+/** The core must stay healthy this long, because nodes still transfer tokens some seconds after a view change. */
 const HEALTHY_MS: Millis = 10_000;
 const SERVING_MS: Millis = 10_000;
 const AGREE_MS_MAX: Millis = 120_000;
@@ -40,9 +40,9 @@ export interface CoreWorld {
   readonly latencyMs: Span;
   readonly prng: Prng;
   checkPlacement(): void;
-  /** The grace is over. */
+  /** Called when the grace period is over. */
   onServing(core: readonly NodeId[]): void;
-  /** With dormancy: what keeps the core from being a healthy ring; undefined if nothing does. */
+  /** With dormancy: returns the reason why the core is not yet a healthy ring; undefined if it is. */
   readonly unhealthy?: ((core: readonly NodeId[]) => string | undefined) | undefined;
 }
 
@@ -53,7 +53,7 @@ export class HealthyCore {
     this.#in = world;
   }
 
-  /** Yields the times up to which the simulator is to run. False if the phase was skipped. */
+  /** Yields the times to which the simulator should advance. Returns false if the phase was skipped. */
   *run(): Generator<Millis, boolean> {
     const { simulator, callers } = this.#in;
     const candidates = this.#candidates();
@@ -79,8 +79,9 @@ export class HealthyCore {
   }
 
   /**
-   * Whether this request must succeed. A node with room for only a few hints must refuse some writes. Owners
-   * that still copy the key cannot stand in. A get needs a quorum member in the core that can read the key's record.
+   * Whether this request must succeed. A node with room for only a few hints must reject some writes, and owners that
+   * are still copying the key cannot act as fallbacks. A get needs a quorum member in the core that can read the key's
+   * record.
    */
   #owes(core: readonly NodeId[], kind: "get" | "put", key: Key): boolean {
     if (kind === "put") {
@@ -98,7 +99,7 @@ export class HealthyCore {
     );
   }
 
-  /** A random choice among the nodes that have a disk and a capacity. */
+  /** A random subset of the nodes that have a disk and a nonzero capacity. */
   #candidates(): NodeId[] {
     const { simulator, prng, plan } = this.#in;
     const able = simulator.nodes.filter(
@@ -108,7 +109,7 @@ export class HealthyCore {
     return shuffled.slice(0, prng.between(Math.min(plan.parameters.n, shuffled.length), shuffled.length));
   }
 
-  /** Heals the core. Each of the other nodes is either dead or cut off from it, for good. */
+  /** Heals the core. Every other node is crashed or partitioned from the core for the rest of the phase. */
   #isolate(core: readonly NodeId[]): void {
     const { simulator, prng, latencyMs } = this.#in;
     simulator.network.profile = { ...calmNetwork, latencyMs };
@@ -123,8 +124,8 @@ export class HealthyCore {
   }
 
   /**
-   * Whether one of the others knows that this node was removed. A node removed while it was away believes that it is a
-   * member until it meets a node that knows better, and nodes that joined in the meantime do not dial it.
+   * Whether one of `others` knows that this node was removed. A node removed while it was offline considers itself a
+   * member until a peer informs it, and nodes that joined in the meantime do not dial it.
    */
   #isGoneFor(others: readonly NodeId[], node: NodeId): boolean {
     return others.some((other) => {
@@ -135,8 +136,8 @@ export class HealthyCore {
   }
 
   /**
-   * Clusters that were founded separately stay separate as long as no reachable node knows both. This returns
-   * the largest.
+   * Returns the largest cluster among these nodes. Separately bootstrapped clusters stay separate as long as no
+   * reachable node knows both.
    */
   #largestCluster(nodes: readonly NodeId[]): readonly NodeId[] {
     const { simulator } = this.#in;

@@ -1,6 +1,6 @@
 /**
- * Random upgrades and downgrades, compared with a simple model: each host's configuration says what its node
- * can read, and everything else follows from that.
+ * Tests random upgrades and downgrades against a simple model, in which each host's configuration determines the
+ * protocol versions that its node can read.
  */
 
 import fc from "fast-check";
@@ -46,7 +46,7 @@ describe("the plan", () => {
     for (const plan of plans) if (!plan.isMixed) expect(plan).toEqual(ONE_VERSION);
   });
 
-  test("never makes the node older through which light clients join", () => {
+  test("never gives an older build to the node through which light clients join", () => {
     for (let seed = 0; seed < 500; seed++)
       expect(sampleVersions(Prng.fromNumber(seed), 5, 0, 60_000, true).older[0]).not.toBe(true);
   });
@@ -131,7 +131,7 @@ describe("the checker", () => {
     expect(() => judge.onUnread(node, node, "recent-request")).toThrow(InvariantViolation);
     const note = { what: "not-read", by: node, message: "recent-request" } as const;
     expect(() => judge.onStep(node, [{ kind: "note", note }])).toThrow(/had not looked/);
-    // The peer may have been downgraded since it asked.
+    // A reply is not a violation, because the peer may have been downgraded since it sent the request.
     judge.onStep(node, [{ kind: "note", note: { ...note, message: "recent-reply" } }]);
   });
 

@@ -1,12 +1,13 @@
 /**
- * Mixes node versions in two seeds of five: nodes start with an older build, are upgraded or downgraded on the
- * same disk, or are kept by an operator from writing new formats. With light clients the founder is never
- * older, because they can enter only through it.
+ * Mixes node versions in two seeds of five: nodes start with an older build, are upgraded or downgraded on the same
+ * disk, or are prevented by an operator from writing new formats. In seeds with light clients the bootstrap node is
+ * never older, because it is their only entry point.
  *
- * The older build is the present one limited to protocol version 1 or 3; `../older-builds` runs real old builds.
+ * An older build is simulated by limiting the current build to protocol version 1 or 3. `../older-builds` runs real old
+ * builds.
  *
- * The checker ("protocol"): no node sends a peer what it cannot read, and no node stores what an older build
- * might have to read and cannot.
+ * This file also checks the invariant "protocol": no node sends a peer a message that the peer cannot read, and no node
+ * stores data that an older build might need but cannot read.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -40,7 +41,7 @@ const META_FORMAT_MAX: Readonly<Record<OlderVersion, number>> = { 1: 2, 3: 3 };
  */
 const ROLLING_FROM_MS: Millis = 7_000;
 const ROLLING_MS: Millis = 500;
-/** Requests. Replies are not among them: the requester may have been downgraded since it asked. */
+/** The kinds of request. Replies are excluded, because the requester may have been downgraded in the meantime. */
 const ASKED: ReadonlySet<Message["kind"]> = new Set([
   "recent-request",
   "reap-watch-request",
@@ -56,7 +57,7 @@ interface Change {
   readonly at: Millis;
   readonly pick: number;
   readonly to: "newer" | "older";
-  /** With a goodbye, as in a reload. */
+  /** Whether the node shuts down cleanly, as in a reload, instead of crashing. */
   readonly closes: boolean;
   readonly downMs: Millis;
 }
@@ -67,7 +68,7 @@ export interface VersionPlan {
   /** Whether each node starts with an older build, in the order in which nodes are added. */
   readonly older: readonly boolean[];
   readonly changes: readonly Change[];
-  /** Newer builds may write only the older version until all nodes are upgraded. */
+  /** Whether newer builds are restricted to writing the older version until all nodes are upgraded. */
   readonly heldBack: boolean;
   readonly endsUpgraded: boolean;
 }
@@ -81,7 +82,9 @@ export const ONE_VERSION: VersionPlan = {
   endsUpgraded: false,
 };
 
-/** `nodes`: how many there will be, the founder first. `withLights`: whether there are light clients. */
+/**
+ * `nodes` is the final number of nodes, starting with the bootstrap node. Set `withLights` if there are light clients.
+ */
 export function sampleVersions(
   prng: Prng,
   nodes: number,
@@ -129,11 +132,11 @@ export function canGoBack(meta: NodeMeta | undefined, version: OlderVersion = PR
 }
 
 interface MixedOptions {
-  /** The config that all nodes with the present build share. */
+  /** The config shared by all nodes that run the current build. */
   readonly newer: Config;
   readonly sometimes: Sometimes;
   mayChange(node: NodeId): boolean;
-  /** Runs it now, or when the computer wakes up. */
+  /** Calls `run` now, or when the computer wakes up. */
   whenAwake(run: () => void): void;
 }
 
@@ -142,7 +145,7 @@ export class MixedVersions {
   readonly #plan: VersionPlan;
   readonly #options: MixedOptions;
   #ended = false;
-  /** Nodes that have not had their turn in the final upgrade. */
+  /** The number of nodes that the final rolling upgrade has not reached yet. */
   #outstanding = 0;
 
   constructor(simulator: Simulator, plan: VersionPlan, options: MixedOptions) {
@@ -167,8 +170,8 @@ export class MixedVersions {
   }
 
   /**
-   * Upgrades one node after another, after the last fault and when no client waits for an answer. Then the
-   * operator allows all nodes to write whatever all can read.
+   * Performs a rolling upgrade after the last fault, when no client is waiting for a reply. It also lifts the
+   * operator's restriction, so that nodes write the newest version that all can read.
    */
   upgradeAll(): void {
     if (!this.#plan.isMixed || !this.#plan.endsUpgraded) return;
@@ -185,7 +188,7 @@ export class MixedVersions {
     );
   }
 
-  /** What is still to be upgraded, in words; undefined if nothing is. */
+  /** Describes the pending upgrades; undefined if there are none. */
   get outstanding(): string | undefined {
     return this.#outstanding > 0 ? `${this.#outstanding} nodes are to be looked at for an upgrade` : undefined;
   }
@@ -243,7 +246,7 @@ export class MixedVersions {
     const config = simulator.configOf(node);
     const { olderVersion } = this.#plan;
     if (to === "newer") simulator.reconfigure(node, this.#newerLike(config));
-    // An older build refuses a format that it does not know before it changes anything.
+    // An older build rejects an unknown disk format before it changes anything.
     else if (canGoBack(simulator.diskOf(node).meta, olderVersion))
       simulator.reconfigure(node, olderConfig(config, olderVersion));
     else this.#options.sometimes.reached("downgrade refused");

@@ -1,7 +1,7 @@
 /**
- * Visitors: members that join, stay for a few seconds and leave without handing anything over. Some return much later,
- * when they are dormant or already forgotten. All of them return when the faults end, so that the checkers can see
- * that their writes are not lost and that they resurrect nothing.
+ * Visitors are members that join, stay for a few seconds and leave without handing over their data. Some return much
+ * later, when they are dormant or already forgotten. All return when the faults end, so that the checkers can verify
+ * that their writes are not lost and that they resurrect no deleted values.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -18,7 +18,9 @@ const WITH_DORMANCY = 1 / 4;
 interface Visit {
   readonly at: Millis;
   readonly staysMs: Millis;
-  /** The tab is closed, which ends its links at once. Otherwise they fall silent, as when a lid is shut. */
+  /**
+   * Whether the tab is closed, which ends its links immediately. Otherwise they go silent, as when a laptop is shut.
+   */
   readonly closes: boolean;
   readonly returnsAfterMs: Millis | undefined;
 }
@@ -28,7 +30,10 @@ export interface VisitorPlan {
   readonly visits: readonly Visit[];
 }
 
-/** Undefined for a seed in which members stay in the ring however long they are away, as in the paper. */
+/**
+ * Returns undefined for a seed without dormancy, where members stay in the ring however long they are away, as in the
+ * paper.
+ */
 export function sampleVisitors(seed: number, { workloadFrom, faultsUntil }: ClusterPlan): VisitorPlan | undefined {
   const prng = Prng.fromNumber(seed ^ VISITORS).fork();
   if (!prng.chance(WITH_DORMANCY)) return undefined;

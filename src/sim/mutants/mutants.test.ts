@@ -28,7 +28,7 @@ describe("a patch", () => {
   });
 });
 
-describe("the list", () => {
+describe("the list of mutants", () => {
   test("has at least 24 mutants with unique names", () => {
     expect(mutants.length).toBeGreaterThanOrEqual(24);
     expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
@@ -40,7 +40,7 @@ describe("the list", () => {
     }
   });
 
-  test.each(mutants)("$name fits the source", (mutant) => {
+  test.each(mutants)("$name applies to the current source", (mutant) => {
     const texts = new Map<string, string>();
     for (const patch of patchesOf(mutant))
       texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));
@@ -52,7 +52,7 @@ describe("the list", () => {
     expect(exploredMutants.filter(({ world }) => !worlds.includes(world))).toEqual([]);
   });
 
-  test("mutants that only a scenario catches name an existing one", () => {
+  test("mutants that only a scenario catches name an existing scenario", () => {
     for (const { scenario } of seedMutants)
       if (scenario !== undefined)
         expect(existsSync(new URL(`../scenarios/${scenario}.txt`, import.meta.url)), scenario).toBe(true);
@@ -93,7 +93,10 @@ test("a scenario catches its mutant and passes without it", async () => {
   expect(await runSeeds(undefined, words)).toEqual({ seeds: 1, failed: [] });
 });
 
-test.each(exploredTableMutants)("the mutant $name fits the source, and names a world", (mutant) => {
-  for (const patch of patchesOf(mutant)) expect(patched(sourceOf(patch.file), patch)).not.toBe(sourceOf(patch.file));
-  expect(tableWorlds.map(({ name }) => name)).toContain(mutant.world);
-});
+test.each(exploredTableMutants)(
+  "the mutant $name applies to the current source and names an existing world",
+  (mutant) => {
+    for (const patch of patchesOf(mutant)) expect(patched(sourceOf(patch.file), patch)).not.toBe(sourceOf(patch.file));
+    expect(tableWorlds.map(({ name }) => name)).toContain(mutant.world);
+  },
+);

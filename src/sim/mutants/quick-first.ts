@@ -1,6 +1,6 @@
 /**
- * The order in which a hunt for a mutant runs its seeds. Most seeds take less than a second, those with many nodes or
- * requests up to a hundred times as long, and most mutants fail in quick ones, too.
+ * Orders the seeds that are run to catch a mutant. Most seeds take less than a second, while those with many nodes or
+ * requests take up to a hundred times as long. Quick seeds catch most mutants, so they run first.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -9,11 +9,11 @@ import { sampleSeedPlan } from "../seed-plan.ts";
 /** Sorting all seeds by cost would begin with many clusters of two nodes, in which little can go wrong. */
 const WINDOW = 50;
 const QUICK_SHARE = 0.5;
-/** A rough time of a request, and its cost compared with a second of one link. */
+/** The approximate duration of a request, and its cost relative to simulating one link for a second. */
 const REQUEST_MS = 40;
 const REQUEST_COST = 3;
 
-/** `count` seeds from `first` on, each `step` after the one before: the quick ones of each window, then the others. */
+/** Returns `count` seeds, starting at `first` and `step` apart: the quick seeds of each window first, then the rest. */
 export function quickFirst(first: number, count: number, step = 1): number[] {
   const seeds = Array.from({ length: count }, (_, i) => first + i * step);
   const costs = new Map(seeds.map((seed) => [seed, costOf(seed)]));
@@ -26,7 +26,9 @@ export function quickFirst(first: number, count: number, step = 1): number[] {
   return [...quick, ...seeds.filter((seed) => !quick.has(seed)).sort(byCost)];
 }
 
-/** For as long as there are faults, every node talks to every other and clients send requests. */
+/**
+ * Estimates a seed's cost: throughout the fault phase, all pairs of nodes exchange messages and clients send requests.
+ */
 function costOf(seed: number): number {
   const { cluster, workload } = sampleSeedPlan(seed, Prng.fromNumber(seed).fork(), {});
   const requestsPerSecond = (1_000 * workload.callers) / (workload.thinkMsMax / 2 + REQUEST_MS);

@@ -22,7 +22,7 @@ const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "wire", "sim"];
-/** Inside the project, so that packages are found; ignored by git and the tools. */
+/** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
 export const mutants = [
@@ -42,7 +42,7 @@ export function mutantNamed(name: string): Mutant {
   return mutant;
 }
 
-/** Some mutants neither fail nor end, because they loop within a step. */
+/** A time limit is needed because some mutants loop forever within a step. */
 const MINUTES_MAX = 60;
 
 /** The unchanged text of a source file. */
@@ -57,7 +57,7 @@ export function sourceOf(file: string): string {
  * @throws Error if a patch no longer matches the source.
  */
 export function makeTree(mutant: Mutant | undefined): string {
-  // Applied before anything is copied, so that a patch that does not match leaves no folder behind.
+  // Apply the patches before copying anything, so that a patch that does not match leaves no folder behind.
   const texts = new Map<string, string>();
   if (mutant !== undefined)
     for (const patch of patchesOf(mutant))
@@ -74,7 +74,7 @@ export function removeTree(tree: string): void {
   rmSync(tree, { recursive: true, force: true });
 }
 
-/** Running processes and their folders. If this process is terminated, it ends them and deletes the folders. */
+/** Child processes and their folders. If this process is terminated, it kills the children and deletes the folders. */
 const running = new Map<ChildProcess, string>();
 
 function endAll(): never {

@@ -1,8 +1,8 @@
 /**
- * Recorded older builds together with current nodes, over bytes: each side uses its own codec, and any message
- * that does not parse fails the test. `version-1.js` is the node from before protocol version 2
- * (core/protocol/protocol-versions.ts): it reads and writes only version 1. `version-2.js` is the last build
- * before version 3, and `version-3.js` the last before version 4. `src/store/recorded-store.test.ts` covers its tables.
+ * Runs recorded older builds together with current nodes. They exchange bytes: each side uses its own codec, and any
+ * message that does not parse fails the test. `version-1.js` is the node from before protocol version 2
+ * (core/protocol/protocol-versions.ts), and reads and writes only version 1. `version-2.js` is the last build before
+ * version 3, and `version-3.js` the last before version 4. `src/store/recorded-store.test.ts` covers its tables.
  */
 
 import { describe, expect, test } from "vitest";
@@ -36,12 +36,14 @@ const older: Partial<Config> = { ...quick, protocolMax: 1 };
 const released: Partial<Config> = { ...quick, protocolMax: 2 };
 const withTables: Partial<Config> = { ...quick, protocolMax: 3 };
 
-/** The recorded build that plays a node with this configuration; undefined for the current one. */
+/** The recorded build that runs a node with this configuration; undefined for the current build. */
 function recordedFor({ protocolMax }: Partial<Config>): typeof second | undefined {
   return [recorded, second, third][(protocolMax ?? Infinity) - 1];
 }
 
-/** Versions 1 and 2 answer callers by an effect for each kind of answer, later ones by the effect `answer`. */
+/**
+ * Versions 1 and 2 have a separate effect for each kind of reply to a client. Later versions use the effect `answer`.
+ */
 const ANSWERS = new Set(["reply", "report-sizes", "report-change", "gathered", "bucket-set", "report-statistics"]);
 
 function withCurrentAnswers(node: SimulatedNode): SimulatedNode {
@@ -58,7 +60,7 @@ function withCurrentAnswers(node: SimulatedNode): SimulatedNode {
 class World {
   readonly simulator: Simulator;
   readonly notes: { readonly node: NodeId; readonly note: Note }[] = [];
-  /** What replicas have answered. */
+  /** The replies that replicas have sent. */
   readonly replies: Message[] = [];
   readonly #prng = Prng.fromNumber(11);
   #hosts = 0;
@@ -175,7 +177,7 @@ describe("a recorded build of version 1 in a ring of current nodes", () => {
   test("joins, holds its share, and serves old and new records", () => {
     const { world, today, old } = mixedRing();
     expect(world.phase(old)).toBe("member");
-    // It really is the recorded build: it has no protocol versions.
+    // Confirm that this is the recorded build, which does not report a protocol version.
     expect(world.simulator.inspect(old)).not.toHaveProperty("protocol");
     expect(world.records(old)).toBeGreaterThan(10);
     for (const [i, key] of keys.entries()) expect(world.get(old, key)).toEqual([`${i}`]);
@@ -188,7 +190,7 @@ describe("a recorded build of version 1 in a ring of current nodes", () => {
   });
 
   // Paper: E18.
-  test("hints reach each side from the other, and anti-entropy repairs the rest", () => {
+  test("exchanges hints with current nodes in both directions, and anti-entropy repairs the rest", () => {
     const { world, today, old } = mixedRing();
     for (const [away, asked] of [
       [old, today[0]!],
@@ -245,7 +247,7 @@ describe("a recorded build of version 1 in a ring of current nodes", () => {
     };
     expect(gather(2)).toMatchObject({ outcome: "done", part: { unread: [old], coversW: 2, attempts: 1 } });
     expect(gather(1)).toMatchObject({ outcome: "done", part: { unread: [old], coversW: 2, attempts: 1 } });
-    // It also does not ask again and again until the timeout.
+    // The export also does not keep retrying until the timeout.
     expect(tookMs).toBeLessThan(2_000);
   });
 
@@ -345,7 +347,7 @@ describe("the recorded build of version 2 in a ring of current nodes", () => {
     expect(world.replies.slice(2)).toMatchObject([{ outcome: "stored", durability: "relaxed" }, { outcome: "same" }]);
   });
 
-  test("gets its hints, serves a light client, and is sent nothing of channels or followers", () => {
+  test("receives its hints, serves a light client, and is sent no channel or follower messages", () => {
     const { world, today, old } = mixedRing(released);
     const { simulator } = world;
     const light = world.add(quick, { light: true });
@@ -388,7 +390,7 @@ describe("the recorded build of version 3 in a ring of current nodes", () => {
   });
 });
 
-describe("upgrades and the way back", () => {
+describe("upgrades and downgrades", () => {
   // Paper: E18.
   test("a ring of the recorded build is upgraded on the same disks, node by node, without losing data", () => {
     const world = new World();
@@ -448,7 +450,7 @@ describe("upgrades and the way back", () => {
   });
 });
 
-test("a failure report names nodes whose disk refused, which older builds read as silent", () => {
+test("a failure report names nodes whose disk rejected the write, and older builds read them as silent", () => {
   const [a, b, c] = ["a", "b", "c"].map((digit) => digit.repeat(32) as NodeId) as [NodeId, NodeId, NodeId];
   const counts = { needed: 2, counted: 3, ownersNeeded: 0, ownersAnswered: 0 };
   const sinceThen = { strictNeeded: 0, strictAnswered: 0, inMemory: 0 };
@@ -463,7 +465,7 @@ test("a failure report names nodes whose disk refused, which older builds read a
     });
 });
 
-describe("the greeting", () => {
+describe("the handshake", () => {
   const secret = new Uint8Array(32).fill(5);
   const filled = (byte: number): Uint8Array => new Uint8Array(32).fill(byte);
   const options = (given: Partial<HandshakeOptions>): HandshakeOptions => ({
@@ -480,7 +482,7 @@ describe("the greeting", () => {
   });
   const theirs = { self: "b".repeat(32) as NodeId, role: "responder", nonce: filled(2) } as const;
 
-  test.each([1, 2, 3])("of the build of version %i succeeds and names what it reads", (max) => {
+  test.each([1, 2, 3])("with the build of version %i succeeds and reports that build's protocol range", (max) => {
     const build = recordedFor({ protocolMax: max })!;
     const mine = new Handshake(options({}));
     const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));
@@ -491,7 +493,7 @@ describe("the greeting", () => {
     expect(old.receive(proofOfMine.proof)).toMatchObject({ kind: "done" });
   });
 
-  test("of a build without version 1 is refused by both sides, which name both ranges", () => {
+  test("with a build that lacks version 1 fails on both sides, and both errors name both ranges", () => {
     const later = new Handshake(options({ protocol: { min: 2, max: 3 } }));
     const old = new recorded.Handshake(options({ ...theirs, protocol: recorded.LINK_PROTOCOL }));
     expect(() => later.receive(old.hello)).toThrow(ProtocolVersionError);

@@ -1,4 +1,4 @@
-/** What a scenario shows and checks: `owners`, `disk` and everything after `check`. */
+/** Implements the scenario commands that print or check state: `owners`, `disk` and `check`. */
 
 import { bucketNamed } from "../../core/membership/buckets.ts";
 import { dormantMembers } from "../../core/membership/dormant-entries.ts";
@@ -17,7 +17,7 @@ import type { ScenarioTranscript } from "./scenario-transcript.ts";
 import { ScenarioError, duration } from "./scenario-words.ts";
 
 export class ScenarioChecks {
-  /** The figures of the last `load`. */
+  /** The metrics of the last `load` command. */
   load: Readonly<Record<string, number>> = {};
   readonly #cluster: ScenarioCluster;
   readonly #clients: ScenarioClients;
@@ -71,7 +71,7 @@ export class ScenarioChecks {
     if (!so) throw new Error(`not so: ${typeof actual === "object" ? actual.join(", ") : actual}`);
   }
 
-  /** The value that a check asks about: a word, a number, or the values of siblings. */
+  /** Evaluates the subject of a check to a word, a number, or the values of siblings. */
   #look([subject = "", ...rest]: readonly string[]): string | number | readonly string[] {
     if (subject === "owners" || subject === "counted" || subject === "joining" || subject === "fallbacks")
       return this.#list(rest[0] as Key)[subject];

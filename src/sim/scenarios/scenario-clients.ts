@@ -1,6 +1,6 @@
 /**
- * The clients of a scenario: `a put carts/bob milk` and the like. At each node, a client remembers the contexts of its
- * last read and its last put of each key. Limit: a request may take WAIT_MS_MAX.
+ * Implements the client commands of a scenario, such as `a put carts/bob milk`. The client at each node remembers the
+ * contexts of its last read and its last put of each key. Limit: a request may take up to WAIT_MS_MAX.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -20,19 +20,19 @@ import { ScenarioError, numbersOf, signedDuration } from "./scenario-words.ts";
 export const WAIT_MS_MAX: Millis = 20_000;
 
 export class ScenarioClients {
-  /** What each node has learned of the keys that it follows. */
+  /** The records that each node has received for the keys that it follows. */
   readonly followed = new Map<NodeId, { readonly records: Map<Key, DvvSet>; state: string }>();
   readonly #cluster: ScenarioCluster;
   readonly #world: Simulator;
   readonly #transcript: ScenarioTranscript;
-  /** By node and key. */
+  /** The contexts of the last read and the last put, by node and key. */
   readonly #read = new Map<string, Seen>();
   readonly #put = new Map<string, Seen>();
   /** The ids of puts that the script names by `op=`. */
   readonly #operations = new Map<string, OperationId>();
   readonly #bucketsSet = new Set<string>();
   readonly #answers = new Map<NodeId, string>();
-  /** How far the clocks of clients are off, by node. */
+  /** The offset of the client's clock at each node. */
   readonly #clocks = new Map<NodeId, Millis>();
   readonly #drawn = Prng.fromNumber(1);
 
@@ -139,7 +139,10 @@ export class ScenarioClients {
     );
   }
 
-  /** `answer` takes the outcome in a word, and the line for the transcript. */
+  /**
+   * Sends a request and waits for the reply unless `later` is set. `answer` takes a one-word outcome and the transcript
+   * line.
+   */
   awaitAnswer(node: NodeId, later: boolean, ask: (answer: (outcome: string, text: string) => void) => void): void {
     let answered = false;
     this.#answers.delete(node);
@@ -198,7 +201,7 @@ export class ScenarioClients {
     });
   }
 
-  /** The context that `seen` or `own` asks for; undefined for a put without context. */
+  /** The context selected by `seen` or `own`; undefined for a put without a context. */
   #baseOf(node: NodeId, key: Key, words: readonly string[]): Seen | undefined {
     for (const word of words) {
       const [what, whose] = word.split("=");

@@ -1,6 +1,6 @@
 /**
- * The cluster of a scenario: its nodes by name, and the checkers that watch it. `README.md` explains the commands that
- * its methods carry out. Limit: settling may take SETTLE_MS_MAX.
+ * The cluster of a scenario: its nodes by name, and the checkers that observe it. `README.md` explains the commands
+ * that its methods implement. Limit: settling may take up to SETTLE_MS_MAX.
  */
 
 import {
@@ -39,7 +39,7 @@ import { ScenarioTranscript } from "./scenario-transcript.ts";
 import { ScenarioError, idOf, numbersOf } from "./scenario-words.ts";
 
 const SETTLE_MS_MAX: Millis = 180_000;
-/** Rest must last this long: nodes still pass on tokens some seconds after a view has changed. */
+/** The cluster must stay settled this long, because nodes still transfer tokens some seconds after a view change. */
 const REST_MS: Millis = 6_000;
 
 export class ScenarioCluster {
@@ -50,9 +50,9 @@ export class ScenarioCluster {
   readonly durability: DurabilityChecker;
   readonly convergence: ConvergenceChecker;
   readonly nodes = new Map<string, NodeId>();
-  /** The messages of channels that have arrived, in their order. */
+  /** The channel messages received so far, in order. */
   readonly heard: { readonly node: NodeId; readonly text: string }[] = [];
-  /** How often each note was made. */
+  /** How often each kind of trace event was emitted. */
   readonly notes = new Map<Note["what"], number>();
   readonly #shortcuts: ShortcutChecker;
   readonly #dormancy: DormancyChecker;
@@ -64,7 +64,7 @@ export class ScenarioCluster {
   readonly #parameters: ClusterParameters;
   #first: NodeId | undefined;
 
-  /** Reads the words after `cluster`: names of nodes and options. Returns when the cluster is ready. */
+  /** Parses the node names and options after `cluster`, and returns when the cluster is ready. */
   constructor(words: readonly string[], lines: string[]) {
     const numbers = numbersOf(words);
     const asked: Partial<ClusterParameters> = {
@@ -158,7 +158,7 @@ export class ScenarioCluster {
     for (const word of via < 0 ? words : words.slice(0, via)) this.#add(word, undefined, seed);
   }
 
-  /** Starts a node that knows no other and founds the same cluster separately. */
+  /** Starts a node without seeds, which bootstraps the same cluster separately. */
   found(name: string): void {
     this.#add(name, this.#parameters, undefined);
   }
@@ -237,14 +237,14 @@ export class ScenarioCluster {
     throw new Error(`no rest within ${SETTLE_MS_MAX} ms: ${missing ?? "it changes all the time"}`);
   }
 
-  /** Its disk has gone back in time, so it may repeat a start. */
+  /** Call this after a node's disk was restored from a backup, since the node may then repeat an incarnation. */
   onOldDisk(node: NodeId): void {
     this.durability.onOldDisk(node);
     this.#tables.onRestored(node);
     this.#answers = new AnswerChecker(this.simulator);
   }
 
-  /** Crashes these nodes and takes from their disks what was not flushed. */
+  /** Crashes these nodes and discards their unflushed commits. */
   cutPower(nodes: readonly NodeId[]): void {
     for (const node of nodes) this.simulator.crash(node);
     new Budget(this.simulator, this.history, this.durability).losePower(nodes, 0, (what) => {

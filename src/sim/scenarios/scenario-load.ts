@@ -1,13 +1,13 @@
-/** The command `load`: puts of new keys at a fixed rate, whether or not earlier ones are answered. */
+/** Implements the command `load`: puts new keys at a fixed rate, without waiting for earlier puts to complete. */
 
 import type { Key, Millis, OperationId } from "../../core/protocol/identifiers.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 import { ScenarioError, duration } from "./scenario-words.ts";
 
-/** `slowest`: the longest time of an acknowledged put among the last third, in milliseconds. */
+/** `slowest` is the highest latency, in milliseconds, of an acknowledged put in the last third of the load. */
 export type LoadFigures = Record<"ok" | "overloaded" | "failed" | "hints" | "forwarded" | "slowest", number>;
 
-/** Reads the words after `load`, and returns when all puts have ended. */
+/** Parses the arguments of `load`, and returns when all puts have completed or failed. */
 export function runLoad(cluster: ScenarioCluster, [number, span, ...names]: readonly string[]): LoadFigures {
   const { simulator: world, transcript, history, notes } = cluster;
   const [count, spanMs, writers] = [Number(number), duration(span), cluster.several(names)];

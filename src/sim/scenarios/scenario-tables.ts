@@ -1,4 +1,7 @@
-/** The tables of a scenario: `a update tickets/hamlet by=ada if by=nobody`, recoveries, and checks of the group. */
+/**
+ * Implements the table commands of a scenario: requests such as `a update tickets/hamlet by=ada if by=nobody`,
+ * recoveries, and checks of the consensus group.
+ */
 
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
@@ -36,7 +39,7 @@ export class ScenarioTables {
   readonly #results = new Map<NodeId, TableResult | undefined>();
   readonly #drawn = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
-  /** The index of the last answer. */
+  /** The log index reported by the last reply. */
   #committed = 0;
 
   constructor(cluster: ScenarioCluster, clients: ScenarioClients) {
@@ -44,7 +47,7 @@ export class ScenarioTables {
     this.#clients = clients;
   }
 
-  /** False if the request is not about tables. */
+  /** Runs a table request. Returns false if the request is not about tables. */
   request(name: string, [verb = "", path = "", ...rest]: readonly string[]): boolean {
     if (verb === "table") this.#define(this.#cluster.node(name), path, rest);
     else if (verb === "plan") {
@@ -65,7 +68,7 @@ export class ScenarioTables {
     return true;
   }
 
-  /** What a check asks about; undefined if it is not about tables. */
+  /** Evaluates the subject of a check; undefined if the check is not about tables. */
   look(node: NodeId, [what, word = "", ...rest]: readonly string[]): string | number | undefined {
     const { simulator } = this.#cluster;
     const nameOf = (each: NodeId): string => simulator.nameOf(each);
@@ -120,7 +123,7 @@ export class ScenarioTables {
     this.#cluster.onOldDisk(node);
   }
 
-  /** Starts the node again with this rule as its option. */
+  /** Restarts the node with this value of the option `tableVotes`. */
   setVotes(node: NodeId, tableVotes: string | undefined): void {
     const { simulator } = this.#cluster;
     if (tableVotes !== "servers" && tableVotes !== "shared") throw new ScenarioError("the rule is servers or shared");
@@ -165,7 +168,7 @@ export class ScenarioTables {
     return this.#ask(node, { kind: "get", keys: [this.#keyOf(path)], isEventual: words.includes("eventual") }, words);
   }
 
-  /** Those besides the key. */
+  /** Formats the attributes of the item that was read, omitting its key and expiry. */
   #attributesIn(path: string, result: TableResult | undefined): string {
     if (result?.outcome !== "read") return outcomeOf(result);
     const { text } = result.items[0]!;
@@ -204,7 +207,7 @@ export class ScenarioTables {
     return /^\d+$/.test(word) ? Number(word) : word;
   }
 
-  /** Undefined without an answer, and with `later`. */
+  /** Sends a request and returns its result; undefined if there is no reply or the request has the option `later`. */
   #ask(node: NodeId, ask: TableAsk, words: readonly string[] = [], showsItems = true): TableResult | undefined {
     const { simulator } = this.#cluster;
     this.#results.delete(node);

@@ -10,12 +10,12 @@ import { type Names, formatMessage, formatNote, formatTime, isAboutKeys, isNotab
 import type { Simulator } from "../world/simulator.ts";
 import { ScenarioError } from "./scenario-words.ts";
 
-/** Indents what happened under its command. */
+/** The indentation of the output lines under a command. */
 export const OUTPUT = "  ";
 
 type Shown = "answers" | "events" | "notes" | "partitions" | "messages";
 
-/** Notes about work that nodes do without requests. */
+/** Trace events about background work. */
 const BACKGROUND: ReadonlySet<Note["what"]> = new Set<Note["what"]>([
   "admission",
   "caught-up",
@@ -37,7 +37,7 @@ const BACKGROUND: ReadonlySet<Note["what"]> = new Set<Note["what"]>([
 
 export class ScenarioTranscript {
   readonly names: Names;
-  /** Nothing but refusals is written. */
+  /** While this is set, only `admission` trace events and other lines marked `evenIfQuiet` are logged by `tell`. */
   quiet = false;
   /** The virtual time that the transcript shows as 0. */
   startsAt: Millis = 0;
@@ -45,7 +45,7 @@ export class ScenarioTranscript {
   readonly #simulator: Simulator;
   #shown: Shown = "events";
 
-  /** `lines` gets the output, after the command that caused it. */
+  /** Output is appended to `lines`, after the command that caused it. */
   constructor(lines: string[], simulator: Simulator) {
     this.#lines = lines;
     this.#simulator = simulator;
@@ -62,7 +62,7 @@ export class ScenarioTranscript {
     this.#lines.push(OUTPUT + text);
   }
 
-  /** Adds what happened at a node, with the time. */
+  /** Adds a timestamped line about a node. */
   tell(node: NodeId, text: string, evenIfQuiet = false): void {
     if (this.quiet && !evenIfQuiet) return;
     this.add(`${formatTime(this.#simulator.now - this.startsAt)} ${this.#simulator.nameOf(node)} ${text}`);

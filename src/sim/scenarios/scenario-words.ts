@@ -1,4 +1,4 @@
-/** Reads the words of a command: durations, factors, options and kinds of messages. */
+/** Parses the arguments of scenario commands: durations, factors, options and message kinds. */
 
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -10,7 +10,7 @@ export class ScenarioError extends Error {
   override readonly name = "ScenarioError";
 }
 
-/** The name in hexadecimal, so that nodes are ordered by name and the ring does not depend on the seed. */
+/** A node's id is its name in hexadecimal, so that nodes sort by name and the ring does not depend on the seed. */
 export function idOf(name: string): NodeId {
   return toHex(utf8Encode(name)).padEnd(32, "0") as NodeId;
 }
@@ -29,19 +29,19 @@ export function duration(word: string | undefined): Millis {
   return Number(match[1]) * unit;
 }
 
-/** `+1h` or `-5s` */
+/** Converts `+1h` or `-5s` to milliseconds. */
 export function signedDuration(word = ""): Millis {
   return (word.startsWith("-") ? -1 : 1) * duration(word.slice(1));
 }
 
-/** `50x` */
+/** Converts `50x` to the number 50. */
 export function factor(word: string | undefined): number {
   const match = /^(\d+)x$/.exec(word ?? "");
   if (match === null) throw new ScenarioError(`${word ?? "nothing"} is no factor; 50x is`);
   return Number(match[1]);
 }
 
-/** Reads `n=3 w=2` as numbers by name. */
+/** Parses `n=3 w=2` into a map of numbers. */
 export function numbersOf(words: readonly string[]): Map<string, number> {
   const numbers = new Map<string, number>();
   for (const word of words) {

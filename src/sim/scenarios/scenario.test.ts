@@ -20,7 +20,7 @@ describe("scenario", () => {
     });
   }
 
-  test("each file describes its danger and checks something", () => {
+  test("each file begins with a description and contains a check or a seed", () => {
     expect(files.length).toBeGreaterThanOrEqual(24);
     for (const file of files) {
       const text = readFileSync(folder + file, "utf8");
@@ -103,7 +103,7 @@ describe("the language", () => {
     expect(cause).toBeInstanceOf(InvariantViolation);
   });
 
-  test("a cluster that does not come to rest ends the scenario", () => {
+  test("a cluster that does not settle ends the scenario", () => {
     expect(() => runScenario(`${calm}partition a | b c\nwait 8s\na put carts/bob milk w=1\nsettle`)).toThrow(
       /no rest within/,
     );

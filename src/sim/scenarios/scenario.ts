@@ -1,7 +1,7 @@
 /**
  * Runs scenarios: short scripts for simulated nodes, each with its transcript. `README.md` explains the language.
  *
- * The checkers watch as in any simulation. A broken invariant or a failed `check` ends the scenario, so a wrong
+ * The checkers run as in any simulation. A broken invariant or a failed `check` ends the scenario, so a wrong
  * transcript cannot be accepted by mistake.
  */
 
@@ -21,16 +21,16 @@ import { ScenarioError, duration, factor, kindOf, signedDuration } from "./scena
 const LINES_IN_FAILURE = 40;
 
 /**
- * A check failed, the cluster did not come to rest, or an invariant broke (which is then the `cause`). The
- * message contains the end of the transcript.
+ * Thrown when a check fails, the cluster does not settle, or an invariant breaks (the violation is then the `cause`).
+ * The message contains the end of the transcript.
  */
 export class ScenarioFailure extends Error {
   override readonly name = "ScenarioFailure";
 }
 
 /**
- * Runs a script and returns it with what happened indented under each command. Indented lines of the script are
- * an earlier transcript and are replaced. The same script always gives the same result.
+ * Runs a script and returns it with the output of each command indented below the command. Indented lines in the input
+ * are an earlier transcript and are replaced. The same script always gives the same result.
  */
 export function runScenario(script: string): string {
   const lines = script.trimEnd().split("\n");

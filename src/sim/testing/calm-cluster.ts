@@ -1,4 +1,4 @@
-/** What several tests of the simulator need: a cluster without faults, and the invariant that a check breaks. */
+/** Helpers for the simulator's tests: a cluster without faults, and a way to find which invariant a check breaks. */
 
 import { type ClusterParameters, type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
@@ -10,8 +10,8 @@ import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
 
 /**
- * Starts one node for each name, each in its own zone. The first founds the cluster, with n=3, r=2, w=2 and 16
- * partitions unless `parameters` say otherwise; the others join when time passes.
+ * Starts one node for each name, each in its own zone. The first node bootstraps the cluster, with n=3, r=2, w=2 and 16
+ * partitions unless `parameters` overrides them. The others join once virtual time advances.
  */
 export function calmCluster(
   names: readonly string[],

@@ -7,7 +7,7 @@ import { Simulator } from "./simulator.ts";
 import { calmNetwork } from "./virtual-network.ts";
 import { calmStorage } from "./virtual-storage.ts";
 
-/** Twenty puts at once in a cluster whose nodes take events in batches. */
+/** Runs twenty concurrent puts in a cluster whose nodes process events in batches. */
 function run(isQuiet: boolean) {
   const effects: Effect[] = [];
   const outcomes: (string | undefined)[] = [];
@@ -43,7 +43,7 @@ function run(isQuiet: boolean) {
   return { effects, outcomes, largest, statistics: simulator.statisticsOf(first) };
 }
 
-test("quiet steps leave out the notes of each write, and nothing else changes", () => {
+test("quiet steps omit the trace events of each write and change nothing else", () => {
   const told = run(false);
   expect(told.outcomes).toEqual(Array(20).fill("put"));
   expect(told.largest).toBeGreaterThanOrEqual(20);

@@ -1,8 +1,8 @@
 /**
- * Virtual time: the present moment and the queue of future events, a binary heap ordered by (time, sequence). Events
- * due at the same time run in the order in which they were scheduled, so that the seed alone decides a run.
+ * Virtual time: the current time and the queue of future events, a binary heap ordered by (time, sequence). Events due
+ * at the same time run in the order in which they were scheduled, so that the seed alone determines a run.
  *
- * Limit: SCHEDULED_MAX events. More can only mean a runaway loop, which is a bug.
+ * Limit: SCHEDULED_MAX events. Exceeding it can only mean a runaway loop, which is a bug.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -39,7 +39,7 @@ export class EventQueue {
     return this.#heap[0]?.time;
   }
 
-  /** Runs `run` in `delayMs` from now. */
+  /** Calls `run` after `delayMs` of virtual time. */
   after(delayMs: Millis, run: () => void): void {
     this.push(this.#now + Math.max(0, delayMs), run);
   }

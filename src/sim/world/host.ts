@@ -1,10 +1,10 @@
 /**
- * A simulated computer with a disk and, while it runs, a node. Its states: running; frozen (events wait until it
- * thaws); down (crashed, disk intact); wiped (gone for good).
+ * A simulated computer with a disk and, while it runs, a node. A host is running, frozen (events are queued until it
+ * thaws), down (crashed, with its disk intact) or wiped (permanently lost).
  *
- * A host gives its node events, singly or in batches, with the time of its own clock, and performs the effects. Time
- * never goes back, and each storage effect is answered once. A node that throws or loops without end stops the run
- * with a `SimulationError`.
+ * The host passes events to its node, singly or in batches, stamped with its own clock, and performs the returned
+ * effects. Time never goes backwards, and each storage effect is answered once. A node that throws or loops forever
+ * stops the run with a `SimulationError`.
  */
 
 import { unreachable } from "../../base/assert.ts";
@@ -22,9 +22,9 @@ import type { HostOptions, SimulatedNode, SimulatorOptions } from "./simulator-o
 import type { VirtualNetwork } from "./virtual-network.ts";
 import { VirtualStorage } from "./virtual-storage.ts";
 
-/** More steps of one node at one time than this can only mean a loop without end. */
+/** A node that takes more steps than this without time advancing must be in an infinite loop. */
 const STEPS_PER_MOMENT_MAX = 20_000;
-/** How long after a link to a seed was lost or refused it is dialled again. */
+/** The delay before a seed node is dialled again after its link was lost or refused. */
 const SEED_REDIAL_MS: Millis = 2_000;
 /** Virtual wall-clock time at the start of every run. */
 export const WALL_START: Millis = 1_700_000_000_000;
@@ -52,18 +52,18 @@ export interface HostWorld {
   isStepping: boolean;
 }
 
-/** A client that waits for answers of this kind. */
+/** A client that is waiting for replies of one kind. */
 interface Client {
   readonly kind: Answer["kind"];
   answered(answer: Answer): void;
-  /** The node ended first. */
+  /** Called if the node stops before it has replied. */
   readonly ended: (() => void) | undefined;
 }
 
 export class Host {
   readonly id: NodeId;
   readonly storage: VirtualStorage;
-  /** How far its wall clock is off. */
+  /** The offset of this host's wall clock. */
   wallSkewMs: Millis;
   readonly #world: HostWorld;
   #options: HostOptions;
@@ -80,9 +80,9 @@ export class Host {
    */
   #clockRate: number;
   #wallRate: number;
-  /** Set while its computer sleeps, and the node's clock stands still. */
+  /** Set while the computer sleeps and the node's clock is paused. */
   #asleepSince: Millis | undefined;
-  /** The earliest wake that is scheduled; undefined when none is. */
+  /** The time of the earliest scheduled wake-up; undefined if there is none. */
   #armedAt: Millis | undefined;
   /** Timers fire only at whole multiples of this. */
   #throttleMs: Millis = 1;
@@ -95,7 +95,7 @@ export class Host {
   #steppedAt: Millis = -1;
   #stepsThen = 0;
 
-  /** `start` then starts its node. */
+  /** Creates the host. Call `start` to start its node. */
   constructor(world: HostWorld, options: HostOptions) {
     const { storage, storageCodec, observer, skewedClocks, driftingClocks, clockRates } = world.options;
     const { queue } = world;
@@ -145,7 +145,7 @@ export class Host {
     return this.#thawedAt;
   }
 
-  /** Whether it is hidden, so that its timers fire only at multiples of its throttle interval. */
+  /** Whether the tab is hidden, so that its timers fire only at multiples of the throttle interval. */
   get isThrottled(): boolean {
     return this.#throttleMs > 1;
   }
@@ -154,12 +154,12 @@ export class Host {
     return this.#clockRate;
   }
 
-  /** The time that its wall clock shows. */
+  /** The current reading of this host's wall clock. */
   get wallMs(): Millis {
     return WALL_START + Math.floor(this.#world.queue.now * this.#wallRate) + this.wallSkewMs;
   }
 
-  /** The protocol versions that the node's greeting names when a link comes up; none if its build is current. */
+  /** The protocol range that the node announces in its handshake; omitted if the node runs the current build. */
   get greeting(): { readonly protocol?: ProtocolRange } {
     const { protocolMax } = this.#options.config;
     return protocolMax < PROTOCOL_VERSION ? { protocol: { min: PROTOCOL_MIN, max: protocolMax } } : {};
@@ -174,7 +174,7 @@ export class Host {
     return [...(this.#node?.buffered?.() ?? [])];
   }
 
-  // Starting and ending
+  // Starting and stopping
 
   /** Starts a node from what is on the disk. */
   start(): void {
@@ -184,7 +184,7 @@ export class Host {
     const { meta } = this.storage;
     this.#clockOrigin = options.skewedClocks === true ? prng.below(1_000_000) : 0;
     this.#steppedAt = -1;
-    // A build from before tables does not look at their rows.
+    // A build that predates tables does not read the table data.
     const hasTables = reads(config.protocolMax, "table-message");
     const savedTables = hasTables ? this.storage.savedTables() : new Map<string, string>();
     const node = options.makeNode({ id: this.id, config, meta, seed, seeds, savedTables }, light === true);
@@ -196,20 +196,20 @@ export class Host {
   }
 
   /**
-   * Dials the seeds and keeps a link to each, as a tab does to its server. That is the host's task: it knows
-   * the seeds from outside.
+   * Dials the seed nodes and keeps a link to each, as a tab does with its server. This is the host's task, because the
+   * seeds come from outside the node.
    */
   #dialSeeds(node: SimulatedNode): void {
     const { seeds } = this.#options;
     if (this.#node !== node || seeds.length === 0) return;
     const { network } = this.#world;
-    // A seed that is a tab has a link limit. A real transport greets such a tab only while it has no link at all.
+    // A seed that is a tab has a link limit, so a real transport dials it only while it has no link at all.
     if (node.isRouting !== true || network.linksOf(this.id) === 0)
       for (const seed of seeds) network.connect(this.id, seed);
     this.#world.queue.after(SEED_REDIAL_MS, () => this.#dialSeeds(node));
   }
 
-  /** The node runs with this config from its next start on, for instance as another build. */
+  /** Sets the config for the node's next start, for example to simulate another build. */
   reconfigure(config: Config): void {
     const { name, config: before } = this.#options;
     if (config.protocolMax !== before.protocolMax)
@@ -217,7 +217,7 @@ export class Host {
     this.#options = { ...this.#options, config };
   }
 
-  /** The node ends now. Its disk keeps what was durable, and perhaps some of the commits in progress. */
+  /** Stops the node immediately. Its disk keeps the durable data, and possibly some of the commits in flight. */
   crash(): void {
     if (this.#node === undefined) return;
     this.#tell(`crash ${this.#options.name}`);
@@ -225,7 +225,7 @@ export class Host {
     this.#world.network.nodeCrashed(this.id);
   }
 
-  /** Closes the tab as a user does. Like a crash, but peers receive a goodbye. */
+  /** Closes the tab as a user does. This is like a crash, except that peers are notified. */
   close(): void {
     if (this.#node === undefined) return;
     this.#tell(`close ${this.#options.name}`);
@@ -240,7 +240,7 @@ export class Host {
     this.start();
   }
 
-  /** The node and its disk are lost for good. */
+  /** Destroys the node and its disk permanently. */
   wipe(): void {
     this.crash();
     this.#tell(`wipe ${this.#options.name}`);
@@ -278,8 +278,8 @@ export class Host {
   // Freezing, hiding and recovering
 
   /**
-   * The node takes no events for this long; an earlier freeze that ends later still counts. Then it takes all
-   * that waited, at once.
+   * Queues the node's events for this long, or until an earlier freeze ends if that is later. The node then receives
+   * all queued events immediately.
    */
   freeze(durationMs: Millis): void {
     const { queue } = this.#world;
@@ -293,7 +293,7 @@ export class Host {
     });
   }
 
-  /** Like `freeze`, but the node's clock stands still while the wall clock goes on, as in a closed laptop. */
+  /** Like `freeze`, but the node's clock pauses while the wall clock keeps running, as in a closed laptop. */
   sleep(durationMs: Millis): void {
     if (this.#node === undefined) return;
     this.#tell(`the clock of ${this.#options.name} stands still`);
@@ -301,14 +301,14 @@ export class Host {
     this.freeze(durationMs);
   }
 
-  /** Both of its clocks go on at this rate, a multiple of 1/128. */
+  /** Sets the rate of both the monotonic clock and the wall clock. The rate must be a multiple of 1/128. */
   setClockRate(rate: number): void {
     const { now } = this.#world.queue;
     this.#tell(`the clocks of ${this.#options.name} run at ${rate}`);
     this.#clockOrigin += now * (this.#clockRate - rate);
     this.wallSkewMs += Math.floor(now * this.#wallRate) - Math.floor(now * rate);
     this.#clockRate = this.#wallRate = rate;
-    // As after a freeze, its answers may be late.
+    // As after a freeze, the node's replies may be late.
     this.#thawedAt = now;
     if (this.#node !== undefined) this.#arm(this.#node);
   }
@@ -327,20 +327,21 @@ export class Host {
   }
 
   /**
-   * Moves its tab to the background, where timers fire only at whole multiples of `throttleMs`, or back to the front.
+   * Moves the tab to the background, where timers fire only at whole multiples of `throttleMs`, or back to the
+   * foreground.
    */
   setVisibility(hidden: boolean, throttleMs: Millis = 1): void {
     if (hidden) this.#tell(`hide ${this.#options.name}, timers every ${throttleMs} ms`);
     this.#throttleMs = hidden ? throttleMs : 1;
-    // Wakes that the throttling delayed are due at once.
+    // Wake-ups that were delayed by throttling are due immediately.
     this.#armedAt = undefined;
     this.receive({ kind: "visibility", hidden });
     if (this.#node !== undefined) this.#arm(this.#node);
   }
 
   /**
-   * Ends every fault of this computer: it runs, awake, at its usual speed, with an open disk that has room. A
-   * wiped host stays wiped.
+   * Ends every fault of this computer: afterwards it is running and awake at normal speed, and its disk is open and has
+   * free space. A wiped host stays wiped.
    */
   recover(): void {
     const { network } = this.#world;
@@ -358,8 +359,8 @@ export class Host {
   // Clients
 
   /**
-   * Passes a client's request to the node. `answered` is called for each answer of this kind; `ended` if the node ends
-   * first or does not run.
+   * Passes a client's request to the node. `answered` is called for each reply of this kind, and `ended` is called if
+   * the node stops first or is not running.
    */
   ask<Kind extends Answer["kind"]>(
     question: Extract<Happening, { readonly request: RequestId }>,
@@ -375,12 +376,12 @@ export class Host {
     return request;
   }
 
-  /** The client gives up on its request and gets no answer. */
+  /** Cancels a request, so that its client receives no reply. */
   abandon(request: RequestId): void {
     if (this.#clients.delete(request)) this.receive({ kind: "client-abandoned", request });
   }
 
-  /** Passes an answer to its client after the present step. */
+  /** Passes a reply to its client after the current step. */
   #answer(request: RequestId, answer: Answer): void {
     const client = this.#clients.get(request);
     if (client?.kind !== answer.kind) return;
@@ -395,12 +396,12 @@ export class Host {
   receive(happening: Happening): void {
     if (this.#node === undefined) return;
     if (this.#held !== undefined) this.#held.push(happening);
-    // Never within a step: what a node causes comes back to it as a separate event.
+    // Steps are never re-entered: an event caused by a step is delivered after that step.
     else if (this.#world.isStepping) this.#world.queue.after(0, () => this.receive(happening));
     else this.#take(happening);
   }
 
-  /** As in the driver, any other event ends a batch, and is its last. */
+  /** As in the driver, an event that cannot wait ends the current batch and becomes its last event. */
   #take(happening: Happening): void {
     const { options, queue } = this.#world;
     const { kind } = happening;
@@ -427,9 +428,9 @@ export class Host {
       throw new SimulationError(`${name} took ${STEPS_PER_MOMENT_MAX} steps at one moment: it spins`);
     world.steps++;
     this.#inspected = undefined;
-    // A spread is slow here, where objects of many shapes pass.
+    // Object spread is slow here, because events have many different shapes.
     const event = Object.assign({}, happening, { at: this.#clockOrigin + now * this.#clockRate }) as NodeEvent;
-    // Only tables look at it after the start.
+    // After the start, only tables read the wall clock.
     if (node.tables?.group !== undefined) Object.assign(event, { wall: this.wallMs });
     let effects: readonly Effect[];
     const earlier = this.#batch.splice(0);
@@ -458,7 +459,7 @@ export class Host {
     const { network, queue } = this.#world;
     switch (effect.kind) {
       case "send": {
-        // An old build does not name a version: it has only one.
+        // An old build supports only one protocol version, so its effects do not name a version.
         const protocol = Math.min(effect.protocol ?? PROTOCOL_VERSION, this.#options.config.protocolMax);
         const said = protocol < PROTOCOL_VERSION ? protocol : undefined;
         return network.send(id, effect.to, effect.epoch, effect.lane, effect.message, said);
@@ -490,14 +491,14 @@ export class Host {
   }
 
   /**
-   * Schedules the node's next wake. At most one is pending, unless the node names an earlier time. A wake that fires
-   * before the node's own clock has reached that time is rescheduled, and the node does not see it.
+   * Schedules the node's next wake-up. At most one is pending, unless the node requests an earlier time. If the timer
+   * fires before the node's own clock has reached the requested time, it is rescheduled without waking the node.
    */
   #arm(node: SimulatedNode): void {
     const { options, prng, queue } = this.#world;
     const local = node.wakeAt();
     if (local === undefined) return;
-    // Rounded up to sixteenths, which are exact in binary: a rounding error must not make a wake come early.
+    // Round up to sixteenths, which are exact in binary, so that a rounding error cannot wake the node early.
     let due = Math.max(queue.now, Math.ceil(((local - this.#clockOrigin) / this.#clockRate) * 16) / 16);
     if (due * this.#clockRate < local - this.#clockOrigin) due += 1 / 16;
     if (this.#throttleMs > 1) due = Math.ceil(due / this.#throttleMs) * this.#throttleMs;

@@ -1,4 +1,4 @@
-/** What a simulation is made of: its nodes, the computers that they run on, and who observes them. */
+/** The types that configure a simulation: its nodes, their hosts and its observer. */
 
 import type { ClusterParameters, Config } from "../../core/protocol/config.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
@@ -13,7 +13,7 @@ import type { SavedTables, Tables } from "../../core/tables/tables.ts";
 import type { MessageCodec, NetworkProfile } from "./virtual-network.ts";
 import type { DiskPicture, StorageCodec, StorageProfile } from "./virtual-storage.ts";
 
-/** What the simulator needs from a node; `DynamoNode` is one. */
+/** The interface that the simulator needs from a node. `DynamoNode` implements it. */
 export interface SimulatedNode {
   step(event: NodeEvent): Effect[];
   stepAll?(events: readonly Happening[], at: Millis, isQuiet: boolean, ends: number[], wall?: Millis): Effect[];
@@ -26,28 +26,28 @@ export interface SimulatedNode {
   readonly isRouting?: boolean;
   /** The node's own counters. */
   readonly statistics?: StatisticsSnapshot;
-  /** Writes that it has acknowledged from memory and that are not on its disk yet. */
+  /** The writes that the node has acknowledged from memory and that are not on its disk yet. */
   buffered?(): Iterable<readonly [Key, DvvSet]>;
 }
 
 export interface SimulatorOptions {
-  /** `light`: a light client. */
+  /** Creates a node, or a light client if `light` is set. */
   makeNode(options: NodeOptions, light: boolean): SimulatedNode;
   readonly network: NetworkProfile;
   readonly storage: StorageProfile;
-  /** Encodes and decodes messages on their way. */
+  /** If set, every message is encoded and decoded in transit. */
   readonly codec?: MessageCodec | undefined;
-  /** Encodes and decodes records on their way to disk. */
+  /** If set, every record is encoded and decoded when it is written. */
   readonly storageCodec?: StorageCodec | undefined;
-  /** Timers fire up to this much late. */
+  /** The longest delay with which a timer fires. */
   readonly timerLatenessMs?: Millis;
-  /** Nodes start with clocks of random origins; otherwise all start at 0. */
+  /** Whether the nodes' clocks start at random values instead of 0. */
   readonly skewedClocks?: boolean;
-  /** Clocks run up to a tenth faster or slower than virtual time. */
+  /** Whether clocks run up to 10% faster or slower than virtual time. */
   readonly driftingClocks?: boolean;
-  /** Instead, each computer has one of these rates, for its wall clock too. They are multiples of 1/128. */
+  /** Overrides `driftingClocks`: each host runs both its clocks at one of these rates, which are multiples of 1/128. */
   readonly clockRates?: readonly number[] | undefined;
-  /** Messages and answers of the disk wait up to this long, and then share a step, as they do in a busy tab. */
+  /** If set, messages and disk results wait up to this long and then share a step, as they do in a busy tab. */
   readonly batchMs?: Millis | undefined;
   readonly observer?: Observer;
 }
@@ -55,25 +55,26 @@ export interface SimulatorOptions {
 export interface HostOptions {
   readonly name: string;
   /**
-   * Drawn if undefined. Scenarios derive it from the name, so that their rings do not depend on what else is drawn.
+   * Random if undefined. Scenarios derive the id from the name, so that their rings do not depend on other random
+   * choices.
    */
   readonly id?: NodeId | undefined;
   readonly config: Config;
-  /** The node founds the cluster with these parameters at its first start. */
+  /** If set, the node bootstraps the cluster with these parameters at its first start. */
   readonly found?: ClusterParameters | undefined;
   readonly seeds: readonly NodeId[];
-  /** What is on its disk before its first start; nothing if undefined. */
+  /** The contents of the disk before the first start; empty if undefined. */
   readonly disk?: DiskPicture | undefined;
-  /** Runs a light client (paper, section 6.4). `lights` lists it, `nodes` does not. */
+  /** Whether the host runs a light client (paper, section 6.4), which is listed in `lights` instead of `nodes`. */
   readonly light?: boolean;
 }
 
 export interface Observer {
-  /** A node took an event and returned these effects; none of them has been performed yet. */
+  /** Called when a node has processed an event, before any of the returned effects is performed. */
   stepped?(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void;
-  /** A node took several events in one step. `stepped` follows for each. */
+  /** Called when a node has processed several events in one step. `stepped` is then called for each event. */
   batched?(events: number): void;
-  /** A record on a disk changes now; null means that there is none. */
+  /** Called when a record on a disk changes; null means that there is no record. */
   applied?(
     node: NodeId,
     store: RecordStore,
@@ -81,10 +82,10 @@ export interface Observer {
     before: StoredRecord | null,
     after: StoredRecord | null,
   ): void;
-  /** A message arrived in a form that this node's build cannot read. */
+  /** Called when a message arrives in a format that this node's build cannot read. */
   unread?(node: NodeId, from: NodeId, kind: Message["kind"]): void;
-  /** A node ended; `buffered` are the acknowledged writes that only its memory held. */
+  /** Called when a node stops. `buffered` are the acknowledged writes that it held only in memory. */
   ended?(node: NodeId, buffered: readonly (readonly [Key, DvvSet])[]): void;
-  /** Something happened to the world, such as a crash or a partition. In words. */
+  /** Called with a description of an event in the environment, such as a crash or a network partition. */
   told?(what: string): void;
 }

@@ -51,7 +51,7 @@ function world(behaviour: Behaviour, options: Partial<SimulatorOptions> = {}) {
 const host = { name: "a", config: defaultConfig, seeds: [] };
 
 // Paper: D38.
-test("a node starts, founds a cluster if told to, and is woken at the time that it requests", () => {
+test("a node starts, bootstraps a cluster if configured to, and is woken at the time that it requests", () => {
   const { simulator, nodes } = world((event, node) => {
     if (event.kind === "started") node.wake = 100.3;
     if (event.kind === "wake") node.wake = event.at >= 100.3 && event.at < 200 ? 250 : undefined;
@@ -154,7 +154,7 @@ test("a frozen node receives its events in order when it thaws", () => {
   expect(nodes[0]!.seen).toEqual(["0 started", "1000 client-get", "1000 wake"]);
 });
 
-test("a node that throws, or wakes without end at one time, ends the run", () => {
+test("a node that throws, or keeps waking without time advancing, ends the run", () => {
   const throwing = world(() => {
     throw new Error("oops");
   });

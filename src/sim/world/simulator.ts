@@ -1,8 +1,9 @@
 /**
- * Runs many nodes on virtual time, an event queue. One seed decides everything, including node ids and delays.
+ * Runs many nodes in virtual time, driven by an event queue. One seed determines everything, including node ids and
+ * delays.
  *
- * Each node has a host of its own, a simulated computer (`host.ts`); a virtual network connects them. Clients ask nodes
- * by `get`, `put` and others. Checkers watch through `Observer`. Limit: HOSTS_MAX.
+ * Each node has its own host, a simulated computer (`host.ts`), and a virtual network connects the hosts. Clients send
+ * requests with `get`, `put` and similar methods, and checkers watch through `Observer`. Limit: HOSTS_MAX hosts.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -34,7 +35,7 @@ const CLOSING_MS: Millis = 160;
 
 export type StatisticsReport = AnswerOf<"report-statistics">;
 
-/** What a get asks for; the node's defaults where undefined. */
+/** The options of a get. Undefined options use the node's defaults. */
 export interface GetOptions {
   readonly r?: number | undefined;
   readonly pr?: number | undefined;
@@ -45,7 +46,7 @@ export class Simulator extends EventQueue {
   readonly network: VirtualNetwork;
   readonly #world: HostWorld;
   readonly #hosts = new Map<NodeId, Host>();
-  /** Replaced whenever a node is added, not changed in place: it is read very often. */
+  /** This array is read very often, so adding a node replaces it instead of modifying it in place. */
   #nodes: readonly NodeId[] = [];
   #nextRequest = 1;
 
@@ -100,14 +101,12 @@ export class Simulator extends EventQueue {
     return [...this.#hosts.keys()];
   }
 
-  /** Nodes that run, frozen or not, in the order of `nodes`. */
+  /** The running and frozen nodes, in the order of `nodes`. */
   get running(): readonly NodeId[] {
     return this.nodes.filter((node) => this.#host(node).node !== undefined);
   }
 
-  /**
-   * Light clients that run, frozen or not, in the order of `hosts`. A light client that has ended never comes back.
-   */
+  /** The running and frozen light clients, in the order of `hosts`. A stopped light client never restarts. */
   get lights(): readonly NodeId[] {
     const lights = [...this.#hosts.values()].filter((host) => host.options.light === true);
     return lights.flatMap((host) => (host.node === undefined ? [] : [host.id]));
@@ -166,7 +165,7 @@ export class Simulator extends EventQueue {
     return this.#hosts.get(node)?.node?.view;
   }
 
-  /** Whether the node runs, in a ring that is too large for links between all members. */
+  /** Whether the node is running in a ring that is too large for a full mesh of links. */
   isRouting(node: NodeId): boolean {
     return this.#hosts.get(node)?.node?.isRouting === true;
   }
@@ -184,7 +183,7 @@ export class Simulator extends EventQueue {
     return this.#host(node).buffered();
   }
 
-  // Faults. `host.ts` explains those of a single computer.
+  // Faults. `host.ts` documents the faults of a single computer.
 
   crash(node: NodeId): void {
     this.#host(node).crash();
@@ -194,7 +193,7 @@ export class Simulator extends EventQueue {
     this.#host(node).close();
   }
 
-  /** The page is told first, as it is unless its browser is killed. Its last messages have time to arrive. */
+  /** Notifies the page before closing it, as a browser does unless it is killed, so its last messages can arrive. */
   closeInOrder(node: NodeId): void {
     const host = this.#host(node);
     host.receive({ kind: "closing" });
@@ -210,7 +209,7 @@ export class Simulator extends EventQueue {
     this.#host(node).reconfigure(config);
   }
 
-  /** The node and its disk are lost for good. Returns the id of its successor, a new node without data. */
+  /** Destroys the node and its disk permanently. Returns the id of its successor, a new node without data. */
   wipe(node: NodeId, successor: string, id?: NodeId): NodeId {
     const host = this.#host(node);
     host.wipe();
@@ -256,7 +255,7 @@ export class Simulator extends EventQueue {
     this.network.partition(groups, [...this.#hosts.keys()]);
   }
 
-  /** Cuts exactly the directions for which `isCut` returns true. `shape` names the cut in a word. */
+  /** Blocks exactly the directions for which `isCut` returns true. `shape` labels the partition in the transcript. */
   cut(isCut: (from: NodeId, to: NodeId) => boolean, shape: string): void {
     const pairs: string[] = [];
     const everybody = [...this.#hosts.keys()];
@@ -281,12 +280,12 @@ export class Simulator extends EventQueue {
 
   // Clients
 
-  /** The number that the next client request will get. */
+  /** The id that the next client request will get. */
   get nextRequest(): RequestId {
     return this.#nextRequest;
   }
 
-  /** Answers once; with undefined if the node ended first. */
+  /** Reads a key. Calls `answer` once, with undefined if the node stops first. */
   get(
     node: NodeId,
     key: Key,
@@ -301,7 +300,7 @@ export class Simulator extends EventQueue {
     );
   }
 
-  /** Answers once; with undefined if the node ended first. */
+  /** Writes a key. Calls `answer` once, with undefined if the node stops first. */
   put(
     node: NodeId,
     key: Key,
@@ -317,7 +316,7 @@ export class Simulator extends EventQueue {
     );
   }
 
-  /** Answers once; with undefined if the node ended first. */
+  /** Sends a table request. Calls `answer` once, with undefined if the node stops first. */
   table(
     node: NodeId,
     ask: TableAsk,
@@ -337,8 +336,8 @@ export class Simulator extends EventQueue {
   }
 
   /**
-   * Answers once: with the reason of a refusal, or with undefined when the change is durable. Never if the
-   * node ended first.
+   * Sets a bucket's properties. Calls `answer` once, with the reason for a rejection or with undefined when the change
+   * is durable. `answer` is never called if the node stops first.
    */
   setBucket(
     node: NodeId,
@@ -352,13 +351,13 @@ export class Simulator extends EventQueue {
     );
   }
 
-  /** Asks a node for the counters of all members. Answers once, or never if the node ends first. */
+  /** Requests the metrics of all members from a node. Calls `answer` once, or never if the node stops first. */
   survey(node: NodeId, answer: (report: StatisticsReport) => void): void {
     const request = this.#nextRequest++;
     this.#host(node).ask({ kind: "client-statistics", request, timeoutMs: undefined }, "report-statistics", answer);
   }
 
-  /** Asks a node how much data some partitions hold. Answers once, or never if the node ends first. */
+  /** Requests the sizes of some partitions from a node. Calls `answer` once, or never if the node stops first. */
   sizes(
     node: NodeId,
     partitions: readonly Partition[],
@@ -371,7 +370,9 @@ export class Simulator extends EventQueue {
     );
   }
 
-  /** An operator changes the membership through this node. Answers once, or never if the node ends first. */
+  /**
+   * Changes the membership through this node, as an operator. Calls `answer` once, or never if the node stops first.
+   */
   changeMembership(node: NodeId, change: MembershipChange, answer: (refusal: ChangeRefusal | undefined) => void): void {
     const request = this.#nextRequest++;
     const wallMs = this.wallAt(node);
@@ -381,8 +382,8 @@ export class Simulator extends EventQueue {
   }
 
   /**
-   * Reads a partition from all over the cluster. Calls `answer` once for each page, with undefined if the
-   * node ended first; `gatherMore` requests the next page.
+   * Reads a partition from the whole cluster. Calls `answer` once for each page, or with undefined if the node stops
+   * first. `gatherMore` requests the next page.
    */
   gather(node: NodeId, wanted: Gathering, answer: (what: Gathered | undefined) => void): RequestId {
     return this.#host(node).ask(
@@ -398,8 +399,8 @@ export class Simulator extends EventQueue {
   }
 
   /**
-   * Follows keys at a node. Calls `answer` for each piece of news, and with undefined if the node ends; `followMore`
-   * requests the next one.
+   * Follows keys at a node. Calls `answer` for each update, or with undefined if the node stops. `followMore` requests
+   * the next update.
    */
   follow(node: NodeId, wanted: WantedKeys, answer: (what: Followed | undefined) => void): RequestId {
     return this.#host(node).ask(
@@ -418,10 +419,10 @@ export class Simulator extends EventQueue {
     this.#host(node).receive({ kind: "channel-post", post });
   }
 
-  /** As in `WebRtcTransport`: a server has no limit, and a link to one is always made. */
+  /** As in `WebRtcTransport`, a server has no link limit, and a link to a server is always accepted. */
   #accepts(node: NodeId, peer: NodeId, links: number): boolean {
     const config = this.configOf(node);
-    // A light client's `linksMax` is what it wants, not what its transport allows.
+    // For a light client, `linksMax` is the number of links that it opens, not the limit of its transport.
     const limit = this.isLight(node) ? defaultConfig.linksMax : config.linksMax;
     return links < limit || isServer(config) || isServer(this.configOf(peer));
   }

@@ -43,7 +43,7 @@ function world(profile: Partial<NetworkProfile> = {}, seed = 1) {
   return { network, run, linked, asleep, log };
 }
 
-/** Records what a watcher is told, as one line for each message. */
+/** Records the events that a watcher receives, as one line for each message. */
 function watched(of: ReturnType<typeof world>) {
   const flights = new Map<FlightId, string[]>();
   const told = (flight: FlightId, what: string): void => void flights.get(flight)?.push(what);
@@ -75,7 +75,7 @@ describe("links", () => {
     expect(run()).toEqual([]);
   });
 
-  test("no link comes up to a sleeping node, or across a one-way cut", () => {
+  test("no link comes up to a sleeping node or across a one-way partition", () => {
     const { network, run, asleep } = world();
     asleep.add(B);
     network.connect(A, B);
@@ -86,7 +86,7 @@ describe("links", () => {
     expect(run()).toEqual([]);
   });
 
-  test("a disconnect is noticed here at once and there later, and loses messages on their way", () => {
+  test("a disconnect is noticed immediately at this end and later at the other, and loses messages in flight", () => {
     const { network, run, linked } = world();
     linked();
     network.send(B, A, 7, "foreground", message(1));
@@ -95,7 +95,7 @@ describe("links", () => {
     expect(run()).toEqual(["a lost b", "b lost a"]);
   });
 
-  test("an unnoticed crash leaves half a link, which the next link replaces", () => {
+  test("an unnoticed crash leaves a half-open link, which the next link replaces", () => {
     const { network, run, linked } = world({ unnoticedProbability: 1 });
     linked();
     network.nodeCrashed(A);
@@ -154,7 +154,7 @@ describe("messages", () => {
     expect(doubled.run()).toEqual(["b < a 1 1", "b < a 1 1"]);
   });
 
-  test("wait behind a cut if the link stalls, and are lost otherwise", () => {
+  test("are queued during a partition if the link stalls, and are lost otherwise", () => {
     for (const stallProbability of [0, 1]) {
       const { network, run, linked } = world({ stallProbability, unnoticedProbability: 1 });
       linked();
@@ -195,7 +195,7 @@ describe("messages", () => {
   });
 });
 
-test("a cut loses the link at both ends once, unless it heals in time", () => {
+test("a partition takes the link down once at each end, unless it heals in time", () => {
   const { network, run, linked } = world();
   linked();
   network.partition([[A], [B]], [A, B]);
@@ -210,7 +210,7 @@ test("a cut loses the link at both ends once, unless it heals in time", () => {
 });
 
 describe("a watcher", () => {
-  test("is told how each message ends, and why", () => {
+  test("is notified of the outcome of each message, and of the reason for a loss", () => {
     const of = world({ stallProbability: 1, unnoticedProbability: 1 });
     const { network, run, linked } = of;
     const { lines } = watched(of);
@@ -241,7 +241,7 @@ describe("a watcher", () => {
     ]);
   });
 
-  test("can drop, delay and duplicate messages on their way, and no others", () => {
+  test("can drop, delay and duplicate messages only while they are in flight", () => {
     const of = world();
     const { network, run, linked } = of;
     const { lines } = watched(of);
@@ -267,7 +267,7 @@ describe("a watcher", () => {
     ]);
   });
 
-  test("can drop a message that waits behind a cut", () => {
+  test("can drop a message that is queued behind a partition", () => {
     const of = world({ stallProbability: 1, unnoticedProbability: 1 });
     const { network, run, linked } = of;
     const { lines } = watched(of);
@@ -299,7 +299,7 @@ describe("a watcher", () => {
     stallProbability: 0.5,
   };
 
-  test("changes nothing, and is told exactly what arrives", () => {
+  test("does not affect the run, and is notified of exactly the messages that arrive", () => {
     fc.assert(
       fc.property(acts, fc.nat(), (script, seed) => {
         const play = (watches: boolean) => {

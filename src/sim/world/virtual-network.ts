@@ -1,15 +1,16 @@
 /**
- * Links between nodes in virtual time, and everything that can go wrong with them.
+ * Simulates the links between nodes, and their faults, in virtual time. A "cut" is a network partition in one direction
+ * between two nodes.
  *
- * The two ends of a link may disagree about whether it is up. `connect` brings up both ends at once, as a new
- * generation of the link, if both nodes are awake by then and no cut separates them, and neither is
- * at its link limit. An end goes down by
- * `disconnect`, or when it notices a crash or a cut: after a drawn delay, or never (then only the node's own
- * pings can notice). A message arrives only if the far end is up and of the generation that it was sent on.
- * Each `connected` is followed by exactly one `lost`, unless the node itself is gone.
+ * The two ends of a link may disagree about whether it is up. `connect` brings up both ends simultaneously, as a new
+ * generation of the link, provided that both nodes are awake by then, no cut separates them, and neither is at its link
+ * limit. An end goes down on `disconnect`, or when it notices a crash or a cut. It notices after a random delay or
+ * never, in which case only the node's own pings can detect the failure. A message arrives only if the receiving end is
+ * up and has the generation on which the message was sent. Each `connected` is followed by exactly one `lost`, unless
+ * the node itself has stopped.
  *
- * A profile can be worse than the transport port promises: loss, duplication, reordering and late frames.
- * Limit: STALLED_MAX messages wait behind a cut; further ones are lost.
+ * A profile can be worse than the transport interface guarantees, with loss, duplication, reordering and late frames.
+ * Limit: at most STALLED_MAX messages wait behind a cut; further messages are lost.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -22,20 +23,20 @@ export const STALLED_MAX = 50_000;
 /** The copy of a message that `duplicateFlight` duplicates arrives this much later. */
 const DUPLICATE_AFTER_MS: Millis = 1;
 
-/** Both inclusive. */
+/** A range of durations, including both bounds. */
 export interface Span {
   readonly min: Millis;
   readonly max: Millis;
 }
 
 export interface NetworkProfile {
-  /** One way. Drawn once for each direction of each pair of nodes. */
+  /** The one-way latency, sampled once for each direction of each pair of nodes. */
   readonly latencyMs: Span;
-  /** Added to each message, drawn each time. */
+  /** The upper bound of a random delay that is added to each message. */
   readonly jitterMs: Millis;
-  /** Draws the whole delay of each message; replaces `latencyMs` and `jitterMs`. */
+  /** Samples the total delay of each message, replacing `latencyMs` and `jitterMs`. */
   readonly drawMs?: (prng: Prng) => Millis;
-  /** Messages overtake each other within a lane. */
+  /** Whether messages may overtake each other within a lane. */
   readonly reordering: boolean;
   readonly lossProbability: number;
   readonly duplicationProbability: number;
@@ -45,13 +46,13 @@ export interface NetworkProfile {
    */
   readonly lateProbability: number;
   readonly lateMsMax: Millis;
-  /** From `connect` until the link is up. */
+  /** The time from `connect` until the link is up. */
   readonly connectMs: Span;
-  /** From the death of a link until an end that notices reports `lost`. */
+  /** The time from the failure of a link until an end that notices the failure reports `lost`. */
   readonly noticeMs: Span;
-  /** Share of the ends that never notice. */
+  /** The share of link ends that never notice a failure. */
   readonly unnoticedProbability: number;
-  /** Share of the messages sent into a cut that wait until it ends; the others are lost. */
+  /** The share of messages sent across a cut that are queued until it heals. The others are lost. */
   readonly stallProbability: number;
 }
 
@@ -69,7 +70,7 @@ export const calmNetwork: NetworkProfile = {
   stallProbability: 0,
 };
 
-/** Encodes messages on their way, so that runs exercise the codec as well. */
+/** Encodes and decodes messages in transit, so that runs also exercise the codec. */
 export interface MessageCodec {
   /** `protocol`: the newest version that the receiver reads, if that is older than this build's own. */
   encode(message: Message, epoch: Epoch, protocol: number | undefined, from: NodeId): Uint8Array;
@@ -81,7 +82,7 @@ export interface NetworkHost {
   schedule(delayMs: Millis, run: () => void): void;
   /** Whether the node runs and is not frozen; otherwise no link to it can be made. */
   isAwake(node: NodeId): boolean;
-  /** Whether the node's transport makes a link to the peer while it has so many. It refuses without a word. */
+  /** Whether the node's transport accepts a link to the peer while it has `links` links. A refusal is silent. */
   accepts?(node: NodeId, peer: NodeId, links: number): boolean;
   connected(node: NodeId, peer: NodeId): void;
   lost(node: NodeId, peer: NodeId): void;
@@ -97,25 +98,25 @@ export type FlightId = number;
 
 /**
  * Why a message never arrived:
- * - loss: by chance
- * - cut: a cut separates the nodes
- * - dead-link: no link is up, or not the one that it was sent on
- * - never: a reply of a gray node that answers no requests
- * - unread: the receiver's build cannot read it
- * - full: too many messages are waiting already
- * - dropped: by the user's hand or by a scenario
+ * - loss: random message loss
+ * - cut: a network partition separates the nodes
+ * - dead-link: no link is up, or the link on which the message was sent has been replaced
+ * - never: the message is a reply from a gray node that answers no requests
+ * - unread: the receiver's build cannot read the message
+ * - full: too many messages are already queued
+ * - dropped: a user or a scenario dropped the message
  */
 export type LossReason = "loss" | "cut" | "dead-link" | "never" | "unread" | "full" | "dropped";
 
 /**
- * Observes every message in flight. Each flight is reported by `sent`, then by any number of `waits` and
- * `goesOn`, then by either `arrives` or `lost`, if the run lasts that long. Watching draws no random numbers
- * and changes no order, so a watched run is the same run.
+ * Observes every message in flight. Each message is reported by `sent`, then by any number of `waits` and `goesOn`, and
+ * finally by either `arrives` or `lost`, if the run lasts that long. Watching consumes no random numbers and reorders
+ * nothing, so it does not change the run.
  */
 export interface NetworkWatcher {
   /**
-   * `arrivesAt`: if nothing interferes. `copyOf`: the flight that it duplicates. `epoch` and `protocol`: what
-   * its bytes are encoded with.
+   * `arrivesAt` is the expected arrival time if nothing interferes. `copyOf` is the original if this message is a
+   * duplicate. `epoch` and `protocol` are the values used to encode the message.
    */
   sent(
     flight: FlightId,
@@ -130,7 +131,7 @@ export interface NetworkWatcher {
   /** The message is held back until it is released or a cut ends. */
   waits(flight: FlightId): void;
   goesOn(flight: FlightId, arrivesAt: Millis): void;
-  /** Called just before the far node receives it. `late`: it arrives late, on whatever link is up now. */
+  /** Called just before the message is received. A `late` message arrives on whatever link is up now. */
   arrives(flight: FlightId, late: boolean): void;
   lost(flight: FlightId, reason: LossReason): void;
 }
@@ -149,11 +150,11 @@ interface Parcel {
   readonly message: Message;
   /** With a codec: the encoded message, which is decoded on arrival and delivered instead of `message`. */
   readonly bytes: Uint8Array | undefined;
-  /** The protocol version of its form. */
+  /** The protocol version of the message's format. */
   readonly form: number;
   readonly epoch: Epoch;
   readonly protocol: number | undefined;
-  /** 0 if nobody was watching when it was sent. */
+  /** 0 if there was no watcher when the message was sent. */
   readonly flight: FlightId;
 }
 
@@ -163,7 +164,10 @@ interface Watched {
   readonly inFlight: Map<FlightId, { readonly parcel: Parcel; dueAt: Millis | undefined }>;
 }
 
-/** Draws in quarters of a millisecond: they are exact in binary, and no node may rely on whole milliseconds. */
+/**
+ * Samples a duration in quarter milliseconds. These are exact in binary, and expose code that assumes whole
+ * milliseconds.
+ */
 export function draw(prng: Prng, span: Span): Millis {
   return span.max <= span.min ? span.min : span.min + Math.floor(prng.below((span.max - span.min) * 4 + 1)) / 4;
 }
@@ -207,12 +211,12 @@ export class VirtualNetwork {
     this.#codec = codec;
   }
 
-  /** Reports every message sent from now on. Call it only once. */
+  /** Reports every message sent from now on to the watcher. Call this only once. */
   watch(watcher: NetworkWatcher): void {
     this.#watched = { watcher, inFlight: new Map() };
   }
 
-  /** Directions in which nothing gets through. */
+  /** The directions that are currently blocked. */
   get cuts(): readonly { readonly from: NodeId; readonly to: NodeId }[] {
     return [...this.#cuts].flatMap(([from, cut]) => [...cut].map((to) => ({ from, to })));
   }
@@ -225,7 +229,7 @@ export class VirtualNetwork {
     return this.#ends.get(node)?.size ?? 0;
   }
 
-  /** Whether a cut keeps what `from` sends from reaching `to`. */
+  /** Whether messages from `from` to `to` are blocked. */
   isCut(from: NodeId, to: NodeId): boolean {
     return this.#cuts.get(from)?.has(to) ?? false;
   }
@@ -260,14 +264,14 @@ export class VirtualNetwork {
     });
   }
 
-  /** This end goes down at once; the far end notices later, or never. */
+  /** Takes this end down immediately. The remote end notices later, or never. */
   disconnect(node: NodeId, peer: NodeId): void {
     if (!this.isLinked(node, peer)) return;
     this.#lose(node, peer);
     this.#noticeLater(peer, node);
   }
 
-  /** `protocol`: see the effect `send`. */
+  /** Sends a message. For `protocol`, see the effect `send`. */
   send(from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message, protocol?: number): void {
     const end = this.#ends.get(from)?.get(to);
     if (end === undefined) {
@@ -349,14 +353,14 @@ export class VirtualNetwork {
     return true;
   }
 
-  /** A node vanished without a goodbye. The far ends of its links notice later, or never. */
+  /** Called when a node crashes. The remote ends of its links notice later, or never. */
   nodeCrashed(node: NodeId): void {
     const peers = [...(this.#ends.get(node)?.keys() ?? [])];
     this.#ends.delete(node);
     for (const peer of peers) this.#noticeLater(peer, node);
   }
 
-  /** A node said goodbye. The far ends of its links go down at once. */
+  /** Called when a node shuts down cleanly. The remote ends of its links go down immediately. */
   nodeLeft(node: NodeId): void {
     const peers = [...(this.#ends.get(node)?.keys() ?? [])];
     this.#ends.delete(node);
@@ -378,25 +382,25 @@ export class VirtualNetwork {
     }
   }
 
-  /** Only nodes of the same group reach each other. Nodes in no group form one more group. Replaces earlier cuts. */
+  /** Partitions the network into these groups, plus one group of all remaining nodes. Replaces earlier cuts. */
   partition(groups: readonly (readonly NodeId[])[], nodes: readonly NodeId[]): void {
     const groupOf = new Map<NodeId, number>();
     groups.forEach((group, index) => group.forEach((node) => groupOf.set(node, index)));
     this.cutWhere(nodes, (from, to) => (groupOf.get(from) ?? -1) !== (groupOf.get(to) ?? -1));
   }
 
-  /** What these nodes send to the others is lost; what the others send still arrives. Replaces earlier cuts. */
+  /** Blocks messages from the muted nodes to the others, but not in the opposite direction. Replaces earlier cuts. */
   mute(muted: readonly NodeId[], nodes: readonly NodeId[]): void {
     this.cutWhere(nodes, (from, to) => muted.includes(from) && !muted.includes(to));
   }
 
-  /** Cuts exactly the directions for which `isCut` returns true. Replaces earlier cuts. */
+  /** Blocks exactly the directions for which `isCut` returns true. Replaces earlier cuts. */
   cutWhere(nodes: readonly NodeId[], isCut: (from: NodeId, to: NodeId) => boolean): void {
     this.#cuts.clear();
     for (const from of nodes) for (const to of nodes) if (from !== to && isCut(from, to)) this.cutOneWay(from, to);
   }
 
-  /** Ends all cuts. Messages that waited behind them are delivered. */
+  /** Heals all cuts, and delivers the messages that were queued behind them. */
   heal(): void {
     this.#cuts.clear();
     const stalled = this.#stalled;
@@ -408,7 +412,7 @@ export class VirtualNetwork {
     }
   }
 
-  /** Multiplies the latency to and from this node by `factor`; 1 ends it. */
+  /** Multiplies the latency to and from this node by `factor`. A factor of 1 restores normal latency. */
   slow(node: NodeId, factor: number): void {
     if (factor === 1) this.#slowness.delete(node);
     else this.#slowness.set(node, factor);
@@ -418,7 +422,7 @@ export class VirtualNetwork {
     return this.#slowness.get(node) ?? 1;
   }
 
-  /** Adds `delayMs` to every message to or from this node; 0 ends it. */
+  /** Adds `delayMs` to every message to or from this node. A delay of 0 restores normal latency. */
   moveAway(node: NodeId, delayMs: Millis): void {
     if (delayMs === 0) this.#distance.delete(node);
     else this.#distance.set(node, delayMs);
@@ -429,8 +433,8 @@ export class VirtualNetwork {
   }
 
   /**
-   * Makes a node gray: its replies to replica requests arrive `delayMs` later, or never if that is Infinity.
-   * Everything else arrives as usual. 0 ends it.
+   * Simulates a gray failure: the node's replies to replica requests arrive `delayMs` later, or never if that is
+   * Infinity. All other messages arrive as usual. A delay of 0 ends the failure.
    */
   makeGray(node: NodeId, delayMs: Millis): void {
     if (delayMs === 0) this.#grayness.delete(node);
@@ -441,13 +445,13 @@ export class VirtualNetwork {
     return this.#grayness.get(node) ?? 0;
   }
 
-  /** Cuts both directions between these two nodes; existing cuts stay. */
+  /** Blocks both directions between these two nodes, in addition to existing cuts. */
   cut(a: NodeId, b: NodeId): void {
     this.cutOneWay(a, b);
     this.cutOneWay(b, a);
   }
 
-  /** Cuts the direction from `from` to `to`; existing cuts stay. */
+  /** Blocks the direction from `from` to `to`, in addition to existing cuts. */
   cutOneWay(from: NodeId, to: NodeId): void {
     let cut = this.#cuts.get(from);
     if (cut === undefined) this.#cuts.set(from, (cut = new Set<NodeId>()));
@@ -482,7 +486,7 @@ export class VirtualNetwork {
     }
   }
 
-  /** Reports a message that was lost before it left. */
+  /** Reports a message that was lost before it left the sender. */
   #tellLost(
     from: NodeId,
     to: NodeId,
@@ -512,7 +516,7 @@ export class VirtualNetwork {
     this.#watched.watcher.waits(flight);
   }
 
-  /** Its flight has ended. */
+  /** Reports that a message has arrived or was lost. */
   #landed(flight: FlightId, how: LossReason | "arrived" | "arrived late"): void {
     if (this.#watched?.inFlight.delete(flight) !== true) return;
     if (how === "arrived" || how === "arrived late") this.#watched.watcher.arrives(flight, how === "arrived late");
@@ -521,8 +525,8 @@ export class VirtualNetwork {
 
   #arrive(parcel: Parcel): void {
     const { from, to, flight } = parcel;
-    // The flight was dropped in the meantime, perhaps while held back, or delayed: then another parcel has
-    // its number.
+    // Ignore this parcel if the message was dropped in the meantime, perhaps while held back, or was delayed, in which
+    // case another parcel has its flight id.
     if (flight > 0 && this.#watched?.inFlight.get(flight)?.parcel !== parcel) return;
     const { kind } = parcel.message;
     const held = this.#held.size === 0 ? undefined : this.#held.get(`${from} ${to}`);
@@ -556,7 +560,7 @@ export class VirtualNetwork {
     }
     if (parcel.form > this.#host.readsUpTo(to)) {
       this.#landed(flight, "unread");
-      // A late message may have been sent to a newer build that ran there before.
+      // A late message may have been meant for a newer build that ran on this host earlier.
       if (!parcel.late) this.#host.unread(to, from, kind);
       return;
     }
@@ -575,7 +579,7 @@ export class VirtualNetwork {
     if (generation === undefined || this.#prng.chance(this.profile.unnoticedProbability)) return;
     this.#host.schedule(draw(this.#prng, this.profile.noticeMs), () => {
       if (this.#generationOf(near, far) !== generation) return;
-      // A cut that ended before anyone noticed counts as none, if the far end is still up as well.
+      // A cut that healed before either end noticed has no effect, provided that the remote end is still up.
       const alive = this.#generationOf(far, near) === generation && !this.isCut(near, far) && !this.isCut(far, near);
       if (!alive) this.#lose(near, far);
     });

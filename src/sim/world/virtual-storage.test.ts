@@ -202,7 +202,7 @@ describe("reads", () => {
   });
 });
 
-describe("a disk that lies", () => {
+describe("a faulty disk", () => {
   const read = (storage: VirtualStorage, run: () => StorageAnswer[]): unknown => {
     storage.load(9, [{ store: "records", address: "x" }]);
     const answer = run()[0];
@@ -210,7 +210,7 @@ describe("a disk that lies", () => {
     return typeof got === "object" ? nameOf(got) : got;
   };
 
-  test("returns a damaged record until it is overwritten, and never reports it as durable", () => {
+  test("reports a record as corrupt until it is overwritten, and never reports it as durable", () => {
     const { storage, run, write, applied } = disk();
     write(1, "x", "v");
     run();
@@ -273,7 +273,7 @@ describe("a power failure", () => {
       undefined,
       15,
     ]);
-    // What survived is there for good.
+    // The commits that survived are now permanent.
     expect(storage.losePower(0)).toBe(0);
   });
 

@@ -1,11 +1,11 @@
 /**
- * One node's disk in virtual time. It survives crashes of its node.
+ * Simulates one node's disk in virtual time. The disk survives crashes of its node.
  *
- * Commits wait first, and are then applied and acknowledged at the same time, in order. A read returns what is
- * on disk when it completes; a scan also waits for all earlier commits. By profile, commits and reads fail. A
- * disk can also be full, be closed, lose or damage records, or return to an earlier snapshot.
+ * Each commit is delayed, and then applied and acknowledged at the same instant, in order. A read returns what is on
+ * disk when it completes; a scan also waits for all earlier commits. The profile determines how often commits and reads
+ * fail. A disk can also be full or closed, lose or corrupt records, or be restored to an earlier snapshot.
  *
- * Limit: COMMITS_WAITING_MAX. Only a node without a bound of its own can reach it.
+ * Limit: COMMITS_WAITING_MAX pending commits, which only a node without its own bound can reach.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -36,9 +36,9 @@ export interface StorageProfile {
   readonly commitDelay?: (prng: Prng, strict: boolean) => Millis;
   readonly readMs: Span;
   /**
-   * Models a disk with a single arm, which handles one operation at a time. Each operation takes this long
-   * and starts when all earlier ones are done. Commits that wait together share one turn, as real hosts batch
-   * them. Replaces the other times, with which operations run in parallel.
+   * Models a disk with a single arm, which handles one operation at a time. Each operation takes this long and starts
+   * when all earlier operations are done. Commits that are queued together share one turn, because real hosts batch
+   * them. This replaces the other durations, with which operations run in parallel.
    */
   readonly armMs?: (prng: Prng) => Millis;
   /** Commits beyond this rate queue up. No limit if undefined. */
@@ -48,8 +48,8 @@ export interface StorageProfile {
   readonly failedButAppliedProbability: number;
   readonly readFailureProbability: number;
   /**
-   * The chance that an unfinished commit vanishes in a crash. Drawn for each in order; once one vanishes, so
-   * do all later ones.
+   * The probability that an unfinished commit is lost in a crash. It is sampled for each commit in order, and once a
+   * commit is lost, so are all later ones.
    */
   readonly vanishProbability: number;
 }
@@ -77,7 +77,7 @@ export interface StorageHost {
   readonly now: Millis;
   schedule(delayMs: Millis, run: () => void): void;
   answer(answer: StorageAnswer): void;
-  /** A record on disk changes now; null means that there is none. */
+  /** Called when a record on disk changes; null means that there is no record. */
   applied(store: RecordStore, address: string, before: StoredRecord | null, after: StoredRecord | null): void;
 }
 
@@ -140,10 +140,10 @@ interface Commit {
   readonly ticket: Ticket;
   readonly writes: readonly Write[];
   readonly strict: boolean;
-  /** How long it takes at the usual speed of the disk. */
+  /** How long the commit takes at the disk's normal speed. */
   readonly takesMs: Millis;
   dueAt: Millis;
-  /** Scans that wait for it. */
+  /** The scans that are waiting for this commit. */
   readonly afterwards: (() => void)[];
 }
 
@@ -151,9 +151,9 @@ interface Commit {
 interface Unflushed {
   readonly at: Millis;
   readonly undo: (() => void)[];
-  /** The records that it replaced, by store and address; undefined where there was none. */
+  /** The records that the commit replaced, by store and address; undefined where there was none. */
   readonly before: Map<string, StoredRecord | undefined>;
-  /** The same for the rows of tables, as `flushedTable` returns them. */
+  /** Like `before`, but for table entries, in the form that `flushedTable` returns. */
   tables?: Map<string, string | null | undefined>;
 }
 
@@ -164,9 +164,9 @@ export class VirtualStorage {
   readonly #host: StorageHost;
   readonly #codec: StorageCodec | undefined;
   readonly #shelves: Record<RecordStore, Shelf> = { records: new Shelf(), hints: new Shelf(), history: new Shelf() };
-  /** Digests of the Merkle leaves; those that are 0 are left out. */
+  /** The nonzero digests of the Merkle leaves. */
   readonly #leaves = new Map<Leaf, Digest>();
-  /** The rows of tables, by key; undefined where one is damaged. */
+  /** The stored entries of the tables, by key. A corrupt entry is undefined. */
   readonly tables = new Map<string, string | undefined>();
   readonly #waiting: Commit[] = [];
   /**
@@ -174,22 +174,22 @@ export class VirtualStorage {
    * flushes all earlier ones too.
    */
   readonly #unflushed: Unflushed[] = [];
-  /** Addresses in each store whose record is damaged. */
+  /** The addresses of the corrupt records in each store. */
   readonly #damaged: Record<RecordStore, Set<string>> = { records: new Set(), hints: new Set(), history: new Set() };
   /** The disk is full: every commit that would write a record fails. */
   full = false;
-  /** The database was closed under the node: every operation fails. */
+  /** Whether the database was closed while the node was using it. Every operation then fails. */
   closed = false;
   #lastCommitAt: Millis = 0;
   /** When the arm, if there is one, will have done everything requested so far. */
   #armFreeAt: Millis = 0;
   /** When the latest turn for commits begins. Commits requested before then share it. */
   #commitTurnAt: Millis = 0;
-  /** Counts crashes. What was requested before a crash is never answered. */
+  /** The number of crashes so far. Operations requested before a crash are never answered. */
   #start = 0;
   /** All operations take this many times longer. */
   slowness = 1;
-  /** What fails next, whatever the profile says. For scenarios. */
+  /** Failures forced by a scenario, regardless of the profile. */
   #commitsToFail: { count: number; readonly store: Write["store"] | undefined; readonly applied: boolean } | undefined;
   #readsToFail = 0;
 
@@ -200,12 +200,12 @@ export class VirtualStorage {
     this.#codec = codec;
   }
 
-  /** The node's metadata, as durable now; it reads this at its next start. */
+  /** The node's durable metadata, which the node reads at its next start. */
   get meta(): NodeMeta | undefined {
     return this.#meta;
   }
 
-  /** The rows of tables that its next start reads. */
+  /** The table entries that the node reads at its next start. */
   savedTables(): Map<string, string | undefined> {
     return new Map(this.tables);
   }
@@ -214,7 +214,7 @@ export class VirtualStorage {
     return this.#waiting.length;
   }
 
-  /** The record as durable now; undefined if there is none or it is damaged. */
+  /** The durable record at this address; undefined if it is missing or corrupt. */
   get(store: RecordStore, address: string): StoredRecord | undefined {
     return this.#damaged[store].has(address) ? undefined : this.#shelves[store].get(address);
   }
@@ -228,7 +228,7 @@ export class VirtualStorage {
     return first === undefined ? this.get(store, address) : first.before.get(name);
   }
 
-  /** The same for a row of tables: null if there is none, undefined if it is damaged. */
+  /** Like `flushed`, but for a table entry. Returns null if it is missing and undefined if it is corrupt. */
   flushedTable(key: string): string | null | undefined {
     this.#flushOld();
     const rows = this.#unflushed.find(({ tables }) => tables?.has(key))?.tables ?? this.tables;
@@ -236,8 +236,8 @@ export class VirtualStorage {
   }
 
   /**
-   * The power fails: at most this share of the unflushed commits survives, the earliest ones. Only while the
-   * node is down. Returns how many commits were lost.
+   * Simulates a power failure, which at most `share` of the unflushed commits survives, the earliest first. Call this
+   * only while the node is down. Returns the number of commits lost.
    */
   losePower(share: number): number {
     assert(this.#waiting.length === 0, "the power fails under a node that has ended");
@@ -288,7 +288,7 @@ export class VirtualStorage {
     this.slowness = 1;
   }
 
-  /** Flips a bit of the record: it reads as damaged until it is rewritten. */
+  /** Simulates a flipped bit: the record reads as corrupt until it is rewritten. */
   damage(store: RecordStore, address: string): void {
     this.#unflushed.length = 0;
     if (this.#shelves[store].get(address) !== undefined) this.#damaged[store].add(address);
@@ -303,14 +303,14 @@ export class VirtualStorage {
     return this.#damaged[store].has(address);
   }
 
-  /** Loses the record; the disk does not know that there ever was one. */
+  /** Removes the record silently, as if it had never been written. */
   lose(store: RecordStore, address: string): void {
     this.#unflushed.length = 0;
     this.#shelves[store].delete(address);
     this.#damaged[store].delete(address);
   }
 
-  /** The digest of a leaf, as durable now. */
+  /** The durable digest of a Merkle leaf. */
   leaf(leaf: Leaf): Digest {
     return this.#leaves.get(leaf) ?? 0;
   }
@@ -329,7 +329,7 @@ export class VirtualStorage {
     };
   }
 
-  /** Restores an earlier snapshot. Only while the node is down. */
+  /** Restores an earlier snapshot. Call this only while the node is down. */
   goBackTo(picture: DiskPicture): void {
     assert(this.#waiting.length === 0, "a disk goes back only while nobody writes to it");
     this.#unflushed.length = 0;
@@ -427,7 +427,9 @@ export class VirtualStorage {
     });
   }
 
-  /** The node has ended. Operations in progress are never answered; waiting commits may still reach the disk. */
+  /**
+   * Called when the node stops. Operations in flight are never answered, but pending commits may still reach the disk.
+   */
   crash(): void {
     this.#start++;
     this.#lastCommitAt = 0;
@@ -534,7 +536,7 @@ export class VirtualStorage {
     return this.closed || (readFailureProbability > 0 && this.#prng.chance(readFailureProbability));
   }
 
-  /** Runs it once the last commit that is waiting now has been answered. */
+  /** Calls `run` once all currently pending commits have been answered. */
   #afterCommits(run: () => void): void {
     const last = this.#waiting.at(-1);
     this.#later(this.profile.readMs, () => {
@@ -556,7 +558,7 @@ export class VirtualStorage {
     this.#commitTurnAt = 0;
   }
 
-  /** How long from now until the disk has done an operation that takes `takesMs` at its usual speed. */
+  /** The time from now until the disk completes an operation that takes `takesMs` at normal speed. */
   #doneAfter(takesMs: Millis): Millis {
     const { now } = this.#host;
     if (this.profile.armMs === undefined) return takesMs * this.slowness;
