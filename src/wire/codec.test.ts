@@ -283,7 +283,7 @@ describe("refused", () => {
     "a zone of 65 characters": [news({ members: [member({ zone: "z".repeat(65) })] }), /zone has more/],
     "a holder's bit beyond the partitions": [
       news({ members: [member({ holders: Uint8Array.of(16) })] }),
-      /no partition/,
+      /does not exist/,
     ],
     "protocol versions that are not a range": [news({ members: [member({ protocolMin: 2 })] }), /not a valid range/],
     "protocol version 0": [news({ members: [member({ protocolMin: 0 })] }), /not a valid range/],
