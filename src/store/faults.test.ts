@@ -1,4 +1,4 @@
-/** Faults that are injected into a store: their effects, their end, and what the status says of them. */
+/** Faults injected into a store: their effects, how they end, and how the status reports them. */
 
 import { afterEach, expect, test } from "vitest";
 import type { Context } from "../api.ts";
@@ -36,7 +36,7 @@ async function valuesAt(store: TabringStore, key: string): Promise<readonly (str
   return record?.set.siblings.map(({ value }) => (value === null ? undefined : new TextDecoder().decode(value))) ?? [];
 }
 
-/** How long it takes on the cluster's clock, as exactly as its steps allow. */
+/** How long the promise takes on the cluster's clock, to the resolution of the clock's steps. */
 async function tookMs({ clock }: MemoryCluster, promise: Promise<unknown>): Promise<number> {
   const began = clock.now();
   await clock.during(promise);
@@ -52,7 +52,7 @@ test("added latency delays messages in both directions and at both ends, shows i
   expect(await tookMs(cluster!, slow.get("carts/ada", { r: 3 }))).toBeGreaterThanOrEqual(600);
   other.faults.addLatency(200);
   expect(await tookMs(cluster!, slow.get("carts/ada", { r: 3 }))).toBeGreaterThanOrEqual(1_000);
-  // `heal` ends cuts, but not this fault.
+  // `heal` ends network partitions, but not added latency.
   slow.faults.heal();
   expect(slow.faults.on).toEqual(["latency"]);
   slow.faults.addLatency(0);
@@ -93,7 +93,7 @@ function seenByOthers({ stores }: MemoryCluster): (string | undefined)[] {
   return stores.slice(1).map((store) => store.nodes().find(({ node }) => node === nodeId(1))?.reachability);
 }
 
-test("a frozen node answers nobody and is called down; thawed, it handles its requests and is up again", async () => {
+test("a frozen node is marked down; after a thaw its queued get fails, and the node catches up", async () => {
   const { clock, stores } = await clusterOf(4);
   const [frozen, other] = stores as [TabringStore, TabringStore];
   const owned = keyOwnedBy(frozen, nodeId(1));
@@ -113,14 +113,16 @@ test("a frozen node answers nobody and is called down; thawed, it handles its re
   frozen.faults.thaw();
   expect(events.length).toBeGreaterThan(0);
   expect(events).toContain("client-get");
-  const outcome = await clock.during(asked.then(({ values }) => values.length)).catch((error: unknown) => error);
-  expect([1, 2, "QuorumError"]).toContain(outcome instanceof Error ? outcome.name : outcome);
+  // The others closed their links during the freeze, so the queued get is sent on dead links. Only the local replica
+  // replies, and the get must fail rather than return that replica's stale value.
+  await expect(clock.during(asked)).rejects.toMatchObject({ code: "quorum", needed: 2, answered: [nodeId(1)] });
   await clock.pass(60_000);
   expect(seenByOthers(cluster!)).toEqual(["up", "up", "up"]);
   expect(await valuesAt(frozen, owned)).toEqual(["meanwhile"]);
+  expect((await clock.during(frozen.get(owned))).values).toEqual([text("meanwhile")]);
 });
 
-test("a freeze ends after its time, a new freeze replaces the old time, and close ends it", async () => {
+test("a freeze ends after its duration, a new freeze replaces that duration, and close ends it", async () => {
   const { clock, stores } = await clusterOf(2);
   const { faults } = stores[0]!;
   faults.freeze(1_000);
@@ -159,7 +161,7 @@ test("with a full disk a put is stored by other nodes, reads still work, and the
   expect(await valuesAt(full, owned)).toEqual(["after"]);
 });
 
-test("a clock that is slightly ahead wins where the last write wins, and does not affect timers", async () => {
+test("a clock that is slightly ahead wins under last-write-wins, and does not affect timers", async () => {
   const { clock, stores } = await clusterOf(3);
   const [ahead, right] = stores as [TabringStore, TabringStore];
   ahead.faults.skewClock(5_000);
@@ -179,7 +181,7 @@ test("a clock that is slightly ahead wins where the last write wins, and does no
   expect(() => ahead.faults.skewClock(86_400_001)).toThrow(InvalidFaultError);
 });
 
-test("if a write to one replica is dropped, the others answer the put and a read repairs that one", async () => {
+test("if a write to one replica is dropped, the put succeeds and a read repairs that replica", async () => {
   const { clock, stores } = await clusterOf(3);
   const [writer, missed] = stores as [TabringStore, TabringStore];
   const caught: string[] = [];

@@ -201,7 +201,7 @@ test("when too few members reply, an export fails or reports which writes may be
   await expect(strict).rejects.toThrow(IncompleteGatheringError);
   await here.clock.during(here.stores[2]!.close());
   await expect(exported(here, here.stores[0]!, { partTimeoutMs: 2_000 })).rejects.toThrow(
-    /000000, 000000 did not answer/,
+    /000000, 000000 did not finish answering/,
   );
   const told = await exported(here, here.stores[0]!, { partTimeoutMs: 2_000, incomplete: "tell" });
   const { parts } = await here.stores[0]!.verifyArchive(told);
