@@ -16,7 +16,7 @@ import { makeFolder, outside, removeFolder, ROOT, USER_ENV } from "./folders.ts"
 import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
 import { assertFrames, TRACES } from "./stack-traces.ts";
 
-const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", "test-results"]);
+const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);
 const ONLY_ON_REQUEST = ["lean-qr", "svelte", "yjs", "y-protocols", "react", "vite", "keyv", "unstorage", "typescript"];
 
 function run(cwd: string, command: string, ...args: string[]): string {

@@ -27,7 +27,7 @@ function write(path, text) {
 }
 
 function digestOfSources() {
-  const scripts = ["src", "signaling", "tool"]
+  const scripts = ["src", "signaling", "tool/package", "tool/browsers"]
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)))
     .filter((path) => /\.(ts|mjs)$/.test(path));
   const settings = readdirSync(root).filter((name) => name.endsWith(".json"));

@@ -76,7 +76,7 @@ test("openStore stays within its limits, and starts without WebRTC, archives and
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(155_000);
-  expect(bytes.linked).toBeLessThanOrEqual(206_000);
+  expect(bytes.linked).toBeLessThanOrEqual(205_000);
   // A lazy chunk without imports cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);
