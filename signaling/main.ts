@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The command `tabring`: starts the server with the flags of `settings.ts`. It prints its address, who can reach it,
- * and the invite link. That link contains the secret, which is shown nowhere else.
+ * The `tabring` command. Starts the server with the flags defined in `cli/settings.ts`, and prints its address, who can
+ * reach it, and the invite link. The link contains the secret, which is shown nowhere else.
  */
 
 import { createRequire } from "node:module";
@@ -20,8 +20,8 @@ import { type TabringServer, startServer } from "./store-server.ts";
 const DEMO = join(dirname(fileURLToPath(import.meta.url)), "..", "app", "dist");
 
 const CERTIFICATE_NOTE =
-  'This server made its own certificate, so each browser warns once that the connection is "not private" or a risk.\n' +
-  'Choose "Advanced" or "Show Details", then go on to the site. --cert and --key with a trusted one avoid the warning.';
+  'The certificate is self-signed, so each browser warns once that the connection is "not private" or a risk.\n' +
+  'Choose "Advanced" or "Show Details", then continue. A trusted certificate (--cert and --key) avoids this.';
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
@@ -30,22 +30,26 @@ function sayWhere(server: TabringServer, pages: string | undefined, { keep, http
   say(`Tabring is at ${address.href}`);
   if (pages !== undefined) for (const line of inviteLines(server, isDemo(pages) ? "#/shop" : "./")) say(line);
   else {
-    // The part behind the "#" names the server, so that it works behind any address.
+    // The fragment includes the server's address, so it can be appended to the URL of any page.
     const bareLinkAt = ({ href }: URL): string =>
       href + inviteLink({ ...invite, seeds: invite.seeds.with(0, signalAddressOf(href)) }, "about:blank").hash;
     say(`Invite: ${bareLinkAt(address)}`);
     for (const at of network) if (at.href !== address.href) say(`Invite for phones: ${bareLinkAt(at)}`);
-    say("It serves no pages. Append the part from the # on to your own address, or name a folder with --static.");
+    say("No pages are served. Append the link's # fragment to your own page's URL, or serve a folder with --static.");
   }
   if (network.length > 0) say(`Everyone on this network can open it, at ${network.join(" or ")}`);
-  else say("Only this computer can open it. To let phones and others in, start it with --host 0.0.0.0");
+  else say("Only this computer can open it. To allow phones and other devices, start it with --host 0.0.0.0");
   if (network.length > 1) say("If a phone cannot open the first address, try the next.");
   if (network[0]?.protocol === "http:") say("With --https, phones keep a share of the data too.");
   if (https !== undefined && network.length === 0) say(`HTTPS is at ${address.href.replace(/^http:/, "https:")}`);
   if (https === true) say(CERTIFICATE_NOTE);
   if (pages !== undefined && isDemo(pages)) say(`Teach a class: ${linkAt(address, "#/shop?teach", invite)}`);
-  say(keep ? "It keeps the data, also when all tabs are closed." : "The tabs keep the data. With --keep it does too.");
-  say("Open the invite link in several tabs. Ctrl-C stops the server; the tabs go on without it.");
+  say(
+    keep
+      ? "The server keeps the data, even when all tabs are closed."
+      : "The tabs keep the data. With --keep, the server keeps it too.",
+  );
+  say("Open the invite link in several tabs. Ctrl-C stops the server; the tabs keep working without it.");
 }
 
 async function main(): Promise<void> {
@@ -78,12 +82,10 @@ async function main(): Promise<void> {
   if (pages !== undefined && isDemo(pages)) emitHintUpdates(store, "carts/");
   if (invite === undefined && store.status.parameters !== undefined) return;
   await store.ready().then(
-    () => say("It is a member of the cluster."),
+    () => say("The server is a member of the cluster."),
     () => {
       if (store.status.state !== "closed")
-        say(
-          "It has not met its cluster yet, and keeps trying. Start the other server, or open a tab that has the data.",
-        );
+        say("The cluster is not reachable yet; still trying. Start the other server, or open a tab that has the data.");
     },
   );
 }
@@ -94,6 +96,6 @@ function fail(error: unknown): void {
   process.exit(1);
 }
 
-// Keep serving if nobody reads the output any longer (`npm start | head`) or its disk is full.
+// Keep serving if the output pipe is closed (`npm start | head`) or the output goes to a full disk.
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
 main().catch(fail);

@@ -1,4 +1,4 @@
-/** The options of `startServer`, and their checks. */
+/** The options of `startServer` and their validation. */
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import type { Server } from "node:http";
@@ -29,74 +29,76 @@ import { validateCertificate, tidyPem } from "./http/certificate.ts";
 
 /** The options of `startServer`. */
 export interface ServerOptions {
-  /** 8787 by default; 0 takes any that is free. */
+  /** The port to listen on; 8787 by default. Use 0 for any free port. */
   readonly port?: number;
-  /** "127.0.0.1" by default, which only this computer can reach; "0.0.0.0" lets in everybody on its network. */
+  /** The default, "127.0.0.1", accepts connections only from this computer; "0.0.0.0" accepts them from the network. */
   readonly host?: string;
   /**
-   * An HTTP or HTTPS server that listens already. Only WebSockets to its path /signal are taken, and `close` leaves it
-   * running. `port` and `host` have no effect then, and `staticFolder` and `https` are refused.
+   * An existing HTTP or HTTPS server that is already listening. Tabring handles only WebSockets to its path /signal,
+   * and `close` leaves it running. With this option, `port` and `host` are ignored, and `staticFolder` and `https` are
+   * rejected.
    */
   readonly http?: Server;
-  /** Where others reach it, such as "https://example.org/shop/" behind a proxy. By default where it listens. */
+  /** The public URL, such as "https://example.org/shop/" behind a proxy. Defaults to the listening address. */
   readonly address?: string | URL;
   /**
-   * Also takes HTTPS on its port, so that other devices can be full members. Give the PEM texts of a certificate and
-   * its key. With `true` the server makes its own and keeps it in the data folder; browsers then show a warning.
+   * Also accepts HTTPS on the same port, so that other devices can be full members. Pass a certificate and its key as
+   * PEM strings. With `true`, the server generates a self-signed certificate and stores it in the data folder; browsers
+   * then show a warning.
    */
   readonly https?: boolean | { readonly cert: string; readonly key: string };
-  /** A folder with the pages to serve. Without it the server serves none. */
+  /** The folder of static files to serve. If omitted, the server serves no pages. */
   readonly staticFolder?: string;
   /**
-   * For a single-page application: a route without a file, such as /orders/7, gets the `index.html` of `staticFolder`.
-   * A missing script or image still gets 404. Off by default.
+   * For single-page applications: serves the `index.html` of `staticFolder` for routes that match no file, such as
+   * /orders/7. A missing script or image still gets 404. Off by default.
    */
   readonly spa?: boolean;
-  /** Where the cluster's secret and the data are kept; ".tabring" by default. One server at a time can use it. */
+  /** The folder for the cluster's secret and the data; ".tabring" by default. Only one server can use it at a time. */
   readonly dataFolder?: string;
-  /** From 1 on, the server is a full member and keeps data on its disk. With 0, the default, it leaves that to tabs. */
+  /** With 1 or more, the server is a full member and keeps data on disk. With 0, the default, only tabs keep data. */
   readonly capacity?: number;
   /**
-   * The most bucket data that the server holds, in memory and on disk; 512 MiB by default. A full server refuses new
-   * values. Reads, deletes, tables and restarts still work.
+   * The maximum size of the bucket data that the server holds, in memory and on disk; 512 MiB by default. A full server
+   * refuses new values. Reads, deletes, tables and restarts still work.
    */
   readonly dataBytesMax?: number | undefined;
   /**
-   * Starts even if the log in the data folder is corrupt, truncated or missing: keeps a copy of it, loads what is
-   * intact, and fetches the rest from other nodes. It has no effect on an intact folder. False by default.
+   * Starts even if the log in the data folder is corrupt, truncated or missing. The server keeps a copy of the log,
+   * loads what is intact, and fetches the rest from other nodes. Has no effect on an intact folder. False by default.
    */
   readonly salvage?: boolean | undefined;
   /**
-   * Who votes for the tables of the whole cluster. The cluster remembers it, and omitting it changes nothing.
-   * - "servers": tables work whenever the server is up, whatever the tabs do, and stop while it is down. New tables
-   *   get this rule if a server has a `capacity`.
+   * Which nodes are voters for the cluster's tables. The cluster stores this setting, and omitting it changes nothing.
+   * - "servers": tables are available whenever the server is up, regardless of the tabs, and unavailable while it is
+   *   down. This is the default for new tables if a server has a `capacity`.
    * - "shared": tabs vote too. Tables survive the loss of the server, but need a recovery if many tabs vanish at once.
    */
   readonly tableVotes?: TableVotes | undefined;
-  /** As for `openStore`: the parameters of a cluster that this server founds, or those that it expects if it joins. */
+  /** As for `openStore`: the parameters of the cluster that this server creates, or expects if it joins a cluster. */
   readonly quorum?: OpenStoreOptions["quorum"];
-  /** As for `openStore`. `rewind` needs the same value on every member, and the server is one. */
+  /** As for `openStore`. `rewind` needs the same value on every member, including the server. */
   readonly history?: OpenStoreOptions["history"];
-  /** As for `openStore`. Tombstones are removed only if every member has this option, and the server is one. */
+  /** As for `openStore`. Tombstones are removed only if every member, including the server, sets this option. */
   readonly reapAfterMs?: number | undefined;
-  /** As for `openStore`: removes a closed tab after this time. Set it alike for all members. */
+  /** As for `openStore`: removes a closed tab after this time. Use the same value on all members. */
   readonly removeAfterMs?: number | undefined;
-  /** How long a tab may be absent before it becomes dormant, unless the tab has chosen a time; see `openStore`. */
+  /** How long a tab may be absent before it becomes dormant, unless the tab sets its own value; see `openStore`. */
   readonly dormantAfterMs?: number | undefined;
   /** As for `openStore`: the server's name in `nodes()`. */
   readonly label?: string | undefined;
-  /** As for `openStore`: holds back the features of later protocol versions. */
+  /** As for `openStore`: disables the features of later protocol versions. */
   readonly writesProtocol?: number | undefined;
-  /** As for `openStore`: the merges by name that `store` needs to read buckets with the policy `merge:NAME`. */
+  /** As for `openStore`: the named merge functions that `store` needs to read buckets with the policy `merge:NAME`. */
   readonly merges?: OpenStoreOptions["merges"];
   /**
-   * Serves this cluster instead of a new one, and links to the servers in `seeds`. The data folder remembers both. With
-   * `found: true` and no seeds, the server founds the cluster.
+   * Serves this cluster instead of creating one, and connects to the servers in `seeds`. Both are saved in the data
+   * folder. With `found: true` and no seeds, the server bootstraps the cluster.
    */
   readonly invite?: Invite | undefined;
-  /** Handed to every tab that has proved the secret. A function is asked at the start and then once a minute. */
+  /** Sent to every tab that has proved that it knows the secret. A function is called at startup, then every minute. */
   readonly iceServers?: IceServers;
-  /** Is told what an operator should know, such as what the server had to repair and whom it has refused. */
+  /** Receives messages for the operator, such as what the server repaired and which peers it refused. */
   readonly onNotice?: (text: string) => void;
 }
 
@@ -109,17 +111,17 @@ const upTo = (most: number): Kind =>
     (given) => typeof given === "number" && Number.isInteger(given) && given >= 0 && given <= most,
   );
 const POSITIVE = kind("a whole number, 1 or more", (given) => Number.isSafeInteger(given) && Number(given) >= 1);
-const NAME = kind("text that is not empty", (given) => typeof given === "string" && given !== "");
+const NAME = kind("a non-empty string", (given) => typeof given === "string" && given !== "");
 
 export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   port: upTo(65_535),
   host: NAME,
   http: kind(
-    'a server of node:http or node:https that listens; wait for its event "listening"',
+    'a listening node:http or node:https server; wait for its "listening" event',
     (given) => given instanceof NetServer && given.listening,
   ),
   address: { wanted: 'an address without "?" or "#", such as "https://example.org/shop/"', own: publicAddressOf },
-  https: { wanted: "true, or { cert, key } with the PEM texts of a certificate and its key", own: httpsOf },
+  https: { wanted: "true, or { cert, key } with a certificate and its key as PEM strings", own: httpsOf },
   staticFolder: kind("the path of a folder that exists", isFolder),
   spa: FLAG,
   dataFolder: NAME,
@@ -133,7 +135,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   onNotice: FUNCTION,
 };
 
-/** Returns a checked copy. @throws InvalidArgumentError */
+/** Returns a validated copy of the options. @throws InvalidArgumentError */
 export function serverOptions(given: unknown): ServerOptions & { readonly dataFolder: string } {
   const options = parseOptions("startServer", given, SERVER_OPTIONS, NOTHING_STARTED, "refused");
   const { http, https = false, address, staticFolder } = options;
@@ -141,21 +143,27 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
   const refusal = (fault: string, advice: string) =>
     new InvalidArgumentError(`${fault}. ${NOTHING_STARTED} ${advice}.`);
   if (http !== undefined && staticFolder !== undefined)
-    throw refusal("With `http`, your own server answers all requests for files", "Leave out `staticFolder`");
+    throw refusal("With `http`, your own server serves the static files", "Omit `staticFolder`");
   if (options.spa === true && (staticFolder === undefined || !existsSync(resolve(staticFolder, "index.html"))))
     throw refusal(
-      "`spa` (--spa) answers routes with index.html, but there is no such file to serve",
-      "Name the folder that contains it with `staticFolder` (--static)",
+      "`spa` (--spa) serves index.html for unknown routes, but that file was not found",
+      "Set `staticFolder` (--static) to the folder that contains it",
     );
   if (http !== undefined && https !== false)
-    throw refusal("With `http`, your own server decides on HTTPS", "Leave out `https`");
+    throw refusal("With `http`, your own server handles HTTPS", "Omit `https`");
   const fault = typeof https === "object" ? validateCertificate(https) : undefined;
   if (fault !== undefined)
-    throw refusal(`The certificate cannot be used: ${fault}`, "Give a valid one, or let the server make its own");
+    throw refusal(
+      `The certificate cannot be used: ${fault}`,
+      "Pass a valid certificate, or let the server generate one",
+    );
   if (typeof http?.address() === "string" && address === undefined)
-    throw refusal("The server in `http` listens on no port", "Say with `address` where tabs reach it");
+    throw refusal(
+      "The server in `http` is not listening on a TCP port",
+      "Set `address` to the URL at which tabs reach it",
+    );
   if (staticFolder !== undefined && isFolder(dataFolder) && realpathSync(dataFolder) === realpathSync(staticFolder))
-    throw refusal("The folder to serve is the data folder, which holds the secret", "Name two different folders");
+    throw refusal("The folder to serve is the data folder, which holds the secret", "Use two different folders");
   checkMemberOptions(options);
   return { ...options, dataFolder };
 }
@@ -176,7 +184,7 @@ export function isFolder(path: unknown): boolean {
   }
 }
 
-/** `http(s)://host/path/`; undefined for an address with anything more, or of another kind. */
+/** Normalizes a URL to `http(s)://host/path/`. Returns undefined if it has another scheme or any further part. */
 export function publicAddressOf(given: unknown): string | undefined {
   const text = String(given);
   if (!/^https?:/.test(text) || !URL.canParse(text)) return undefined;

@@ -109,7 +109,7 @@ describe("signaling", () => {
     for (const node of nodes.slice(64)) expect(await last.next()).toEqual({ type: "present", node });
   });
 
-  test("a signal to oneself comes back, by which a tab knows that its socket lives", async () => {
+  test("a tab's signal to itself is echoed, so the tab can check that its socket is alive", async () => {
     const client = await Client.joined(await start(), ada);
     client.say({ type: "signal", to: ada, session: "probe", payload: "" });
     expect(await client.next()).toMatchObject({ type: "signal", from: ada });
@@ -201,7 +201,7 @@ describe("bad input", () => {
     ["a prototype", '{"type":"leave","__proto__":{"admin":true}}', "malformed"],
     ["half an envelope", new Uint8Array([1, 2, 3]), "malformed"],
     ["a signal before the join", JSON.stringify({ type: "signal", to: ada, session: "1", payload: "" }), "not-joined"],
-  ])("%s is refused by name, and the third time closes the socket", async (_, data, code) => {
+  ])("%s is refused with an error code, and the third time closes the socket", async (_, data, code) => {
     const server = await start();
     const witness = await Client.joined(server, bob);
     const client = await Client.open(server);
@@ -212,7 +212,7 @@ describe("bad input", () => {
     expect(await witness.next()).toMatchObject({ type: "undeliverable" });
   });
 
-  test("two bad messages are forgiven, a third closes the socket even after a good one", async () => {
+  test("two bad messages are tolerated, a third closes the socket even after a good one", async () => {
     const server = await start();
     const client = await Client.open(server);
     client.socket.send("rubbish");
@@ -225,7 +225,7 @@ describe("bad input", () => {
     expect(await client.next()).toEqual(closed);
   });
 
-  test("another protocol version is refused by name at once", async () => {
+  test("another protocol version is refused immediately with an error code", async () => {
     const client = await Client.open(await start());
     client.join(ada, "shop", 99);
     expect(await client.next()).toEqual(error("protocol-version"));
@@ -240,7 +240,7 @@ describe("bad input", () => {
     await Client.joined(server, bob);
   });
 
-  test("a node that finds the room full, or too many rooms, is refused by name", async () => {
+  test("a node that finds the room full, or too many rooms, is refused with a specific error", async () => {
     const server = await start({ limits: { membersMax: 2, roomsMax: 2 } });
     await Client.joined(server, ada);
     await Client.joined(server, bob);
@@ -306,7 +306,7 @@ describe("bad input", () => {
 });
 
 describe("the server itself", () => {
-  test("a port in use is refused by name", async () => {
+  test("a port in use is refused with a specific error", async () => {
     const server = await start();
     const second = startServer({ port: server.port });
     await expect(second).rejects.toThrow(PortTakenError);

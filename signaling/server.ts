@@ -1,13 +1,12 @@
 /**
- * The server: one process and one port for pages (static files), signaling (WebSocket at `/signal`) and
- * the seed.
+ * The signaling server. One process and one port serve static files, signaling (a WebSocket at `/signal`) and the seed.
  *
- * States of a socket, in order: open (it has 5 s to join), joined, closed. The server only introduces nodes and
- * relays between them. It stores nothing on disk and neither reads nor logs payloads.
+ * A socket goes through the states open (it has 5 s to join), joined and closed. This module only introduces nodes to
+ * each other and relays between them. It stores nothing on disk and neither reads nor logs payloads.
  *
- * A socket that sends too much is paused, so that nothing is lost and TCP slows the sender down; if the pause would
- * be too long, it is closed. It is also closed if 4 MiB wait to be sent to it, if it answers no ping for 30 s, or
- * after three invalid messages. All limits are in `defaultLimits`.
+ * A socket that exceeds its rate limit is paused, so that TCP slows the sender down and no message is lost. If the
+ * pause would be too long, the socket is closed. A socket is also closed if its send buffer exceeds 4 MiB, if it
+ * answers no ping for 30 s, or after three invalid messages. All limits are in `defaultLimits`.
  */
 
 import { type IncomingMessage, type Server, createServer } from "node:http";
@@ -37,15 +36,15 @@ import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
 import { acceptTls } from "./http/tls-port.ts";
 
 export interface ServerLimits extends RoomLimits {
-  /** The most connections of all kinds. Further ones are closed at once. */
+  /** The maximum number of connections of any kind. Further connections are closed immediately. */
   readonly connectionsMax: number;
-  /** The most WebSockets among them. */
+  /** The maximum number of WebSockets among those connections. */
   readonly socketsMax: number;
   /** How long a request may take to arrive. */
   readonly requestWithinMs: number;
-  /** A connection that reads nothing of its answer for this long is closed. */
+  /** A connection whose client reads nothing of the response for this long is closed. */
   readonly stalledMsMax: number;
-  /** How long the other side has to confirm that a WebSocket is closed. */
+  /** How long the peer has to complete the WebSocket closing handshake. */
   readonly closeWithinMs: number;
   readonly joinWithinMs: number;
   readonly pingMs: number;
@@ -73,7 +72,7 @@ export const defaultLimits: ServerLimits = {
   pingsUnansweredMax: 2,
   bufferedBytesMax: 4 * 1_048_576,
   strikesMax: 3,
-  // A tab that a whole class dials at once sends up to 20 signals for each of its 64 links.
+  // When a whole classroom dials one tab simultaneously, the tab sends up to 20 signals for each of its 64 links.
   textsPerSecond: 100,
   textsBurst: 1_280,
   relayedBytesPerSecond: 8 * 1_048_576,
@@ -84,21 +83,21 @@ export const defaultLimits: ServerLimits = {
 export const FRAME_BYTES_MAX = 131_072;
 
 export interface ServerOptions {
-  /** 0 takes any free port. */
+  /** Use 0 for any free port. */
   readonly port: number;
   /** The address to listen on. The default is 127.0.0.1, which only this computer can reach. */
   readonly host?: string;
-  /** A server that listens already. Only its path `/signal` is taken. */
+  /** An existing server that is already listening. Only its path `/signal` is handled. */
   readonly http?: Server;
-  /** `http(s)://host/path/`, if others reach the server elsewhere than where it listens. */
+  /** The public URL, `http(s)://host/path/`, if it differs from the listening address. */
   readonly address?: string | URL;
-  /** With it the port also takes HTTPS. */
+  /** If set, the port also accepts HTTPS. */
   readonly certificate?: Certificate | undefined;
-  /** Never served. */
+  /** Files in this folder are never served. */
   readonly dataFolder?: string;
-  /** The pages. Without it only `/health` and `/signal` answer. */
+  /** The folder of static files. If omitted, only `/health` and `/signal` are served. */
   readonly staticFolder?: string;
-  /** Whether `index.html` answers for routes that have no file. */
+  /** Whether `index.html` is served for routes that match no file. */
   readonly spa?: boolean;
   /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
   readonly relay?: boolean;
@@ -111,18 +110,18 @@ export interface SeedListeners {
   readonly absent: (node: NodeId) => void;
   readonly relay: (from: NodeId, payload: Uint8Array) => void;
   readonly drained: (node: NodeId) => void;
-  /** A node in the room of another server waits to be dialled. */
+  /** A node in another server's room is waiting to be dialled. */
   readonly dial?: (node: NodeId) => void;
 }
 
-/** How the server's own node sees the room of its cluster. */
+/** The interface through which the server's own node uses its cluster's room. */
 export interface SeedRoom {
   /** At most one listener of each kind. */
   listen(listeners: SeedListeners): void;
-  /** Whether this node is a guest in the room of that server's node. */
+  /** Whether this node is currently a guest in the room of the server whose node is `seed`. */
   isVisited?(seed: NodeId): boolean;
   readonly otherServers?: "none" | "connecting" | "connected";
-  /** False if that node is not in the room. */
+  /** Returns false if the target node is not in the room. */
   send(to: NodeId, payload: Uint8Array): boolean;
   bufferedBytes(to: NodeId): number;
   detach(): void;
@@ -132,13 +131,13 @@ export interface RunningServer {
   readonly port: number;
   /** For a browser on this machine: `http://localhost:port/`. */
   readonly address: string;
-  /** The same for other devices; empty if only this computer can reach the server. */
+  /** The addresses for other devices; empty if only this computer can reach the server. */
   readonly network: readonly string[];
   /** For a tab's list of seeds: `ws://localhost:port/signal`. */
   readonly signalAddress: string;
-  /** Registers the server's own node of a cluster, one for each. Tabs that join the room learn its id. */
+  /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
   attachSeed(cluster: string, seed: NodeId): SeedRoom;
-  /** Ends every connection at once, then resolves. Idempotent. */
+  /** Closes every connection immediately, then resolves. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -183,9 +182,8 @@ async function startHttp(
   http.on("connection", (connection) => {
     connections.add(connection);
     connection.once("close", () => connections.delete(connection));
-    // A connection moves on from HTTP to a refusal or a WebSocket, and each removes its own listeners. These two
-    // stay, because an error without a listener would end the process. After an error Node closes the connection by
-    // itself.
+    // Node removes its own listeners when it hands a connection over for an upgrade. These two listeners stay attached,
+    // because an unhandled error would crash the process. After an error, Node closes the connection itself.
     connection.on("error", () => {});
     connection.on("timeout", () => connection.destroy());
   });
@@ -218,7 +216,7 @@ function baseOf({ address }: ServerOptions): string {
   return (address === undefined ? undefined : requestedPath(new URL(address).pathname)) ?? "/";
 }
 
-/** HTTP servers whose path `/signal` is taken. */
+/** HTTP servers on which Tabring already handles `/signal`. */
 const taken = new WeakSet<Server>();
 
 /** @throws ListenError */
@@ -231,7 +229,7 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
   const { http } = host;
   if (taken.has(http))
     throw new InvalidArgumentError(
-      "Tabring runs on the server in `http` already. Nothing was started. Close it first.",
+      "Tabring is already running on the server in `http`. Nothing was started. Close that instance first.",
     );
   const addresses = addressesOf(http, options);
   taken.add(http);
@@ -243,21 +241,21 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
     maxBufferedChunks: 256,
     perMessageDeflate: false,
     clientTracking: false,
-    // The package's types lack this option, so the options need a variable.
+    // The types of `ws` lack this option, so the options cannot be passed as an inline literal.
     closeTimeout: limits.closeWithinMs,
   };
   const sockets = new WebSocketServer(socketOptions);
   const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
     const path = requestedPath(request.url ?? "/") ?? "";
-    // A page looks for its server in its own folder. On another's server, other folders are the owner's.
+    // A page connects to `signal` in its own directory. On an existing HTTP server, other paths are the application's.
     const isOurs =
       options.http === undefined ? path.endsWith("/signal") : ["/signal", `${baseOf(options)}signal`].includes(path);
-    // The owner of the server has WebSockets of its own.
+    // The application has its own upgrade handler, so leave the request to it.
     if (!isOurs && http.listenerCount("upgrade") > 1) return;
     if (!isOurs || signaling.isFull) {
       stream.on("error", () => {});
       const status = signaling.isFull ? "503 Service Unavailable" : "404 Not Found";
-      // The other side may never close its half.
+      // Destroy the stream, because the client may never close its half of the connection.
       stream.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => stream.destroy());
       return;
     }
@@ -287,7 +285,7 @@ class Signaling {
   readonly #relay: boolean;
   readonly #rooms: Rooms;
   readonly #connections = new Map<SocketId, Connection>();
-  /** By cluster, at most one each. Only the host adds them, never a client. */
+  /** At most one seed per cluster. Only the hosting process adds seeds, never a client. */
   readonly #seeds = new Map<string, SeedListeners>();
   readonly #pingTimer: NodeJS.Timeout;
   #lastId = 0;
@@ -313,13 +311,16 @@ class Signaling {
       relayed: new TokenBucket(relayedBytesPerSecond, relayedBytesBurst, now),
       strikes: 0,
       pingsUnanswered: 0,
-      joinTimer: setTimeout(() => this.#refuse(connection, "not-joined", "No join came in time."), joinWithinMs),
+      joinTimer: setTimeout(
+        () => this.#refuse(connection, "not-joined", "Timed out waiting for a join message."),
+        joinWithinMs,
+      ),
       pauseTimer: undefined,
     };
     this.#connections.set(connection.id, connection);
     socket.on("message", (data: Buffer, isBinary) => this.#onMessage(connection, data, isBinary));
     socket.on("pong", () => (connection.pingsUnanswered = 0));
-    // The close code tells the other side what was wrong with its frame. Here it is enough to end the connection.
+    // The close code already tells the client what was wrong with its frame, so just end the connection.
     socket.on("error", () => socket.terminate());
     socket.on("close", () => this.#onClose(connection));
   }
@@ -358,7 +359,7 @@ class Signaling {
       ? connection.relayed.take(bytes.length, performance.now())
       : connection.texts.take(1, performance.now());
     if (pauseMs > this.#limits.pauseMsMax)
-      return this.#refuse(connection, "rate-limited", "Far more was sent than a node needs. Slow down.");
+      return this.#refuse(connection, "rate-limited", "The rate limit was exceeded. Send more slowly.");
     if (pauseMs > 0) this.#pause(connection, pauseMs);
     try {
       if (isBinary) this.#onRelay(connection, bytes);
@@ -444,7 +445,7 @@ class Signaling {
   #refuse(connection: Connection, code: SignalingErrorCode, message: string): void {
     this.#send(connection, formatMessage({ type: "error", code, message }));
     connection.socket.close(1008);
-    // A paused socket would never read the other side's answer to the close.
+    // A paused socket would never read the client's reply to the close frame.
     this.#resume(connection);
   }
 

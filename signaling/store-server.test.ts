@@ -45,14 +45,14 @@ test.each<[object, string]>([
   [{ removeAfterMs: 60_000, reapAfterMs: 60_000 }, "exclude each other"],
   [{ static: "." }, "Did you mean `staticFolder`?"],
   [{ staticFolder: "no-such-folder" }, "a folder that exists"],
-  [{ http: createServer() }, "that listens"],
+  [{ http: createServer() }, "a listening node:http"],
   [{ invite: "a link" }, "must be an invite"],
   [{ address: "https://one.test/app?a" }, 'without "?" or "#"'],
   [{ https: "yes" }, "`https`"],
   [{ https: { cert: "cert.pem", key: "key.pem" } }, 'no line "BEGIN CERTIFICATE"'],
   [{ iceServers: ["stun:one.test"] }, "`iceServers`"],
   [{ iceServers: () => Promise.reject(new Error("no account")) }, "no account"],
-])("wrong option %# is refused by name before anything is written", async (options, text) => {
+])("invalid option %# is named in an error before anything is written", async (options, text) => {
   await expect(start(options)).rejects.toMatchObject({
     name: "InvalidArgumentError",
     message: expect.stringContaining(text) as string,
@@ -93,7 +93,7 @@ test("a server keeps its tables with and without capacity, and a renewed identit
   expect(await tableRows()).toBe(0);
 });
 
-test("an invited server founds only if the invite says so, and its folder serves no other cluster", async () => {
+test("an invited server bootstraps only if the invite says so, and its folder serves no other cluster", async () => {
   const invite = { cluster: "mine", secret: "A".repeat(43), seeds: [] };
   for (const given of [invite, undefined, { ...invite, found: true }]) {
     const server = await start({ invite: given });
@@ -104,7 +104,7 @@ test("an invited server founds only if the invite says so, and its folder serves
   }
 });
 
-test("on a given HTTP server it takes only /signal, and gives that back", async () => {
+test("on an existing HTTP server only /signal is handled, and closing releases it", async () => {
   const http = createServer((_, response) => response.end("mine")).listen(0, "127.0.0.1");
   onTestFinished(() => http.close().closeAllConnections());
   await once(http, "listening");
@@ -113,7 +113,7 @@ test("on a given HTTP server it takes only /signal, and gives that back", async 
     if (url !== "/signal") stream.end("HTTP/1.1 418 Mine\r\n\r\n");
   });
   await expect(start({ http })).rejects.toThrow("already");
-  await expect(start({ http, staticFolder: folder })).rejects.toThrow("Leave out `staticFolder`");
+  await expect(start({ http, staticFolder: folder })).rejects.toThrow("Omit `staticFolder`");
   await expect(once(new WebSocket(new URL("chat", server.address)), "open")).rejects.toThrow("418");
   const socket = new WebSocket(server.invite.seeds[0]!);
   await once(socket, "open");
@@ -136,7 +136,7 @@ test("data folders and hidden files inside the static folder are not served", as
   await expect(start({ staticFolder: join(folder, "link") })).rejects.toThrow("is the data folder");
 });
 
-test("pages are found without their ending, may have inline scripts, and are never stale", async () => {
+test("pages are found without their extension, may have inline scripts, and are never stale", async () => {
   await write("teacher.html", "pupil/index.html", "assets/app.mjs", ".well-known/a.txt");
   const { address } = await start({ staticFolder: folder });
   const ask = (path: string) => fetch(new URL(path, address));
@@ -150,7 +150,7 @@ test("pages are found without their ending, may have inline scripts, and are nev
   });
 });
 
-test("a function for iceServers is asked each minute, also after it has failed", async () => {
+test("a function for iceServers is called every minute, even after it has failed", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const list = [{ urls: "stun:one.test" }];

@@ -1,6 +1,7 @@
 /**
- * `tabring/server`: a server with a store. It serves pages, introduces tabs to each other, links to the cluster's other
- * servers, and runs a node on its own disk. With a capacity that node keeps data while all tabs are closed.
+ * `tabring/server`: a server with a store. It serves pages, introduces tabs to each other, connects to the cluster's
+ * other servers, and runs a node on its own disk. If it has a capacity, that node keeps the data while all tabs are
+ * closed.
  */
 
 import { randomBytes } from "node:crypto";
@@ -27,17 +28,17 @@ export type { ServerOptions } from "./server-options.ts";
 
 /** A running server. */
 export interface TabringServer {
-  /** The option `address`, or otherwise the address for a browser on this computer. */
+  /** The `address` option if given, and otherwise the address for a browser on this computer. */
   readonly address: URL;
-  /** The addresses for other devices, the likeliest first; empty if only this computer can reach the server. */
+  /** The addresses for other devices, most likely to work first. Empty if only this computer can reach the server. */
   readonly network: readonly URL[];
-  /** For `openStore` and `inviteLink`. It names this server first, then the others that it knows by now. */
+  /** The invite for `openStore` and `inviteLink`. Its seeds are this server, followed by the other known servers. */
   readonly invite: Invite;
-  /** The server's own node: a script reads, writes and follows the data with it, like a tab. */
+  /** The store of the server's own node. Scripts use it to read, write and watch data, just as a tab does. */
   readonly store: Store;
   /**
-   * Ends every connection and frees the data folder, in which the data stays. A second call does nothing. If the
-   * tables need this server's vote and another server is connected, the vote is handed over first.
+   * Closes every connection and unlocks the data folder. The data is kept, and a second call does nothing. If the
+   * tables need this server's vote and another server is connected, the vote is transferred first.
    *
    * ```ts
    * const server = await startServer();
@@ -60,10 +61,12 @@ const clock: Clock = {
 };
 
 /**
- * Starts a server. With an `invite` it resolves before the server has met that cluster; `store.ready()` waits for that.
+ * Starts a server. With an `invite`, resolves without waiting for contact with that cluster; use `store.ready()` to
+ * wait for contact.
  *
- * Rejects with an `InvalidArgumentError` for a wrong option, a `ListenError` if the port or host cannot be used, and a
- * `StorageError` if the data folder is in use, is damaged or belongs to another cluster. Nothing stays open then.
+ * Rejects with an `InvalidArgumentError` for an invalid option, a `ListenError` if the port or host cannot be used, and
+ * a `StorageError` if the data folder is in use, is corrupt or belongs to another cluster. A failed start leaves
+ * nothing open.
  *
  * ```ts
  * const server = await startServer({ staticFolder: "dist", capacity: 1 });
@@ -101,7 +104,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       random,
       address,
       onServer: (seed, at) => {
-        // A server that only its own computer can reach comes to this one by itself.
+        // A server with a loopback address cannot be dialled from another computer. It connects to this server itself.
         if (isOwn(at) || (isLoopback(at) && !isLoopback(address))) return;
         if (rooms.visit(at, seed)) void remember();
       },
@@ -118,7 +121,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       transport,
       clock,
       random,
-      // The ring knows by this zone that the node is to have every key.
+      // The "keeper:" zone tells the ring to place every key on this node.
       zone: capacity > 0 ? `keeper:${node}` : "seed",
       capacity,
       expects: own.quorum,
@@ -133,14 +136,14 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       lightPeersMax: defaultRoomLimits.membersMax,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
-          () => "Start it again to join as a new one.",
+          () => "Start it again to join as a new member.",
           String,
         );
         notice(`This server is no longer a member, and has handed its data over. ${advice}`);
       },
       onClosed: stopRefresh,
     });
-    // A server that fails to hand its vote over must still stop, and keeps the vote for its next start.
+    // The server must stop even if transferring its vote fails. It then keeps the vote for its next start.
     const onKeptVote = (error: unknown) => notice(`The vote for the tables was not handed over: ${String(error)}`);
     closeNode = () =>
       store
@@ -151,7 +154,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
     if (capacity > 0) noticeKeeping(store, notice);
     noticeTables(store, notice);
-    // A node that knows its cluster ignores that it may found one.
+    // A node that already knows its cluster ignores the bootstrap parameters.
     await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);
     const others = [...(servers ?? []), ...(own.invite?.seeds ?? [])].filter((at) => isServerAddress(at) && !isOwn(at));
     for (const other of others) rooms.visit(other);
@@ -172,7 +175,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   }
 }
 
-/** Resolves when the node has stored its start, or when its disk fails. Until then the node refuses requests. */
+/** Resolves when the node has persisted its startup state or its disk has failed. Until then, requests are refused. */
 function leftStarting(store: Store, isFailing: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const check = (): void => {

@@ -76,7 +76,7 @@ test("wrong options and a data folder that would be published are refused", asyn
   await expect(createServer({ ...config, server: { watch: null } })).rejects.toThrow("is published with the pages");
 });
 
-test("the plugin takes the options that all members share, and checks them at once", () => {
+test("the plugin takes the options that all members share, and validates them immediately", () => {
   expect(tabring({ history: { carts: { keepMs: 1_000 } }, reapAfterMs: 1_000, salvage: true }).name).toBe("tabring");
   expect(() => tabring({ reapAfterMs: 60_000, removeAfterMs: 60_000 })).toThrow("exclude each other");
 });

@@ -1,4 +1,4 @@
-/** `tabring/vite`: runs the server inside Vite's own, for `vite` and `vite preview`. A build is not changed. */
+/** `tabring/vite`: runs the server inside Vite's HTTP server, for `vite` and `vite preview`. Builds are unaffected. */
 
 import type { Server } from "node:http";
 import { resolve, sep } from "node:path";
@@ -18,17 +18,18 @@ import { startServer } from "./store-server.ts";
 
 const NOT_FOR_PLUGIN = ["port", "host", "http", "address", "https", "staticFolder", "invite", "onNotice"] as const;
 
-/** The options of `startServer` that Vite does not decide. `dataFolder` is relative to Vite's root. */
+/** The options of `startServer`, except those that Vite controls. `dataFolder` is relative to Vite's root. */
 export type PluginOptions = Omit<ServerOptions, (typeof NOT_FOR_PLUGIN)[number]>;
 
-/** Servers that are closing, by data folder. When Vite restarts, the next one needs the same folder. */
+/** Servers that are closing, by data folder. When Vite restarts, the new server must wait for the folder's lock. */
 const closing = new Map<string, Promise<void>>();
 
 /**
- * With this plugin `vite` also introduces tabs and phones to each other, and prints the invite link. With `capacity: 1`
- * it keeps the data too.
+ * A plugin that makes Vite's server also introduce tabs and phones to each other, and print the invite link. With
+ * `capacity: 1`, the server also keeps the data.
  *
- * Throws an `InvalidArgumentError` for a wrong option. If the server cannot start, Vite prints why and goes on.
+ * Throws an `InvalidArgumentError` for an invalid option. If the server cannot start, Vite logs the error and keeps
+ * running.
  *
  * ```ts
  * import tabring from "tabring/vite";
@@ -57,15 +58,15 @@ function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServ
   for (const folder of [publicDir, build.outDir])
     if (folder !== "" && (dataFolder + sep).startsWith(resolve(root, folder) + sep))
       throw new InvalidArgumentError(
-        `The data folder holds the secret, but lies in ${folder}, which is published with the pages. ` +
+        `The data folder holds the secret, but is inside ${folder}, which is published with the pages. ` +
           `${NOTHING_STARTED} Choose another \`dataFolder\`.`,
       );
-  // Vite serves every file of a project.
+  // Vite would otherwise serve every file in the project, including the data folder.
   middlewares.use((request, response, next) => {
     if (DATA_FILE.test(unescape(unescape(request.url ?? "")))) answerText(response, 404, "There is no such file.");
     else next();
   });
-  // Vite has no server of its own as middleware or in Vitest.
+  // Vite has no HTTP server in middleware mode or under Vitest.
   const http = httpServer as Server | null;
   http?.once("listening", () => {
     const report = (error: unknown): undefined => void logger.error(`Tabring: ${String(error)}`);

@@ -7,22 +7,22 @@ import { checkIceServers } from "../../src/wire/ice-list.ts";
 import { decodeText, readUserFile } from "./user-files.ts";
 
 export const ICE_FLAG_ADVICE =
-  "Write --ice stun:HOST,stun:HOST. TURN needs a password, and so a JSON file with at most 16 servers such as " +
+  "Use --ice stun:HOST,stun:HOST. TURN needs a password, so pass a JSON file with up to 16 servers, such as " +
   '[{ "urls": "turn:HOST", "username": "…", "credential": "…" }]';
 
 /**
- * A file is checked now and read again at each call, because TURN passwords often expire. Throws an error that names
- * the cause and never quotes a password.
+ * Parses the value of `--ice`. A file is validated now and read again on each call of the returned function, because
+ * TURN passwords often expire. Errors name the cause and never quote a password.
  */
 export function iceServersOfFlag(value: string): IceServers {
   if (/^\s*[[{]/.test(value) && !existsSync(value))
-    throw new Error("--ice takes the path of a JSON file, not its text");
+    throw new Error("--ice takes the path of a JSON file, not its contents");
   if (!/^\s*(stun|turn)s?:/i.test(value)) {
     readIceFile(value);
     return () => readIceFile(value);
   }
   const list = checkIceServers([{ urls: value.trim().split(/\s*,\s*/) }]);
-  if (typeof list === "string") throw new Error(`--ice has no valid list: ${list.replace(/^server 1/, "it")}`);
+  if (typeof list === "string") throw new Error(`--ice has an invalid server list: ${list.replace(/^server 1/, "it")}`);
   return list;
 }
 
@@ -33,11 +33,13 @@ function readIceFile(path: string): IceServer[] {
     return list;
   } catch (error) {
     const { message } = error as Error;
-    throw new Error(`The file of --ice has no valid list. In ${JSON.stringify(path)}: ${message}`, { cause: error });
+    throw new Error(`The --ice file is invalid. In ${JSON.stringify(path)}: ${message}`, { cause: error });
   }
 }
 
-/** Allows comments and trailing commas. The messages of `JSON.parse` lack the line, and would quote passwords. */
+/**
+ * Allows comments and trailing commas. `JSON.parse` is avoided: its errors have no line number and may quote passwords.
+ */
 function parseJson(text: string): unknown {
   if (text.trim() === "") throw new Error("the file is empty");
   const errors: ParseError[] = [];
@@ -47,7 +49,7 @@ function parseJson(text: string): unknown {
   const lines = text.slice(0, first.offset).split(/\r\n?|\n/);
   const what =
     first.offset >= text.trimEnd().length
-      ? "the text ends too early"
+      ? "unexpected end of file"
       : printParseErrorCode(first.error)
           .replace(/\B[A-Z]/g, " $&")
           .toLowerCase()
@@ -55,11 +57,11 @@ function parseJson(text: string): unknown {
   throw new Error(`the JSON is invalid at line ${lines.length}, column ${lines.at(-1)!.length + 1} (${what})`);
 }
 
-/** TURN providers and tutorials give a whole `RTCConfiguration`, sometimes with one server in place of the array. */
+/** Accepts a whole `RTCConfiguration` or a single server, as TURN providers and tutorials often supply them. */
 function unwrapped(given: unknown): unknown {
   if (typeof given !== "object" || given === null || Array.isArray(given)) return given;
   const { iceServers, iceTransportPolicy = "all" } = given as Record<string, unknown>;
-  // Whoever asks for relays only wants to hide the addresses of devices, so this setting must not be ignored.
+  // A relay-only policy is meant to hide the addresses of devices, so it must not be ignored silently.
   if (iceTransportPolicy !== "all") throw new Error("`iceTransportPolicy` is not supported; remove it");
   if ("urls" in given) return [given];
   if (iceServers === undefined) throw new Error("it is an object without `iceServers`");

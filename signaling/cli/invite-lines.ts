@@ -4,7 +4,7 @@ import { inviteLink } from "../../src/open/invite.ts";
 import { signalAddressOf } from "../http/listening.ts";
 import type { TabringServer } from "../store-server.ts";
 
-/** The link to a page of the server, which names the server by that same address. */
+/** Returns an invite link to `page` at `address`. The link uses the same address for signaling. */
 export function linkAt(address: URL, page: string, invite: TabringServer["invite"]): string {
   const seeds = invite.seeds.with(0, signalAddressOf(address.href));
   return inviteLink({ ...invite, seeds }, new URL(page, address)).href;
@@ -17,7 +17,7 @@ export function inviteLines(
 ): string[] {
   const lines = [`Invite: ${linkAt(address, page, invite)}`];
   for (const at of network) {
-    // Browsers let a page be a node only if it comes by https:// or from localhost.
+    // A page can be a full member only if it is served over HTTPS or from localhost.
     const light = at.protocol === "http:";
     const href = linkAt(at, page, { ...invite, light });
     if (light) lines.push(`Invite for phones, which keep nothing for others: ${href}`);

@@ -51,7 +51,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
   }
 
   test("an unknown flag", async () => {
-    expect(await refusal(await start(["--prot", "9000"]))).toContain("There is no flag --prot. Nothing was started.");
+    expect(await refusal(await start(["--prot", "9000"]))).toContain("Unknown flag --prot. Nothing was started.");
     expect(await readdir(folder)).toEqual(["preload.mjs"]);
   });
 
@@ -84,14 +84,14 @@ describe("a start that fails prints one line and exits with code 1", () => {
   test.each([
     ["read-only", "link", "EROFS", "the disk is read-only"],
     ["full", "link", "ENOSPC", "the disk is full"],
-    ["not this account's", "mkdir", "EACCES", "this account may not write there"],
+    ["not writable by this account", "mkdir", "EACCES", "this account may not write there"],
   ])("a data folder that is %s; nothing is left in it", async (_, name, code, text) => {
     expect(await refusal(await start([], broken(name, code)))).toContain(text);
     if (name !== "mkdir") expect(await readdir(data)).toEqual([]);
   });
 });
 
-test("by default it says that only this computer can open it, and how to let others in", async () => {
+test("by default the server reports that it is local only, and how to allow other devices", async () => {
   const child = await start(["--static", "app"]);
   await child.printed(lastLine);
   const [where, invite, reach] = child.output.split("\n");
@@ -103,7 +103,7 @@ test("by default it says that only this computer can open it, and how to let oth
   expect(headers.get("content-security-policy")).toContain("script-src 'self'; connect-src 'self' ws: wss:");
 });
 
-test("it keeps running when nobody reads its output any longer", async () => {
+test("the server keeps running after its output pipe is closed", async () => {
   const child = await start();
   const address = await addressOf(child);
   await child.printed(lastLine);
@@ -113,7 +113,7 @@ test("it keeps running when nobody reads its output any longer", async () => {
   socket.once("open", () => socket.send(JSON.stringify({ type: "join", protocol: 1, cluster, node: "a".repeat(32) })));
   const joined = await new Promise<Buffer>((resolve, reject) => socket.once("message", resolve).once("error", reject));
   const { seed } = JSON.parse(joined.toString()) as { seed: NodeId };
-  // Not a valid payload of a link. The seed refuses it, and the server prints that.
+  // This is not a valid link payload, so the seed refuses it and the server prints a notice.
   for (let i = 0; i < 3; i++) {
     socket.send(encodeRelay(seed, new Uint8Array([255])));
     expect((await fetch(`${address}health`)).status).toBe(200);
@@ -122,7 +122,7 @@ test("it keeps running when nobody reads its output any longer", async () => {
   expect(await child.ended("SIGTERM")).toBe(0);
 });
 
-test("it stops when asked even if the data folder has become read-only", async () => {
+test("the server stops on request even if the data folder has become read-only", async () => {
   const flag = JSON.stringify(join(folder, "read-only"));
   const child = await start([], broken("rm", "EROFS", `fs.existsSync(${flag})`));
   await child.printed(lastLine);
@@ -141,7 +141,7 @@ test.each([
   expect(await readdir(folder)).toEqual(["preload.mjs"]);
 });
 
-test("with --invite and --keep it becomes a full member of that cluster, and its link names both servers", async () => {
+test("with --invite and --keep the server joins as a full member, and its link names both servers", async () => {
   const first = await startStoreServer({ port: 0, dataFolder: join(folder, "first") });
   try {
     const { invite, store, address } = first;
@@ -154,7 +154,7 @@ test("with --invite and --keep it becomes a full member of that cluster, and its
   }
 });
 
-test("a damaged log stops the command, which names the flag that starts it with the same invite", async () => {
+test("a corrupt log fails the start and suggests --salvage, which starts with the same invite", async () => {
   const secretOf = (child: ChildServer) => child.printed(/secret=([\w-]+)\n/);
   const first = await start(["--keep"]);
   const secret = await secretOf(first);

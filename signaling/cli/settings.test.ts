@@ -8,7 +8,7 @@ import { settingsFrom, UsageError } from "./settings.ts";
 
 const here = fileURLToPath(new URL("..", import.meta.url));
 
-test("without flags it uses port 8787, only this computer and the folder .tabring", () => {
+test("without flags the defaults are port 8787, the loopback address and the folder .tabring", () => {
   expect(settingsFrom([], {})).toEqual({
     port: 8787,
     host: "127.0.0.1",
@@ -38,40 +38,40 @@ test("flags work in both forms, --port wins over PORT, and HOST is ignored", () 
 
 describe("an invalid setting is refused in two or three sentences", () => {
   test.each([
-    [["--prot", "9000"], "There is no flag --prot. Nothing was started. Use --port N, --host ADDRESS,"],
-    [["-p", "9000"], "There is no flag -p."],
-    [["--toString"], "There is no flag --toString."],
+    [["--prot", "9000"], "Unknown flag --prot. Nothing was started. Use --port N, --host ADDRESS,"],
+    [["-p", "9000"], "Unknown flag -p."],
+    [["--toString"], "Unknown flag --toString."],
     [["9000"], '"9000" has no flag before it. Nothing was started. Use --port N'],
-    [["--port"], "--port has no value. Nothing was started. Write --port N."],
-    [["--host="], "--host has no value."],
+    [["--port"], "--port requires a value. Nothing was started. Use --port N."],
+    [["--host="], "--host requires a value."],
     [["--keep=yes"], "--keep takes no value."],
-    [["--data", "--keep"], "--data has no value."],
+    [["--data", "--keep"], "--data requires a value."],
     [["--invite", "http://one.test/#cluster=a"], "Put the link in quotes"],
-    [["--address", "one.test"], "Write it like https://example.org"],
-    [["--cert", "a.pem"], "--cert and --key belong together."],
+    [["--address", "one.test"], "Use a URL such as https://example.org"],
+    [["--cert", "a.pem"], "--cert and --key must be used together."],
     [["--cert", "no.pem", "--key", "no.pem"], '--cert names "no.pem", but there is no such file.'],
     [["--ice", "turn:one.test"], "TURN needs a password"],
-    [["--ice", fileURLToPath(import.meta.url)], "The file of --ice has no valid list."],
-    [["--data-limit", "2 gigs"], '--data-limit has the value "2 gigs". Nothing was started. Write a size'],
-    [["--data-limit", "1.5"], '--data-limit has the value "1.5"'],
-    [["--reap-after", "60"], "Write a time with one of the units"],
-    [["--remove-after=-5s"], '--remove-after has the value "-5s"'],
-    [["--history", "carts"], '--history has the item "carts". Nothing was started. Write it like carts=24h'],
+    [["--ice", fileURLToPath(import.meta.url)], "The --ice file is invalid."],
+    [["--data-limit", "2 gigs"], '--data-limit has the invalid value "2 gigs". Nothing was started. Use a size'],
+    [["--data-limit", "1.5"], '--data-limit has the invalid value "1.5"'],
+    [["--reap-after", "60"], "Use a duration with one of the units"],
+    [["--remove-after=-5s"], '--remove-after has the invalid value "-5s"'],
+    [["--history", "carts"], '--history has the invalid item "carts". Nothing was started. Use the form carts=24h'],
     [["--history", "carts=1h", "--history", "carts=2h"], '--history names "carts" twice'],
-    [["--quorum", "n=three"], "Write a whole number"],
-    [["--data", ""], "--data has no value."],
+    [["--quorum", "n=three"], "Use a whole number"],
+    [["--data", ""], "--data requires a value."],
     [["--port", "many"], 'The port is "many", but must be a number from 0 to 65535.'],
     [["--port", "65536"], 'The port is "65536"'],
     [["--port=-1"], 'The port is "-1"'],
-    [["--static", "/no/such/folder"], '--static names "/no/such/folder", which is no folder.'],
-    [["--static", fileURLToPath(import.meta.url)], "which is no folder."],
+    [["--static", "/no/such/folder"], '--static: "/no/such/folder" is not a directory.'],
+    [["--static", fileURLToPath(import.meta.url)], "is not a directory."],
   ])("%j", (args, message) => {
     expect(() => settingsFrom(args, {})).toThrow(UsageError);
     expect(() => settingsFrom(args, {})).toThrow(message);
   });
 });
 
-test("a later --host wins over that of npm start", () => {
+test("a later --host overrides the one that npm start passes", () => {
   expect(settingsFrom(["--host", "0.0.0.0", "--host", "127.0.0.1"], {}).host).toBe("127.0.0.1");
 });
 
@@ -87,10 +87,10 @@ test("--ice takes STUN addresses, or a file that is read again", async ({ onTest
   writeFileSync(file, JSON.stringify(list));
   expect(await iceServersOf(iceServers!)).toEqual(list);
   writeFileSync(file, "[");
-  await expect(iceServersOf(iceServers!)).rejects.toThrow("The file of --ice has no valid list");
+  await expect(iceServersOf(iceServers!)).rejects.toThrow("The --ice file is invalid");
 });
 
-test("the node's flags take units, and repeated lists add up", () => {
+test("the node's flags take units, and repeated list flags accumulate", () => {
   const args =
     "--data-limit 1.5GiB --salvage --history carts=24h,notes=90s --history=drafts=7d --reap-after 500ms " +
     "--remove-after 10m --quorum n=5,w=3 --writes-protocol 3";

@@ -14,7 +14,7 @@ import { LIST_FLAGS, NODE_FLAGS, type NodeOptions, nodeOptionsOf } from "./node-
 import { DEFAULT_DATA_FOLDER, isFolder, publicAddressOf } from "../server-options.ts";
 import { readUserFile } from "./user-files.ts";
 
-/** A flag or its value cannot be used. Nothing was started. */
+/** A flag or its value is invalid. Nothing was started. */
 export class UsageError extends TabringError {
   constructor(fault: string, advice: string) {
     super("usage", `${fault}. Nothing was started. ${advice}.`);
@@ -27,34 +27,34 @@ export interface Settings {
   readonly data: string;
   /** Undefined if the flag was not given. */
   readonly staticFolder: string | undefined;
-  /** Whether `index.html` answers for routes that have no file. */
+  /** Whether `index.html` is served for routes that match no file. */
   readonly spa: true | undefined;
   /** Whether the server's node holds data. */
   readonly keep: boolean;
   readonly node: NodeOptions;
   readonly invite: Invite | undefined;
   readonly address: string | undefined;
-  /** With `true` the server makes a certificate. */
+  /** If `true`, the server generates a self-signed certificate. */
   readonly https: Certificate | true | undefined;
   readonly iceServers: IceServers | undefined;
 }
 
-/** The value that each flag takes, and its meaning. */
+/** For each flag, the placeholder of its value and its help text. */
 const FLAGS = {
-  port: ["N", "8787, or the variable PORT; 0 takes any that is free"],
-  host: ["ADDRESS", "127.0.0.1, for this computer alone; 0.0.0.0, as with npm start, for everyone on its network"],
-  data: ["FOLDER", `where the cluster's secret and the data are kept; ${DEFAULT_DATA_FOLDER}`],
-  static: ["FOLDER", "the pages to serve"],
-  spa: ["", "answer routes that have no file with index.html, for a single-page application"],
-  keep: ["", "keep the data on this disk, also while no tab is open"],
-  invite: ["LINK", "serve the cluster of this link, for example as its second server; put it in quotes"],
-  address: ["URL", "where others reach this server, such as https://example.org/shop/ behind a proxy"],
-  https: ["", "also take HTTPS, so that phones are full members; makes a certificate unless one is given"],
-  cert: ["FILE", "the certificate for HTTPS, as PEM"],
-  key: ["FILE", "its private key, as PEM"],
+  port: ["N", "port to listen on, or 0 for any free port (default: $PORT or 8787)"],
+  host: ["ADDRESS", "127.0.0.1 for this computer only (default), or 0.0.0.0 for the network (as in npm start)"],
+  data: ["FOLDER", `folder for the cluster's secret and the data (default: ${DEFAULT_DATA_FOLDER})`],
+  static: ["FOLDER", "folder of static files to serve"],
+  spa: ["", "serve index.html for routes that match no file, for single-page applications"],
+  keep: ["", "keep the data on this server's disk, so that it is available while no tab is open"],
+  invite: ["LINK", "serve the cluster of this invite link, for example as a second server; quote the link"],
+  address: ["URL", "public URL of this server, such as https://example.org/shop/ behind a proxy"],
+  https: ["", "also accept HTTPS, so that phones can be full members; self-signed unless --cert is given"],
+  cert: ["FILE", "HTTPS certificate, in PEM format"],
+  key: ["FILE", "private key of the certificate, in PEM format"],
   ice: ["SERVERS", "STUN and TURN servers for all tabs: stun:HOST,stun:HOST or a JSON file with a list"],
   ...NODE_FLAGS,
-  help: ["", "print this text"],
+  help: ["", "print this help"],
   version: ["", "print the version"],
 } as const;
 const ROWS = Object.entries(FLAGS).map(([name, [value, meaning]]) => ({ flag: `--${name} ${value}`.trim(), meaning }));
@@ -75,18 +75,18 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
     throw new UsageError(
       `The port is ${JSON.stringify(port)}, but must be a number from 0 to 65535`,
-      "Choose one; 0 takes any that is free",
+      "Choose a port in that range, or 0 for any free port",
     );
   if (given.static !== undefined && !isFolder(given.static))
     throw new UsageError(
-      `--static names ${JSON.stringify(given.static)}, which is no folder`,
-      "Name the folder of your built pages, or leave the flag out",
+      `--static: ${JSON.stringify(given.static)} is not a directory`,
+      "Pass the directory of your built pages, or omit the flag",
     );
   const invite = given.invite === undefined ? undefined : inviteOf(given.invite);
   if (given.address !== undefined && publicAddressOf(given.address) === undefined)
     throw new UsageError(
-      `--address is ${JSON.stringify(given.address)}`,
-      "Write it like https://example.org or https://example.org/shop/",
+      `--address has the invalid value ${JSON.stringify(given.address)}`,
+      "Use a URL such as https://example.org or https://example.org/shop/",
     );
   return {
     port: Number(port),
@@ -106,7 +106,10 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
 function certificateOf(cert: string | undefined, key: string | undefined): Certificate | undefined {
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
-    throw new UsageError("--cert and --key belong together", "Give both, or --https alone to have a certificate made");
+    throw new UsageError(
+      "--cert and --key must be used together",
+      "Pass both, or --https alone to generate a certificate",
+    );
   return { cert: pemOf("--cert", cert), key: pemOf("--key", key) };
 }
 
@@ -114,7 +117,7 @@ function pemOf(flag: string, path: string): string {
   try {
     return tidyPem(readUserFile(path));
   } catch (error) {
-    throw new UsageError(`${flag} names ${JSON.stringify(path)}, but ${(error as Error).message}`, "Name a PEM file");
+    throw new UsageError(`${flag} names ${JSON.stringify(path)}, but ${(error as Error).message}`, "Pass a PEM file");
   }
 }
 
@@ -133,7 +136,10 @@ function inviteOf(link: string): Invite {
   } catch (error) {
     if (!(error instanceof TabringError)) throw error;
   }
-  throw new UsageError("--invite has no whole invite link", 'Put the link in quotes, because a shell cuts it at "&"');
+  throw new UsageError(
+    "--invite is not a complete invite link",
+    'Put the link in quotes, because the shell splits it at "&"',
+  );
 }
 
 function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, string>> {
@@ -146,18 +152,18 @@ function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, s
   for (const token of tokens) {
     if (token.kind === "option-terminator") continue;
     if (token.kind === "positional")
-      // Without a "--" before them, npm keeps the flags for itself and passes only their values on.
+      // Without a preceding "--", npm consumes the flags itself and passes on only their values.
       throw new UsageError(`${JSON.stringify(token.value)} has no flag before it`, `${USE}; with npm, after "--"`);
     const { name, rawName, value = "", inlineValue } = token;
-    if (!isFlag(name)) throw new UsageError(`There is no flag ${rawName}`, USE);
+    if (!isFlag(name)) throw new UsageError(`Unknown flag ${rawName}`, USE);
     const [wanted] = FLAGS[name];
     if (wanted === "" && inlineValue === true)
-      throw new UsageError(`${rawName} takes no value`, `Write ${rawName} alone`);
+      throw new UsageError(`${rawName} takes no value`, `Use ${rawName} alone`);
     const isMissing = value === "" || (inlineValue === false && value.startsWith("--"));
     if (wanted !== "" && isMissing)
       throw new UsageError(
-        `${rawName} has no value`,
-        `Write ${rawName} ${name === "host" ? "0.0.0.0 to let in everyone on this network" : wanted}`,
+        `${rawName} requires a value`,
+        `Use ${rawName} ${name === "host" ? "0.0.0.0 to accept connections from the network" : wanted}`,
       );
     values[name] = LIST_FLAGS.includes(name) && name in values ? `${values[name]},${value}` : value;
   }

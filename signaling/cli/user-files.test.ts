@@ -1,4 +1,4 @@
-/** The files that an operator names, as editors, shells and providers write them. */
+/** Tests the operator's configuration files, in the forms that editors, shells and providers produce. */
 
 import { X509Certificate, createPrivateKey } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -45,7 +45,7 @@ describe("--ice", () => {
     ["", "the file is empty"],
     [json.replace('"hunter2"', "hunter2"), "line 5, column 19 (names and strings need straight double quotes)"],
     [json.replace('",', '"'), "line 4, column 5 (comma expected)"],
-    [json.slice(0, -1), "the text ends too early"],
+    [json.slice(0, -1), "unexpected end of file"],
     [Buffer.from(json, "latin1"), "save it as UTF-8"],
     [JSON.stringify({ servers: list }), "an object without `iceServers`"],
     [JSON.stringify({ iceServers: list, iceTransportPolicy: "relay" }), "`iceTransportPolicy` is not supported"],
@@ -60,8 +60,8 @@ describe("--ice", () => {
     ["stun:one.test?transport=udp", 'remove the part from "?" on'],
     ["stun:one.test,two.test", '"two.test", but the form is stun:HOST'],
     [join(folder, "none.json"), "there is no such file"],
-    [folder, "that is a folder"],
-    [json, "the path of a JSON file, not its text"],
+    [folder, "it is a directory"],
+    [json, "the path of a JSON file, not its contents"],
   ])("refuses the value %# at the start", (value, cause) => {
     expect(() => settingsFrom(["--ice", value], {})).toThrow(cause);
   });
@@ -100,8 +100,8 @@ describe("--cert and --key", async () => {
     ["its key has a password", cert, locked("pkcs8")],
     ["its key has a password", cert, locked("pkcs1")],
     ["must come first in the chain", other.cert + cert, key],
-    ["its key is damaged or incomplete", cert, key.slice(0, 500)],
-    ["TLS refuses it or its chain", cert + other.cert.slice(0, 500), key],
+    ["its key is corrupt or incomplete", cert, key.slice(0, 500)],
+    ["TLS rejects it or its chain", cert + other.cert.slice(0, 500), key],
   ])("name the cause: %s", (cause, certFile, keyFile) => {
     expect(() => checked(certFile, keyFile)).toThrow(cause);
   });

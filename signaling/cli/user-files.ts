@@ -1,11 +1,11 @@
-/** Reads the small text files that an operator names, in the encodings that editors and shells write. */
+/** Reads small configuration files named by the operator, in the encodings that editors and shells produce. */
 
 import { readFileSync } from "node:fs";
 
 const READ_FAULTS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
-  EISDIR: "that is a folder",
-  EACCES: "this account may not read the file",
+  EISDIR: "it is a directory",
+  EACCES: "permission to read the file was denied",
 };
 
 /** Throws an error whose message is a clause such as "there is no such file". */
@@ -19,8 +19,8 @@ export function readUserFile(path: string): Uint8Array {
 }
 
 /**
- * Decodes UTF-8 or UTF-16, which Windows PowerShell writes for `>`, and drops a byte order mark. With "strict" it
- * throws for other encodings, because a guessed one would silently change a password.
+ * Decodes UTF-8 or UTF-16 (which Windows PowerShell writes for `>`) and strips the byte order mark. In "strict" mode,
+ * other encodings throw, because guessing the encoding could silently change a password.
  */
 export function decodeText(bytes: Uint8Array, mode: "strict" | "lenient"): string {
   const [first, second] = bytes;

@@ -11,7 +11,7 @@ import { startServer as startSignaling } from "../server.ts";
 import { startServer } from "../store-server.ts";
 
 const DAY_MS = 86_400_000;
-/** It lasts for half a day. */
+/** This certificate is valid for half a day. */
 const given = await newCertificate(["localhost", "school.test"], Date.now() - 29.5 * DAY_MS);
 
 let dataFolder: string;
@@ -20,7 +20,7 @@ beforeEach(async () => {
   onTestFinished(() => rm(dataFolder, { recursive: true }));
 });
 
-test("a server's own certificate is private, and the same after a restart; plain http stays", async () => {
+test("a self-signed certificate is private and survives a restart, and plain HTTP still works", async () => {
   let ca: string | undefined;
   for (let i = 0; i < 2; i++) {
     const server = await startServer({ port: 0, dataFolder, https: true });
@@ -34,7 +34,7 @@ test("a server's own certificate is private, and the same after a restart; plain
   if (process.platform !== "win32") expect((await stat(join(dataFolder, "tabring.pem"))).mode & 0o077).toBe(0);
 });
 
-test("a certificate that would not last the day is replaced, and a faulty one is named", async () => {
+test("a certificate that expires within a day is replaced, and an invalid one is reported", async () => {
   await keepCertificate(dataFolder, given);
   const { key } = await ownCertificate(dataFolder, []);
   expect(validateCertificate({ ...given, key })).toBe("the key belongs to another certificate");

@@ -1,4 +1,4 @@
-/** The certificate for HTTPS: checks a given one, or makes one that no authority has signed. */
+/** Validates the operator's HTTPS certificate, or generates a self-signed certificate. */
 
 import { X509Certificate, createPrivateKey, generateKeyPairSync, randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -8,7 +8,7 @@ import { createSecureContext } from "node:tls";
 import { writePrivate } from "../storage/private-files.ts";
 import { decodeText } from "../cli/user-files.ts";
 
-/** A certificate, followed by its chain if it has one, and its private key. Both are PEM texts. */
+/** A certificate, optionally followed by its chain, and its private key. Both are PEM strings. */
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
@@ -21,14 +21,14 @@ const FILE = "tabring.pem";
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----/gs;
 
 /**
- * Returns the PEM blocks of a file in the strict form that OpenSSL reads. Editors, mail and environment variables add
- * byte order marks, indentation and other line ends (RFC 7468, section 3). Anything else is left for
- * {@link validateCertificate} to name.
+ * Normalizes the PEM blocks of a file to the strict form that OpenSSL reads. Editors, mail and environment variables
+ * add byte order marks, indentation and different line endings (RFC 7468, section 3). Other defects are left for {@link
+ * validateCertificate} to report.
  */
 export function tidyPem(given: string | Uint8Array): string {
   const text = typeof given === "string" ? given : decodeText(given, "lenient");
   const blocks = [...text.matchAll(PEM_BLOCK)];
-  // Dropping a block that was cut off would silently shorten the chain.
+  // Dropping a truncated block would silently shorten the chain.
   if (blocks.length === 0 || blocks.length !== text.split("-----BEGIN ").length - 1) return text;
   return blocks
     .map(([, label, body = ""]) => {
@@ -38,7 +38,7 @@ export function tidyPem(given: string | Uint8Array): string {
     .join("");
 }
 
-/** Why it cannot be used until `untilMs`; undefined if it can. */
+/** Returns the reason why the certificate cannot be used until `untilMs`, or undefined if it is valid. */
 export function validateCertificate({ cert, key }: Certificate, untilMs = Date.now()): string | undefined {
   const isCertificate = (text: string): boolean => /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(text);
   const isKey = (text: string): boolean => text.includes("PRIVATE KEY-----");
@@ -49,10 +49,10 @@ export function validateCertificate({ cert, key }: Certificate, untilMs = Date.n
   if (!isCertificate(cert)) return 'it has no line "BEGIN CERTIFICATE"; DER and PKCS #12 must be converted to PEM';
   if (!isKey(key)) return 'its key has no line "BEGIN PRIVATE KEY"; DER and PKCS #12 must be converted to PEM';
   if (/BEGIN ENCRYPTED|Proc-Type: ?4,ENCRYPTED/.test(key)) return "its key has a password; `openssl pkey` removes it";
-  let failure = "the PEM text of its key is damaged or incomplete";
+  let failure = "the PEM text of its key is corrupt or incomplete";
   try {
     const privateKey = createPrivateKey(key);
-    failure = "its PEM text is damaged or incomplete";
+    failure = "its PEM text is corrupt or incomplete";
     const parsed = new X509Certificate(cert);
     if (!parsed.checkPrivateKey(privateKey)) {
       const chain = (cert.match(PEM_BLOCK) ?? []).filter(isCertificate);
@@ -60,7 +60,7 @@ export function validateCertificate({ cert, key }: Certificate, untilMs = Date.n
         ? "the server's own certificate must come first in the chain"
         : "the key belongs to another certificate";
     }
-    failure = "TLS refuses it or its chain";
+    failure = "TLS rejects it or its chain";
     createSecureContext({ cert, key });
     return Date.parse(parsed.validTo) < untilMs ? `it expired on ${parsed.validTo}` : undefined;
   } catch (error) {
@@ -68,15 +68,16 @@ export function validateCertificate({ cert, key }: Certificate, untilMs = Date.n
   }
 }
 
-/** The host names in it that other devices can use. */
+/** Returns the certificate's DNS names, except localhost, which other devices cannot use. */
 export function namesOf({ cert }: Certificate): string[] {
   const names = new X509Certificate(cert).subjectAltName?.match(/(?<=DNS:)[\w.-]+/g) ?? [];
   return names.filter((name) => name !== "localhost");
 }
 
 /**
- * The certificate in the data folder while it lasts for another day, otherwise a new one. A phone has accepted one
- * certificate, and its open pages could not reconnect to a server that restarts with another.
+ * Returns the certificate in the data folder if it is valid for at least another day, and otherwise generates a new
+ * one. Reuse matters because a phone accepts one specific certificate, and its open pages cannot reconnect to a server
+ * that restarts with a different one.
  */
 export async function ownCertificate(dataFolder: string, addresses: readonly string[]): Promise<Certificate> {
   const text = await readFile(join(dataFolder, FILE), "utf8").catch(() => "");
@@ -102,11 +103,11 @@ export async function newCertificate(hosts: readonly string[], nowMs = Date.now(
   const name = [{ name: "commonName", value: "Tabring" }];
   made.publicKey = pki.publicKeyFromPem(publicKey);
   made.serialNumber = `01${randomBytes(15).toString("hex")}`;
-  // The clock of a phone may be behind.
+  // Backdate the certificate, because a phone's clock may be behind.
   made.validity = { notBefore: new Date(nowMs - DAY_MS), notAfter: new Date(nowMs + VALID_MS) };
   made.setSubject(name);
   made.setIssuer(name);
-  // The numbers are those of RFC 5280 for a name and for an address.
+  // In RFC 5280, type 2 is a DNS name and type 7 is an IP address.
   const altNames = hosts.map((host) => (isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host }));
   made.setExtensions([
     { name: "extKeyUsage", serverAuth: true },

@@ -1,4 +1,4 @@
-/** What `/health` answers. Anyone may ask, so the texts name no path and no cause; the server's notices have those. */
+/** The responses of `/health`. The endpoint is public, so paths and causes appear only in the server's notices. */
 
 import type { StoreStatus } from "../../src/api.ts";
 import type { FileStorage } from "../storage/file-storage.ts";
@@ -14,7 +14,7 @@ export const HEALTH_TEXTS = {
 
 export type Health = keyof typeof HEALTH_TEXTS;
 
-/** Members that are away do not count against a server: tabs close all the time. */
+/** Absent members do not make the server unhealthy, because tabs close all the time. */
 export function healthOf(state: StoreStatus["state"], trouble: FileStorage["trouble"]): Health {
   if (state === "closed") return state;
   return trouble ?? (state === "starting" || state === "waiting" ? state : "ok");

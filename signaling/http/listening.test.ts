@@ -19,15 +19,15 @@ test.each([
   ["::", "localhost:80", ["192.168.1.5:80"]],
   ["192.168.1.5", "192.168.1.5:80", ["192.168.1.5:80"]],
   ["fd00::5", "[fd00::5]:80", ["[fd00::5]:80"]],
-])("who reaches a server that listens on %s", (address, here, others) => {
+])("the local and network addresses of a server that listens on %s", (address, here, others) => {
   expect(reachOf({ address, port: 80, family: "" }, interfaces)).toEqual({ here, network: others });
 });
 
 test.each([
   ["EADDRINUSE", "port-taken", "Port 80 is in use by another program."],
   ["EACCES", "port-denied", "This account may not listen on port 80."],
-  ["EADDRNOTAVAIL", "no-such-host", '"shop.test" is no address of this computer.'],
-  ["ENOTFOUND", "no-such-host", '"shop.test" is no address of this computer.'],
+  ["EADDRNOTAVAIL", "no-such-host", '"shop.test" is not an address of this computer.'],
+  ["ENOTFOUND", "no-such-host", '"shop.test" is not an address of this computer.'],
   ["ENOBUFS", "cannot-listen", "The server cannot listen on port 80 of shop.test (ENOBUFS)."],
 ])("%s: an error that says what happened, that nothing was started, and what to do", async (code, name, text) => {
   const server = new Server();
@@ -41,7 +41,7 @@ test.each([
   await expect(refused).rejects.toThrow(`${text} Nothing was started. `);
 });
 
-test("the address in the wifi comes before those of cables, containers, tunnels and unplugged adapters", () => {
+test("the Wi-Fi address comes before those of Ethernet, containers, tunnels and unplugged adapters", () => {
   const named = {
     eth1: "169.254.0.5",
     docker0: "172.17.0.1",

@@ -1,4 +1,4 @@
-/** Where the server listens, and from where people can reach it. */
+/** Binds the server's port and determines the addresses at which the server can be reached. */
 
 import type { Server } from "node:http";
 import { type AddressInfo, isIPv6 } from "node:net";
@@ -6,7 +6,7 @@ import { networkInterfaces } from "node:os";
 import { TabringError } from "../../src/base/errors.ts";
 
 /**
- * The server cannot listen where it was told to. Nothing was started.
+ * The server cannot listen on the requested host and port. Nothing was started.
  *
  * ```ts
  * await startServer({ port: 80 }).catch((error: unknown) => console.log(error instanceof ListenError && error.code));
@@ -32,16 +32,16 @@ export class PortTakenError extends ListenError {
     super(
       "port-taken",
       `Port ${port} is in use by another program. Nothing was started. Stop that program, or choose another port ` +
-        "(0 takes any that is free).",
+        "(0 selects any free port).",
     );
   }
 }
 
-/** Only this computer can reach it, unless another host is given. */
+/** By default, the server is reachable only from this computer. */
 export const DEFAULT_HOST = "127.0.0.1";
 
 /**
- * Resolves when the server listens.
+ * Resolves once the server is listening.
  *
  * @throws ListenError
  */
@@ -60,7 +60,7 @@ function listenErrorOf(error: NodeJS.ErrnoException, port: number, host: string)
     case "EPERM":
       return new ListenError(
         "port-denied",
-        `This account may not listen on port ${port}. Nothing was started. Choose a port from 1024 on.`,
+        `This account may not listen on port ${port}. Nothing was started. Choose port 1024 or higher.`,
       );
     case "EADDRNOTAVAIL":
     case "EAFNOSUPPORT":
@@ -69,8 +69,8 @@ function listenErrorOf(error: NodeJS.ErrnoException, port: number, host: string)
     case "ENOTFOUND":
       return new ListenError(
         "no-such-host",
-        `${JSON.stringify(host)} is no address of this computer. Nothing was started. Use 127.0.0.1 for this ` +
-          "computer alone, or 0.0.0.0 for everyone on its network.",
+        `${JSON.stringify(host)} is not an address of this computer. Nothing was started. Use 127.0.0.1 for this ` +
+          "computer only, or 0.0.0.0 for everyone on its network.",
       );
     default:
       return new ListenError(
@@ -91,7 +91,7 @@ export interface Reach {
 
 export function reachOf({ address, port }: AddressInfo, interfaces = networkInterfaces()): Reach {
   const at = (host: string) => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-  // Browsers store data by the host name, so use the same name for this computer wherever that works.
+  // Browser storage is keyed by host name, so always call this computer "localhost" where possible.
   if (address === "127.0.0.1" || address === "::1") return { here: at("localhost"), network: [] };
   if (address.startsWith("127.")) return { here: at(address), network: [] };
   if (address !== "0.0.0.0" && address !== "::") return { here: at(address), network: [at(address)] };
@@ -103,7 +103,7 @@ const VIRTUAL =
   /^(docker|podman|br-|bridge|veth|virbr|lx[cd]|cni|vbox|vmnet|u?tun|tap|wg|zt|ppp)|virtual|vmware|vpn|tailscale/i;
 const WIRELESS = /^(wl|wi-?fi|en0$)/i;
 
-/** This computer's addresses in its networks. Those that a phone is most likely to reach come first. */
+/** Returns this computer's network addresses, with those that a phone is most likely to reach first. */
 export function ownAddresses(interfaces = networkInterfaces()): string[] {
   const rankOf = (name: string, address: string): number =>
     address.startsWith("169.254.") ? 3 : VIRTUAL.test(name) ? 2 : WIRELESS.test(name) ? 0 : 1;

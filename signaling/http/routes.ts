@@ -1,6 +1,6 @@
 /**
- * Answers the requests that are no WebSockets. `health` and `addresses` answer in every folder that has no such file,
- * because a page looks for its server beside itself. No answer contains the secret.
+ * Handles all requests except WebSocket upgrades. `health` and `addresses` are served under every directory that has no
+ * file of that name, because a page looks for its server relative to its own URL. No response contains the secret.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -12,7 +12,7 @@ export interface Routes {
   readonly site: Site | undefined;
   /** The path of the public address, such as "/school/". A proxy may or may not remove it from requests. */
   readonly base: string;
-  /** Where other devices reach the server now. */
+  /** Returns the addresses at which other devices can currently reach the server. */
   readonly network: () => readonly string[];
   readonly health?: (() => Health) | undefined;
 }
@@ -26,8 +26,8 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const path = requestedPath(url);
   if (path === "/health") return answerHealth(routes, response);
   if (method !== "GET" && method !== "HEAD")
-    return answerText(response, 405, "Only GET and HEAD are answered here.", { Allow: "GET, HEAD" });
-  if (path === undefined) return answerText(response, 400, "This address does not parse.");
+    return answerText(response, 405, "Only GET and HEAD are supported.", { Allow: "GET, HEAD" });
+  if (path === undefined) return answerText(response, 400, "The URL is malformed.");
   const within = `${path}/`.startsWith(base) ? path.slice(base.length - 1) : path;
   if (site !== undefined)
     for (const each of new Set([path, within])) if (await serveStatic(site, each, request, response)) return;
@@ -42,9 +42,10 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
     return answerText(response, 200, addresses.join("\n"), FRESH);
   }
   const repaired = withFragment(url);
-  if (repaired !== undefined) return answerText(response, 302, "This link was escaped.", { Location: repaired });
+  if (repaired !== undefined)
+    return answerText(response, 302, "Redirecting to the unescaped link.", { Location: repaired });
   if (site !== undefined && (await serveFallback(site, path, request, response))) return;
-  answerText(response, 404, site === undefined ? "Only /health and /signal answer here." : "There is no such file.");
+  answerText(response, 404, site === undefined ? "Only /health and /signal are served." : "There is no such file.");
 }
 
 function answerHealth({ health }: Routes, response: ServerResponse): void {
@@ -52,7 +53,7 @@ function answerHealth({ health }: Routes, response: ServerResponse): void {
   answerText(response, state === "ok" ? 200 : 503, HEALTH_TEXTS[state], FRESH);
 }
 
-/** The addresses in this computer's networks are nobody else's business. Others know one that works already. */
+/** Network addresses are disclosed only to local clients. A remote client already knows an address that works. */
 function isFromHere({ socket, headers }: IncomingMessage): boolean {
   const isForwarded = "forwarded" in headers || "x-forwarded-for" in headers;
   return (
@@ -60,7 +61,9 @@ function isFromHere({ socket, headers }: IncomingMessage): boolean {
   );
 }
 
-/** For an invite link whose "#" a mail program has escaped: the true link, relative to the damaged one. */
+/**
+ * Repairs an invite link whose "#" was percent-encoded by a mail program. The result is relative to the broken link.
+ */
 function withFragment(target: string): string | undefined {
   const at = target.indexOf("%23");
   const [before, fragment] = [target.slice(0, at), target.slice(at + 3)];

@@ -16,19 +16,19 @@ type Middleware = (request: IncomingMessage, response: ServerResponse, next: () 
 const compress = compression({
   // With the default of 4, Brotli makes scripts larger than gzip does.
   brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } },
-  // A range counts bytes of the file itself, so a partial response must not be compressed.
+  // A range refers to the uncompressed file, so a partial response must not be compressed.
   filter: (request, response) => response.statusCode === 200 && compression.filter(request, response),
 }) as Middleware;
 
-/** The request cannot be met, for example because its range lies beyond the end of the file. */
+/** The request cannot be satisfied, for example because its range is beyond the end of the file. */
 export interface Unmet {
   readonly status: number;
   readonly headers?: object;
 }
 
 /**
- * Resolves when the response has ended or the client has gone. If the request cannot be met, it resolves with the
- * status and leaves the response to the caller. Rejects if the file cannot be read.
+ * Resolves when the response has ended or the client has disconnected. If the request cannot be satisfied, resolves
+ * with the status and leaves the response to the caller. Rejects if the file cannot be read.
  */
 export function sendFile(
   path: string,
@@ -39,7 +39,7 @@ export function sendFile(
   return new Promise((resolve, reject) => {
     if (response.destroyed) return resolve(undefined);
     response.once("close", () => resolve(undefined));
-    // The caller has checked the path. The served folder itself may lie in a hidden one.
+    // The caller has checked the path. Allow dotfiles, because the served folder may be inside a hidden folder.
     const file = send(request, encodeURIComponent(path), { dotfiles: "allow", index: false, cacheControl: false });
     file.on("headers", (_response: unknown, _path: string, stats: Stats) => {
       for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);

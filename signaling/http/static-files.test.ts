@@ -20,7 +20,7 @@ interface Answer {
   readonly body: Buffer;
 }
 
-/** The site lies in a hidden folder and contains the data folder, so that the guards have something to decide. */
+/** The site is inside a hidden folder and contains the data folder, which exercises both path checks. */
 async function site(files: Record<string, string> = {}, options: ServerOptions = {}) {
   const folder = await mkdtemp(join(tmpdir(), ".tabring-static-"));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -109,7 +109,7 @@ test("common files get their media types, whatever their names contain", async (
     expect((await get(`/${encodeURIComponent(name)}`)).headers["content-type"]?.split(";")[0], name).toBe(type);
 });
 
-test("the demo keeps its security policy, and only its hashed assets are cached for good", async () => {
+test("the demo keeps its security policy, and only its hashed assets are cached permanently", async () => {
   const demo = '<meta name="application-name" content="Tabring demo" />';
   const { get } = await site({ "index.html": demo, "assets/a-1234.js": "1" });
   const { headers } = await get("/");
@@ -144,7 +144,7 @@ describe("the fallback to index.html", () => {
     expect(settingsFrom(["--spa"], {}).spa).toBe(true);
   });
 
-  test("answers routes, but neither missing assets nor the server's own paths", async () => {
+  test("serves routes, but neither missing assets nor the server's own paths", async () => {
     const { get } = await site({ "about.html": "about" }, { spa: true });
     const text = async (path: string, headers = {}) => (await get(path, headers)).body.toString();
     for (const path of ["/orders/7", "/orders/", "/orders?page=2.5"]) expect(await text(path)).toBe(PAGE);
@@ -160,7 +160,7 @@ describe("the fallback to index.html", () => {
     const { folder } = await site({ "sub/a.txt": "" });
     const options = { port: 0, dataFolder: join(folder, "other"), spa: true };
     for (const more of [{}, { staticFolder: join(folder, "sub") }])
-      await expect(startServer({ ...options, ...more })).rejects.toThrow("answers routes with index.html");
+      await expect(startServer({ ...options, ...more })).rejects.toThrow("serves index.html for unknown routes");
   });
 });
 

@@ -1,4 +1,4 @@
-/** Serves the files of one folder, except hidden ones and those of a data folder. */
+/** Serves the files of one folder, excluding hidden files and the files of data folders. */
 
 import { readFileSync } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
@@ -6,16 +6,16 @@ import { type IncomingMessage, STATUS_CODES, type ServerResponse } from "node:ht
 import { basename, extname, join, relative, resolve, sep } from "node:path";
 import { sendFile } from "./send-file.ts";
 
-/** Error codes by which systems say that a file does not exist. */
+/** Error codes that mean that the file does not exist. */
 const NO_FILE: ReadonlySet<string> = new Set(["ELOOP", "ENAMETOOLONG", "ENOENT", "ENOTDIR"]);
 
-/** A path with a file of a data folder, of this server or of another. */
+/** Matches the path of a file in a data folder, whichever server the folder belongs to. */
 export const DATA_FILE = /[/\\]tabring\.(log|lock|pem|identity)\b/i;
-/** A path with a name such as `.env` or `.git`. */
+/** Matches a path with a hidden segment, such as `.env` or `.git`. */
 const HIDDEN = /(^|[/\\])\.(?!well-known[/\\])/;
 
 const SECURITY_HEADERS = { "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer" };
-/** Keeps foreign scripts out. Other pages may need inline scripts, import maps or other hosts. */
+/** Blocks third-party scripts in the demo. Other sites may need inline scripts, import maps or other hosts. */
 const DEMO_POLICY =
   "default-src 'self'; script-src 'self'; connect-src 'self' ws: wss:; img-src 'self' data:; " +
   "style-src 'self' 'unsafe-inline'";
@@ -24,7 +24,7 @@ export interface Site {
   readonly folder: string;
   readonly dataFolder: string | undefined;
   readonly isDemo: boolean;
-  /** Whether `index.html` answers for routes that have no file. */
+  /** Whether `index.html` is served for routes that match no file. */
   readonly spa: boolean;
 }
 
@@ -37,8 +37,8 @@ export function isDemo(folder: string): boolean {
 }
 
 /**
- * Answers a GET or HEAD, or returns false if there is no such file. `/a/` is `a/index.html`; `/a` is `a` or `a.html`,
- * or otherwise leads to `/a/`. Rejects if the file cannot be read.
+ * Serves a GET or HEAD request, or returns false if there is no such file. `/a/` maps to `a/index.html`. `/a` maps to
+ * `a` or `a.html`, and otherwise redirects to `/a/`. Rejects if the file cannot be read.
  */
 export async function serveStatic(
   site: Site,
@@ -64,8 +64,8 @@ export async function serveStatic(
 }
 
 /**
- * Answers with the site's `index.html` if the site is a single-page application and the request is for one of its
- * routes. Otherwise returns false: a missing script or image must fail with 404, not with a page in its place.
+ * Serves `index.html` if the site is a single-page application and the request is for one of its routes. Otherwise
+ * returns false, because a missing script or image must fail with 404 rather than receive an HTML page.
  */
 export async function serveFallback(
   site: Site,
@@ -74,7 +74,7 @@ export async function serveFallback(
   response: ServerResponse,
 ): Promise<boolean> {
   if (!site.spa || HIDDEN.test(path) || DATA_FILE.test(path)) return false;
-  // Browsers name HTML when they navigate, also to a route with a dot. Scripts, `fetch` and curl accept anything.
+  // A navigation asks for HTML, even if the route contains a dot. Scripts, `fetch` and curl accept any type.
   const { accept = "*/*" } = request.headers;
   const isRoute = accept.includes("text/html") || (accept.trim() === "*/*" && extname(path) === "");
   const page = isRoute ? await fileWithin(site, "/index.html") : undefined;
@@ -113,8 +113,8 @@ export function requestedPath(target: string): string | undefined {
 }
 
 /**
- * The real path of a file inside the folder, with links resolved. Undefined if it is outside, private, missing or not a
- * file. Rejects if that cannot be determined.
+ * Returns the real path of a file inside the folder, with symlinks resolved, or undefined if the path is outside the
+ * folder, private, missing or not a file. Rejects on other file system errors.
  */
 async function fileWithin({ folder, dataFolder }: Site, path: string): Promise<string | undefined> {
   try {
@@ -123,7 +123,7 @@ async function fileWithin({ folder, dataFolder }: Site, path: string): Promise<s
     if (!file.startsWith(root + sep) || DATA_FILE.test(file) || HIDDEN.test(relative(root, join(root, path))))
       return undefined;
     const data = dataFolder === undefined ? undefined : await realpath(dataFolder).catch(() => undefined);
-    // The pages may lie inside the data folder.
+    // The static folder is still served if it is a subfolder of the data folder.
     if (data !== undefined && file.startsWith(data + sep) && !root.startsWith(data + sep)) return undefined;
     return (await stat(file)).isFile() ? file : undefined;
   } catch (error) {

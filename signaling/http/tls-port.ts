@@ -1,6 +1,6 @@
 /**
- * HTTPS and HTTP on one port. Browsers store data by scheme, host and port, so this computer keeps its address
- * `http://localhost`, with its data and without a warning, when HTTPS is switched on for phones.
+ * Serves HTTPS and HTTP on one port. Browser storage is keyed by scheme, host and port. Sharing the port lets this
+ * computer keep using `http://localhost`, with its data and no certificate warning, when HTTPS is enabled for phones.
  */
 
 import type { Server } from "node:http";
@@ -11,7 +11,7 @@ import type { Certificate } from "./certificate.ts";
 /** The first byte of a TLS handshake. No HTTP method begins with it. */
 const HANDSHAKE = 22;
 
-/** Call it before the server has listeners for connections other than its own. */
+/** Must be called before any other "connection" listener is added to the server. */
 export function acceptTls(http: Server, certificate: Certificate, withinMs: number): void {
   const serve = (http.listeners("connection")[0] as (socket: Socket) => void).bind(http);
   const tls = createServer({ ...certificate, handshakeTimeout: withinMs }, (socket) => {

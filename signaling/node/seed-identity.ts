@@ -1,7 +1,7 @@
 /**
- * The server's identity: its node's key pair, and its cluster's id and secret. It has a file of its own, so that damage
- * to the data cannot take the cluster with it. The log holds a second copy, which says whose data it is, replaces a
- * lost file, and is where earlier releases look.
+ * The server's identity: its node's key pair, and its cluster's id and secret. The identity has its own file, so that
+ * the cluster survives corruption of the data. The log holds a second copy, which identifies the owner of the data,
+ * restores a lost identity file, and is read by earlier releases.
  */
 
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";
@@ -14,7 +14,7 @@ import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { IDENTITY_FILE, copyPathOf, unlessMissing, writePrivate } from "../storage/private-files.ts";
 
-/** Keys in the store `meta`. */
+/** Keys in the `meta` store. */
 export const IDENTITY_KEY = "seed";
 export const SERVERS_KEY = "seed-servers";
 
@@ -31,7 +31,7 @@ const fileSchema = v.object({ identity: identitySchema, checksum: v.number() });
 export type SeedIdentity = v.InferOutput<typeof identitySchema>;
 type Cluster = Pick<Invite, "cluster" | "secret">;
 
-/** A new node of this cluster, or of a new one. */
+/** Generates the identity of a new node in the given cluster, or in a new cluster. */
 export function newIdentity(of?: Cluster): SeedIdentity {
   const pair = generateKeyPairSync("ed25519");
   return {
@@ -42,7 +42,9 @@ export function newIdentity(of?: Cluster): SeedIdentity {
   };
 }
 
-/** The first 128 bits of the SHA-256 of the raw public key, as in a tab. SPKI puts a fixed header before that key. */
+/**
+ * As in a tab, the node id is the first 128 bits of the SHA-256 of the raw public key, which follows the SPKI header.
+ */
 export function nodeOf({ publicKey }: SeedIdentity): NodeId {
   const raw = Buffer.from(publicKey, "base64").subarray(-32);
   return createHash("sha256").update(raw).digest("hex").slice(0, 32) as NodeId;
@@ -56,12 +58,12 @@ export function metaWrite(key: typeof IDENTITY_KEY | typeof SERVERS_KEY, value: 
   return { store: "meta", key, value: new TextEncoder().encode(JSON.stringify(value)) };
 }
 
-/** The identity in a value of the log. Undefined if it does not parse. */
+/** Parses the identity stored in the log. Returns undefined if it is missing or malformed. */
 export function parseIdentity(bytes: Uint8Array | undefined): SeedIdentity | undefined {
   return parse(bytes, identitySchema);
 }
 
-/** Whether the public key, and with it the node's id, belongs to the private key. */
+/** Whether the public key, and therefore the node id, matches the private key. */
 export function hasKeyPair(identity: SeedIdentity): boolean {
   try {
     const key = createPrivateKey({ key: Buffer.from(identity.privateKey, "base64"), type: "pkcs8", format: "der" });
@@ -83,7 +85,7 @@ export async function readIdentityFile(folder: string): Promise<SeedIdentity | "
   return file !== undefined && file.checksum === checksumOf(file.identity) ? file.identity : "corrupt";
 }
 
-/** Makes the file hold this identity. Returns the path to which a corrupt file was moved, if there was one. */
+/** Writes the identity file unless it is current. If a corrupt file was moved aside, returns its new path. */
 export async function writeIdentityFile(folder: string, identity: SeedIdentity): Promise<string | undefined> {
   const path = join(folder, IDENTITY_FILE);
   const found = await readIdentityFile(folder);

@@ -15,7 +15,7 @@ const nothing = (): void => {};
 test.each([
   ["no news", 2, ["up"]],
   ["the news, and each change once", 3, ["up", [], list]],
-])("a tab gets %s if it reads protocol %i", async (_, max, expected) => {
+])("a tab gets %s if it supports protocol %i", async (_, max, expected) => {
   const clock = new LeapingClock();
   const common = { cluster: "a", secret: new Uint8Array(32) };
   const story: unknown[] = [];

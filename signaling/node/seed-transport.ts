@@ -1,11 +1,12 @@
 /**
- * The links of the server's own node. Every tab in its cluster's room can open one over its WebSocket to the
- * server. Frames travel as relay envelopes to and from the seed's id, and every link is sealed: the protocol is the
- * same as for two tabs that the server relays.
+ * The transport of the server's own node, the seed. Any tab in the cluster's room can open a link to the seed over its
+ * WebSocket. Frames travel in relay envelopes addressed to and from the seed's id, and every link is sealed (encrypted
+ * and authenticated). The protocol is the same as between two tabs that the server relays.
  *
- * A tab dials; `connect` asks it to. The server dials only as a guest in the room of another server. States of a link,
- * in order: opened (handshake in progress), up, gone. A node that opens a new link, after a reload for example,
- * replaces its old one. Limits: for each node in the room one opened link and one that is up.
+ * Tabs initiate links, and `connect` asks a tab to do so. The server initiates a link only as a guest in another
+ * server's room. A link goes through the states opened (handshake in progress), up and gone. When a node opens a new
+ * link, for example after a reload, the new link replaces the old one. Each node in the room has at most one opened
+ * link and one link that is up.
  */
 
 import { unreachable } from "../../src/base/assert.ts";
@@ -45,22 +46,22 @@ export interface SeedTransportOptions {
   /** From `attachSeed(cluster, self)`. */
   readonly room: SeedRoom;
   readonly clock: Clock;
-  /** Returns this many bytes that nobody can guess. */
+  /** Returns `count` cryptographically random bytes. */
   readonly random: (count: number) => Uint8Array;
   /** The WebSocket address at which others reach this server. */
   readonly address?: string;
-  /** A linked server has told of itself or of another one. */
+  /** Called when a linked server announces its own address or that of another server. */
   readonly onServer?: (node: NodeId, address: string) => void;
 }
 
-/** After an attempt to link to another server has failed. */
+/** The delay before retrying a link to another server. */
 const DIAL_AGAIN_MS = 5_000;
 
 interface SeedLink {
   readonly role: Role;
-  /** The news that the peer has got; undefined if it reads none. */
-  told?: string;
-  /** Of a peer that is a server. */
+  /** The last update sent to the peer, as JSON. Undefined if the peer's protocol version does not support updates. */
+  lastUpdate?: string;
+  /** The peer's address, if the peer is a server. */
   address?: string | undefined;
   readonly session: Session;
   readonly runner: LinkRunner;
@@ -82,15 +83,15 @@ export class SeedTransport implements StoreTransport {
     this.#options = options;
   }
 
-  /** The connection to the cluster's other servers. */
+  /** The state of the connection to the cluster's other servers. */
   get seedState(): StoreTransport["seedState"] {
     return this.#options.room.otherServers ?? "none";
   }
 
-  /** Tells this list to all nodes that have a link or get one. */
+  /** Sends this list of ICE servers to all linked nodes, and to nodes that link later. */
   handOut(iceServers: readonly IceServer[]): void {
     this.#iceServers = iceServers;
-    this.#tellNews();
+    this.#sendUpdates();
   }
 
   open(handlers: TransportHandlers): Promise<void> {
@@ -107,13 +108,13 @@ export class SeedTransport implements StoreTransport {
     return Promise.resolve();
   }
 
-  /** Cuts the links to these nodes until they are set free again. */
+  /** Simulates a network partition: drops and blocks the links to these nodes until a later call unblocks them. */
   setCut(cut: "all" | "none" | readonly NodeId[]): void {
     this.#cut = cut;
     for (const peer of [...this.#up.keys(), ...this.#opened.keys()]) if (this.#isCut(peer)) this.disconnect(peer);
   }
 
-  /** The server cannot be away from itself. */
+  /** Does nothing, because the server cannot be partitioned from itself. */
   setServerCut(): void {}
 
   #isCut(peer: NodeId): boolean {
@@ -124,7 +125,7 @@ export class SeedTransport implements StoreTransport {
     if (this.#isCut(peer)) return;
     if (this.#handlers === undefined || this.#up.has(peer) || this.#opened.has(peer)) return;
     if (this.#isVisited(peer)) this.#dial(peer);
-    else this.#tell(peer, { kind: "ask", session: 0, frame: NO_FRAME });
+    else this.#sendPayload(peer, { kind: "ask", session: 0, frame: NO_FRAME });
   }
 
   #isVisited(peer: NodeId): boolean {
@@ -136,13 +137,13 @@ export class SeedTransport implements StoreTransport {
     this.#redials.get(peer)?.();
     this.#redials.delete(peer);
     if (this.#handlers === undefined) return;
-    // A node that does not know its cluster yet asks for no links, so this repeats by itself.
+    // A node that does not know its cluster yet requests no links, so the transport retries on its own.
     if (this.#isVisited(peer))
       this.#redials.set(
         peer,
         clock.after(DIAL_AGAIN_MS, () => this.#dial(peer)),
       );
-    // A tab takes a guest for another tab at first, and of two tabs the one with the lower id dials.
+    // A tab initially treats a guest server as another tab, and between two tabs the lower id dials.
     else if (peer < self) return;
     if (this.#isCut(peer) || this.#up.has(peer) || this.#opened.has(peer)) return;
     this.#lastSession = Math.max(this.#lastSession + 1, Math.floor(clock.wall()) * 1_000);
@@ -152,7 +153,7 @@ export class SeedTransport implements StoreTransport {
   disconnect(peer: NodeId): void {
     this.#drop(this.#opened, peer);
     const link = this.#drop(this.#up, peer);
-    // Not within the caller's own turn, which may be in the middle of a step.
+    // Report the loss asynchronously, because the caller may be in the middle of a step.
     if (link !== undefined) queueMicrotask(() => this.#handlers?.lost(peer, "disconnected"));
   }
 
@@ -200,7 +201,7 @@ export class SeedTransport implements StoreTransport {
     const { kind, session, frame } = payload;
     switch (kind) {
       case "open":
-        // If two servers dial each other at once, the attempt of the lower id goes on.
+        // If two servers dial each other simultaneously, the attempt of the server with the lower id wins.
         if (this.#opened.get(from)?.role === "initiator" && this.#isVisited(from) && this.#options.self < from) return;
         this.#begin(from, session, "responder");
         this.#opened.get(from)?.runner.receive(frame);
@@ -208,7 +209,7 @@ export class SeedTransport implements StoreTransport {
       case "frame": {
         const link = this.#linkOf(from, session);
         if (link !== undefined) link.runner.receive(frame);
-        else this.#tell(from, { kind: "closed", session, frame: NO_FRAME });
+        else this.#sendPayload(from, { kind: "closed", session, frame: NO_FRAME });
         return;
       }
       case "closed":
@@ -230,13 +231,13 @@ export class SeedTransport implements StoreTransport {
     let isFirst = role === "initiator";
     const channel: FrameChannel = {
       put: (frame) => {
-        this.#tell(peer, { kind: isFirst ? "open" : "frame", session, frame });
+        this.#sendPayload(peer, { kind: isFirst ? "open" : "frame", session, frame });
         isFirst = false;
       },
       get bufferedBytes() {
         return room.bufferedBytes(peer);
       },
-      close: () => this.#tell(peer, { kind: "closed", session, frame: NO_FRAME }),
+      close: () => this.#sendPayload(peer, { kind: "closed", session, frame: NO_FRAME }),
     };
     const runner = new LinkRunner(
       {
@@ -266,33 +267,34 @@ export class SeedTransport implements StoreTransport {
     this.#opened.delete(peer);
     if (this.#abandon(this.#up, peer)) this.#handlers?.lost(peer, "replaced");
     this.#up.set(peer, link);
-    if (protocol.max >= NEWS_SINCE_PROTOCOL) link.told = "";
-    this.#tellNews();
+    if (protocol.max >= NEWS_SINCE_PROTOCOL) link.lastUpdate = "";
+    this.#sendUpdates();
     this.#handlers?.connected(peer, { kind: "websocket", protocol });
   }
 
-  #tellNews(): void {
+  #sendUpdates(): void {
     const servers = [[this.#options.self, this.#options] as const, ...this.#up].flatMap(([node, { address }]) =>
       address === undefined ? [] : [{ node, address }],
     );
     const news = { iceServers: this.#iceServers, servers: servers.slice(0, SERVERS_MAX) };
     const text = JSON.stringify(news);
     for (const link of this.#up.values())
-      if ((link.told ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground")) link.told = text;
+      if ((link.lastUpdate ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground"))
+        link.lastUpdate = text;
   }
 
-  #onNews(peer: NodeId, link: SeedLink, { servers }: ServerNews): void {
+  #onUpdate(peer: NodeId, link: SeedLink, { servers }: ServerNews): void {
     link.address = servers.find(({ node }) => node === peer)?.address;
     for (const { node, address } of servers) if (node !== this.#options.self) this.#options.onServer?.(node, address);
-    this.#tellNews();
+    this.#sendUpdates();
   }
 
   #onMessage(peer: NodeId, link: SeedLink, bytes: Uint8Array): void {
     try {
       const news = decodeServerNews(bytes);
-      if (news !== undefined) return this.#onNews(peer, link, news);
+      if (news !== undefined) return this.#onUpdate(peer, link, news);
       const payload = decodeLinkPayload(bytes);
-      // Tabs connect to each other through the server itself while it is there, so the seed forwards no signals.
+      // While the server is up, tabs signal each other through it directly, so the seed does not forward signals.
       if (payload.kind === "node") this.#handlers?.received(peer, payload.bytes);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
@@ -314,7 +316,7 @@ export class SeedTransport implements StoreTransport {
     return [this.#opened.get(peer), this.#up.get(peer)].find((link) => link?.session === session);
   }
 
-  /** Ends the link with a goodbye. */
+  /** Closes the link and notifies the peer. */
   #drop(links: Map<NodeId, SeedLink>, peer: NodeId): SeedLink | undefined {
     const link = links.get(peer);
     links.delete(peer);
@@ -322,7 +324,7 @@ export class SeedTransport implements StoreTransport {
     return link;
   }
 
-  /** Ends the link without telling the other side. */
+  /** Closes the link without notifying the peer. */
   #abandon(links: Map<NodeId, SeedLink>, peer: NodeId): boolean {
     const link = links.get(peer);
     links.delete(peer);
@@ -330,7 +332,7 @@ export class SeedTransport implements StoreTransport {
     return link !== undefined;
   }
 
-  #tell(peer: NodeId, payload: RelayPayload): void {
+  #sendPayload(peer: NodeId, payload: RelayPayload): void {
     this.#options.room.send(peer, encodeRelayPayload(payload));
   }
 }

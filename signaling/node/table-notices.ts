@@ -1,4 +1,4 @@
-/** Tells the operator when the server's copy of the tables is damaged, or has met a copy with another history. */
+/** Notifies the operator when the server's replica of the tables is corrupt or has diverged from another replica. */
 
 import type { Store, StoreEvents } from "../../src/api.ts";
 
@@ -7,8 +7,8 @@ const NOTICES: Partial<Record<StoreEvents["warning"]["kind"], string>> = {
     "Two copies of the tables have different histories, because a disk was restored from a backup. The history " +
     "with more writes continues, and leftBehind() lists the writes of the other.",
   doubtful:
-    "This server's copy of the tables is damaged or out of date, so the server has no vote until it has a new copy. " +
-    'If the tables do not answer, recover them with plan({ kind: "recover" }).',
+    "This server's copy of the tables is corrupt or out of date, so the server cannot vote until it gets a new copy. " +
+    'If the tables are unavailable, recover them with plan({ kind: "recover" }).',
   "left-behind":
     "The tables have continued without some writes of this server's copy. leftBehind() lists them for 30 days.",
 };

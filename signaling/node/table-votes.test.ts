@@ -34,7 +34,7 @@ const sell = ({ store }: TabringServer, by: string) =>
 const buyerAt = async ({ store }: TabringServer) => (await store.table("seats").get(SEAT, PATIENT)).item?.["by"];
 const votersAt = ({ store }: TabringServer) => store.status.tables?.reached.map(({ node }) => node);
 
-/** Leaves the first server's folder as it was before a sale that the stopped second server has. */
+/** Restores the first server's folder to its state before a sale that the stopped second server has stored. */
 async function restoreAfterSale(): Promise<void> {
   const before = await start("first");
   await before.store.setTable("seats", { partition: "seat" }, PATIENT);
@@ -87,7 +87,7 @@ test.each(["servers", "shared"])(
   },
 );
 
-test("new tables follow the kind of server, and keep their rule until the option switches it", async () => {
+test("the voting rule of new tables depends on the server, and changes only through the option", async () => {
   const ruleOf = async (name: string, options: ServerOptions) => {
     const server = await start(name, options);
     await server.store.setTable("seats", { partition: "seat" }, PATIENT);

@@ -1,8 +1,8 @@
 /**
- * The rooms in which a server's node is: its own, and as a guest those of the cluster's other servers. So the servers
- * reach each other, and a tab that reaches one server reaches the nodes of all.
+ * The rooms that a server's node is in: its own, and those of the cluster's other servers, which it visits as a guest.
+ * This connects the servers to each other, and lets a tab that reaches one server reach the nodes of all servers.
  *
- * States of a visit: connecting, joined, waiting for the next try (250 ms, doubled up to 10 s).
+ * A visit is connecting, joined, or waiting to retry (exponential backoff from 250 ms to 10 s).
  */
 
 import { WebSocket } from "ws";
@@ -27,9 +27,9 @@ const SILENT_MS_MAX = 45_000;
 interface Visit {
   readonly address: string;
   socket?: WebSocket;
-  /** The nodes there, with the server's own. Undefined unless it is joined. */
+  /** The nodes in that room, including the remote server's node. Undefined until the room is joined. */
   nodes?: Set<NodeId> | undefined;
-  /** The node of that server when it was last met. */
+  /** The remote server's node id, as last seen. */
   seed?: NodeId | undefined;
   timer?: NodeJS.Timeout;
   retryMs: number;
@@ -39,7 +39,7 @@ export class ClusterRooms implements SeedRoom {
   readonly #own: SeedRoom;
   readonly #join: string;
   readonly #visits = new Map<string, Visit>();
-  /** Where each node is reached. It stays while the node is there, because frames must stay in order. */
+  /** The route to each node. A route stays fixed while the node is in that room, so that frames arrive in order. */
   readonly #routes = new Map<NodeId, Visit | "own">();
   #listeners: SeedListeners | undefined;
 
@@ -48,7 +48,7 @@ export class ClusterRooms implements SeedRoom {
     this.#join = formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node });
   }
 
-  /** Of the other servers. */
+  /** The addresses of the other servers. */
   get addresses(): string[] {
     return [...this.#visits.keys()];
   }
@@ -63,7 +63,7 @@ export class ClusterRooms implements SeedRoom {
     this.#own.listen({ ...listeners, absent: (node) => this.#onAbsent("own", node) });
   }
 
-  /** Stays in the room at `address` from now on. False if that server is known already, or if there are too many. */
+  /** Joins the room at `address` and stays connected. Returns false if the server is known or the limit is reached. */
   visit(address: string, seed?: NodeId): boolean {
     if (this.#listeners === undefined || this.#visits.has(address) || this.isVisited(seed)) return false;
     const silent = [...this.#visits.values()].filter(({ nodes }) => nodes === undefined);
@@ -112,18 +112,18 @@ export class ClusterRooms implements SeedRoom {
   }
 
   #connect(visit: Visit): void {
-    // Two addresses may lead to one server, where two connections would replace each other for ever.
+    // Two addresses may lead to the same server, and the two connections would then keep replacing each other.
     if (this.isVisited(visit.seed)) return this.#after(visit, RETRY_MS_MAX, () => this.#connect(visit));
     const socket = new WebSocket(visit.address, { maxPayload: FRAME_BYTES_MAX, perMessageDeflate: false });
     const isWanted = (): boolean => this.#visits.get(visit.address) === visit;
-    const heard = (): void => this.#after(visit, SILENT_MS_MAX, () => socket.terminate());
+    const resetIdleTimer = (): void => this.#after(visit, SILENT_MS_MAX, () => socket.terminate());
     visit.socket = socket;
     this.#after(visit, JOIN_WITHIN_MS, () => socket.terminate());
     socket.on("open", () => socket.send(this.#join));
-    socket.on("ping", heard);
+    socket.on("ping", resetIdleTimer);
     socket.on("message", (data: Buffer, isBinary) => {
       if (!isWanted()) return;
-      heard();
+      resetIdleTimer();
       try {
         if (!isBinary) return this.#onText(visit, data.toString());
         const { node, bytes } = decodeRelay(data);
@@ -133,7 +133,7 @@ export class ClusterRooms implements SeedRoom {
         socket.terminate();
       }
     });
-    // "close" follows each error.
+    // Every error is followed by a "close" event, which is handled below.
     socket.on("error", () => {});
     socket.on("close", () => {
       clearTimeout(visit.timer);
@@ -151,7 +151,7 @@ export class ClusterRooms implements SeedRoom {
       visit.retryMs = RETRY_MS_MIN;
       visit.seed = seed ?? undefined;
       this.#setNodes(visit, new Set(seed === null ? members : [seed, ...members]));
-      // If that server has no node of this cluster, its tabs introduce this one.
+      // If the remote server has no node in this cluster, dial the tabs in its room instead.
       for (const node of seed === null ? members : [seed]) this.#listeners?.dial?.(node);
     } else if (message.type === "present") visit.nodes?.add(message.node);
     else if (message.type === "absent") {

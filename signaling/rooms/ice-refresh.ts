@@ -1,4 +1,4 @@
-/** Keeps the list of STUN and TURN servers fresh that a server hands out. */
+/** Periodically refreshes the list of STUN and TURN servers that the server sends to tabs. */
 
 import type { IceServer, IceServers } from "../../src/api.ts";
 import { InvalidArgumentError } from "../../src/driver/arguments.ts";
@@ -7,21 +7,21 @@ import { NOTHING_STARTED } from "../server-options.ts";
 
 const REFRESH_MS = 60_000;
 
-/** Rejects with an `InvalidArgumentError` if the function fails or returns no valid list. */
+/** Rejects with an `InvalidArgumentError` if the `iceServers` function fails or returns an invalid list. */
 export async function iceServersOf(given: IceServers, safe = NOTHING_STARTED): Promise<readonly IceServer[]> {
   if (typeof given !== "function") return given;
   let what: string;
   try {
     const list = checkIceServers(await given());
     if (typeof list !== "string") return list;
-    what = `returned no valid list: ${list}`;
+    what = `returned an invalid list: ${list}`;
   } catch (error) {
     what = `failed (${String(error)})`;
   }
   throw new InvalidArgumentError(`The function \`iceServers\` ${what}. ${safe} It must return ${ICE_SERVERS_WANTED}.`);
 }
 
-/** Returns the function that stops it. */
+/** Returns a function that stops the refresh. */
 export function refreshIceServers(
   given: IceServers,
   handOut: (list: readonly IceServer[]) => void,

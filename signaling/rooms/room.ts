@@ -1,17 +1,17 @@
 /**
- * Rooms: which nodes are present in which cluster, and which socket a message goes to. It takes an event and
- * returns what to send; the server sends it.
+ * Tracks which nodes are present in each cluster's room, and routes messages to their sockets. The class does no I/O:
+ * each method takes an event and returns the messages for the server to send.
  *
- * A socket is first in no room, in one after `join`, and then gone. If a second socket joins as the same node, it
- * replaces the first: after a reload the old socket may still be open. A cluster may have a seed, the server's own
- * node, which needs no socket. A room without members is deleted, unless it has a seed.
+ * A socket is in no room until it sends `join`, and stays in that room until it leaves or closes. A second socket that
+ * joins as the same node replaces the first, because the old socket may still be open after a reload. A cluster may
+ * have a seed, the server's own node, which needs no socket. An empty room is deleted unless it has a seed.
  */
 
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { ServerMessage, SignalingErrorCode } from "../../src/wire/signaling.ts";
 import { ROOM_MEMBERS_MAX } from "../../src/wire/signaling.ts";
 
-/** The server's own number for a socket. */
+/** The id that the server assigns to a socket. */
 export type SocketId = number;
 
 export type RoomSend =
@@ -29,17 +29,17 @@ export type RoomSend =
       readonly bytes: Uint8Array;
     }
   | { readonly kind: "seed-absent"; readonly cluster: string; readonly node: NodeId }
-  | /** Only after everything before it was sent. */ { readonly kind: "close"; readonly socket: SocketId };
+  | /** Closes after the preceding sends. */ { readonly kind: "close"; readonly socket: SocketId };
 
 export interface RoomLimits {
   readonly membersMax: number;
   readonly roomsMax: number;
 }
 
-/** A lecture hall of 250, each with a dead socket that has not been noticed yet. */
+/** Enough for a lecture hall of 250 clients, each of which also has a dead socket that is not yet detected. */
 export const defaultRoomLimits: RoomLimits = { membersMax: 500, roomsMax: 1_000 };
 
-/** The session in an `undeliverable` that answers a relay envelope: the server cannot read the real one. */
+/** The session reported in `undeliverable` for a relay envelope, whose real session the server does not read. */
 export const RELAY_SESSION = "relay";
 
 interface Room {
@@ -69,18 +69,18 @@ export class Rooms {
     const existing = this.#rooms.get(cluster);
     const replaced = existing?.members.get(node);
     if (existing === undefined && this.#rooms.size >= this.#limits.roomsMax)
-      return refusal(socket, "too-many-rooms", "This server holds as many rooms as it may. Try again later.");
+      return refusal(socket, "too-many-rooms", "This server has reached its limit of rooms. Try again later.");
     if (existing?.seed === node)
       return refusal(
         socket,
         "duplicate-node",
-        "This node id is the server's own. Start this tab with an identity of its own.",
+        "This node id belongs to the server. Start this tab with a different identity.",
       );
     if (existing !== undefined && replaced === undefined && existing.members.size >= this.#limits.membersMax)
       return refusal(
         socket,
         "room-full",
-        `This cluster's room has ${this.#limits.membersMax} nodes already, as many as it may. Close a tab of this ` +
+        `This cluster's room has reached its limit of ${this.#limits.membersMax} nodes. Close a tab of this ` +
           "cluster first.",
       );
 
@@ -89,23 +89,27 @@ export class Rooms {
     if (replaced !== undefined) {
       this.#places.delete(replaced);
       sends.push(
-        ...refusal(replaced, "duplicate-node", "Another connection joined as this same node and replaces this one."),
+        ...refusal(
+          replaced,
+          "duplicate-node",
+          "Another connection joined with the same node id and replaces this one.",
+        ),
       );
     }
     room.members.set(node, socket);
     this.#places.set(socket, { room, node });
     sends.push(...this.#joined(room, node, socket));
-    for (const other of this.#others(room, node)) sends.push(tell(other, { type: "present", node }));
+    for (const other of this.#others(room, node)) sends.push(messageTo(other, { type: "present", node }));
     return sends;
   }
 
-  /** `from` is always the node as which the socket joined, whatever the message says. */
+  /** The forwarded `from` is always the node id with which the socket joined, regardless of the message. */
   signal(socket: SocketId, to: NodeId, session: string, payload: string): RoomSend[] {
     const place = this.#places.get(socket);
     if (place === undefined) return [notJoined(socket)];
     const target = place.room.members.get(to);
-    if (target === undefined) return [tell(socket, { type: "undeliverable", to, session })];
-    return [tell(target, { type: "signal", from: place.node, session, payload })];
+    if (target === undefined) return [messageTo(socket, { type: "undeliverable", to, session })];
+    return [messageTo(target, { type: "signal", from: place.node, session, payload })];
   }
 
   relay(socket: SocketId, to: NodeId, bytes: Uint8Array): RoomSend[] {
@@ -114,11 +118,11 @@ export class Rooms {
     const { room, node: from } = place;
     if (to === room.seed) return [{ kind: "relay-to-seed", cluster: room.cluster, from, bytes }];
     const target = room.members.get(to);
-    if (target === undefined) return [tell(socket, { type: "undeliverable", to, session: RELAY_SESSION })];
+    if (target === undefined) return [messageTo(socket, { type: "undeliverable", to, session: RELAY_SESSION })];
     return [{ kind: "relay", socket: target, from, bytes }];
   }
 
-  /** The socket has left or is closed. Does nothing if it is in no room. */
+  /** Removes a socket that has left or closed. Does nothing if the socket is not in a room. */
   left(socket: SocketId): RoomSend[] {
     const place = this.#places.get(socket);
     if (place === undefined) return [];
@@ -126,7 +130,7 @@ export class Rooms {
     this.#places.delete(socket);
     room.members.delete(node);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
-    const sends = this.#others(room, node).map((other) => tell(other, { type: "absent", node }));
+    const sends = this.#others(room, node).map((other) => messageTo(other, { type: "absent", node }));
     if (room.seed !== undefined) sends.push({ kind: "seed-absent", cluster: room.cluster, node });
     return sends;
   }
@@ -158,9 +162,11 @@ export class Rooms {
 
   #joined(room: Room, node: NodeId, socket: SocketId): RoomSend[] {
     const members = [...room.members.keys()].filter((member) => member !== node);
-    // Tabs of every version refuse a longer list.
-    const further = members.splice(ROOM_MEMBERS_MAX).map((other) => tell(socket, { type: "present", node: other }));
-    return [tell(socket, { type: "joined", node, members, seed: room.seed ?? null }), ...further];
+    // Tabs of every version reject a longer list, so the remaining members are announced one by one.
+    const further = members
+      .splice(ROOM_MEMBERS_MAX)
+      .map((other) => messageTo(socket, { type: "present", node: other }));
+    return [messageTo(socket, { type: "joined", node, members, seed: room.seed ?? null }), ...further];
   }
 
   #others(room: Room, node: NodeId): SocketId[] {
@@ -168,13 +174,13 @@ export class Rooms {
   }
 }
 
-const tell = (socket: SocketId, message: ServerMessage): RoomSend => ({ kind: "message", socket, message });
+const messageTo = (socket: SocketId, message: ServerMessage): RoomSend => ({ kind: "message", socket, message });
 
 function refusal(socket: SocketId, code: SignalingErrorCode, message: string): RoomSend[] {
-  return [tell(socket, { type: "error", code, message }), { kind: "close", socket }];
+  return [messageTo(socket, { type: "error", code, message }), { kind: "close", socket }];
 }
 
 function notJoined(socket: SocketId): RoomSend {
-  const message = "Join a cluster's room before anything else. The message was dropped.";
-  return tell(socket, { type: "error", code: "not-joined", message });
+  const message = "Join a cluster's room before sending other messages. The message was dropped.";
+  return messageTo(socket, { type: "error", code: "not-joined", message });
 }

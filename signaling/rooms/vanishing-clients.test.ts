@@ -17,7 +17,7 @@ const PAGE = "<h1>shop</h1>";
 
 let folder: string;
 let server: RunningServer | undefined;
-/** The server's sockets of all connections. */
+/** The server-side socket of every connection. */
 let accepted: Socket[];
 const onAccepted = (message: unknown): void => void accepted.push((message as { socket: Socket }).socket);
 /** Errors that would have ended the process. */
@@ -55,7 +55,7 @@ async function vanish(port: number, said: string | Uint8Array, how: "resets" | "
   const socket = connect(port, "127.0.0.1");
   socket.on("error", () => {});
   const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
-  // As if the cable were cut: a client that stays reads no answer and closes nothing.
+  // Simulates an unplugged cable: the client neither reads the response nor closes the connection.
   socket.pause();
   await new Promise<void>((resolve) => {
     socket.write(said, () => resolve());
@@ -71,7 +71,7 @@ const upgrade = (path: string) =>
   `GET ${path} HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
   "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
 
-/** Each stops in the middle of a message, or while an answer is being sent. */
+/** Each case stops in the middle of a request, or while a response is being sent. */
 const SAID: readonly (readonly [string, string | Uint8Array])[] = [
   ["half a request", "GET / HTTP/1.1\r\nHost: loc"],
   ["half a body", "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\nhalf"],

@@ -1,4 +1,4 @@
-/** Damaged, incomplete and older data folders. `e2e/node/server-disk.test.ts` has the repair from other nodes. */
+/** Tests corrupt, incomplete and older data folders. `e2e/node/server-disk.test.ts` tests repair from other nodes. */
 
 import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
@@ -115,12 +115,12 @@ beforeAll(async () => {
   await handle.close();
 });
 beforeEach(() => {
-  // These tests open hundreds of folders, and none of them cuts the power.
+  // These tests open hundreds of folders, and none of them simulates a power failure.
   for (const flush of ["sync", "datasync"] as const) vi.spyOn(handles, flush).mockResolvedValue();
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-describe("the replay of a small log with damage at every position", () => {
+describe("the replay of a small log with corruption at every position", () => {
   const check: WriteCheck = (write) => (write.key === "seed" ? "unverifiable" : checkWrite(write));
 
   test("a flipped bit is corruption, and a salvage loses nothing", async () => {
@@ -146,7 +146,7 @@ describe("the replay of a small log with damage at every position", () => {
   });
 });
 
-describe("a folder with a damaged log", () => {
+describe("a folder with a corrupt log", () => {
   test("a flipped bit is refused without a change, and a salvage corrects it and keeps a copy", async () => {
     const intact = await contentsOf(small);
     expect(intact).toMatchObject({ records: { length: 2 }, tables: "trusted" });
@@ -185,7 +185,7 @@ test("a salvage keeps the sound records of an entry whose header and first write
   expect(await look()).toEqual({ ...intact, tables: "distrusted" });
 });
 
-test("a salvage drops a record whose key is damaged, although the checksum of its value matches", async () => {
+test("a salvage drops a record whose key is corrupt, although the checksum of its value matches", async () => {
   const intact = await contentsOf(small);
   const log = Buffer.from(small[LOG]!);
   log.write("x/y", log.indexOf(Buffer.from(intact.records[0]!.slice(8, 11), "utf16le")), "utf16le");
@@ -253,7 +253,7 @@ describe("incomplete folders", () => {
     expect(await contentsOf({ ...filesNow(), [IDENTITY]: small[IDENTITY] })).toEqual(renewed);
   });
 
-  test("a server that has lost all but its identity waits for its cluster, unless it is told to found it", async () => {
+  test("a server that has lost all but its identity waits for its cluster, unless told to bootstrap it", async () => {
     const { cluster, secret } = (await contentsOf(small)).identity;
     for (const found of [false, true]) {
       lay({ [IDENTITY]: small[IDENTITY] });
@@ -275,7 +275,7 @@ describe("a folder of protocol version 3", () => {
     expect(readdirSync(folder)).toEqual([".gitignore", ...names]);
   });
 
-  test("with a flipped bit in its identity or its last entry is refused, and salvaged whole", async () => {
+  test("with a flipped bit in its identity or its last entry is refused, and salvaged completely", async () => {
     const intact = await contentsOf(VERSION_3);
     const log = VERSION_3[LOG]!;
     for (const at of [log.indexOf(intact.identity.secret), log.length - 1, log.lastIndexOf("TBR1") + 10]) {
@@ -293,7 +293,7 @@ describe("a folder of protocol version 3", () => {
     });
   });
 
-  test.each([0, 8, 60])("cut to %i bytes needs an invite, and then joins as a new node", async (size) => {
+  test.each([0, 8, 60])("truncated to %i bytes needs an invite, and then joins as a new node", async (size) => {
     const { cluster, secret } = (await contentsOf(VERSION_3)).identity;
     lay({ [LOG]: VERSION_3[LOG]!.subarray(0, size) });
     await expectRefusal("--salvage");

@@ -45,11 +45,11 @@ export interface DataFolder {
   readonly node: NodeId;
   readonly cluster: string;
   readonly secret: string;
-  /** The addresses of the cluster's other servers. Undefined if this server may found the cluster. */
+  /** The addresses of the cluster's other servers. Undefined if this server may bootstrap the cluster. */
   readonly servers: readonly string[] | undefined;
 }
 
-/** Rejects with a StorageError if the folder is in use, is damaged, or belongs to another cluster than `invite`. */
+/** Rejects with a StorageError if the folder is in use, is corrupt, or belongs to a cluster other than `invite`'s. */
 export async function openDataFolder(options: DataFolderOptions): Promise<DataFolder> {
   const { dataFolder: folder, invite, dataBytesMax, onNotice = () => {} } = options;
   const storage = new FileStorage({
@@ -67,18 +67,18 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   await saveIdentity(folder, identity, onNotice);
   await hideFromGit(folder);
   const servers = parseServers(serverBytes);
-  // A link always names a server, so with the command only a salvage can found the cluster again.
+  // An invite link always names a server, so on the command line only a salvage can bootstrap the cluster again.
   const isAlone = invite?.seeds.length === 0 || options.salvage === true;
-  const founds = invite?.found === true && isAlone && servers?.length === 0;
+  const bootstraps = invite?.found === true && isAlone && servers?.length === 0;
   const { cluster, secret } = identity;
-  return { storage, node: nodeOf(identity), cluster, secret, servers: founds ? undefined : servers };
+  return { storage, node: nodeOf(identity), cluster, secret, servers: bootstraps ? undefined : servers };
 }
 
 export function rememberServers(storage: Storage, addresses: readonly string[]): Promise<void> {
   return storage.commit([metaWrite(SERVERS_KEY, addresses)], "strict");
 }
 
-/** Turns the closed folder of a node that has departed into that of a newcomer to the same cluster, in one commit. */
+/** Resets a departed node's closed folder in one commit, so that the server can rejoin the cluster as a new node. */
 export async function renewIdentity(dataFolder: string, onNotice: (text: string) => void = () => {}): Promise<void> {
   const { storage, servers = [], ...cluster } = await openDataFolder({ dataFolder, onNotice });
   try {
@@ -98,7 +98,7 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
   }
 }
 
-/** Decides whose folder this is. Returns the writes that create the log, or that make up for what it has lost. */
+/** Checks the folder's identity. Returns the writes that initialize a new log or compensate for lost writes. */
 async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolean): Promise<StorageWrite[]> {
   const { dataFolder: folder, invite, salvage = false } = options;
   if (isNew) return [metaWrite(IDENTITY_KEY, newIdentity(invite)), ...(invite ? [metaWrite(SERVERS_KEY, [])] : [])];
@@ -112,12 +112,12 @@ async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolea
         `secret (cluster ${inLog.cluster}). Nothing was changed. Restore both files from the same backup, or move ` +
         "the one that does not belong here out of the folder.",
     );
-  // The log says whose data it holds. The file names another node only if a renewal has not reached it.
+  // The identity in the log wins. The file names a different node only if a renewal did not get to update it.
   const known = inLog ?? inFile;
   if (known !== undefined && invite !== undefined && !isSameCluster(known, invite))
     throw new StorageError(
       `The data folder belongs to the cluster ${known.cluster}, and the invite has another id or secret. Nothing was ` +
-        "changed. Choose another data folder, or leave the invite out.",
+        "changed. Choose another data folder, or omit the invite.",
     );
   if (known === undefined && !(salvage && invite !== undefined))
     throw new StorageError(
@@ -134,15 +134,15 @@ async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolea
   if (!replay.hasLost) return [];
   const writes = writesAfterLoss(contents, contents.hasTables || watermark?.hasTables !== false);
   writes.push(metaWrite(IDENTITY_KEY, known ?? newIdentity(invite)));
-  // A new node must not take the state of the lost one for its own.
+  // A new node must not adopt the state of the node whose identity was lost.
   if (known === undefined) writes.push({ store: "meta", key: META_KEY, value: null });
-  // A node that has forgotten its cluster waits for a member instead of founding the cluster a second time.
+  // A node that has lost its view of the cluster waits for a member instead of bootstrapping a second time.
   if ((known === undefined || nodeStateOf(contents)?.view === undefined) && !contents.stores.meta.get(SERVERS_KEY))
     writes.push(metaWrite(SERVERS_KEY, []));
   return writes;
 }
 
-/** The identity in the log has no checksum of its own. Taking it from a corrupt entry is a last resort. */
+/** The identity in the log has no checksum of its own, so it is taken from a corrupt entry only as a last resort. */
 async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<WriteCheck> {
   const hasFile = typeof (await readIdentityFile(dataFolder).catch(() => "missing")) === "object";
   return (write) => {
@@ -166,7 +166,7 @@ async function saveIdentity(folder: string, identity: SeedIdentity, notice: (tex
   }
 }
 
-/** Keeps the secret out of the project's repository. Leaves a folder alone that has other files too. */
+/** Keeps the secret out of the project's repository. Does nothing if the folder also contains unrelated files. */
 async function hideFromGit(folder: string): Promise<void> {
   try {
     if ((await readdir(folder)).every((name) => name.startsWith("tabring.")))

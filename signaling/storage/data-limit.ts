@@ -1,7 +1,7 @@
 /**
- * Decides which commits a server accepts near its data limit. The limit counts the records, hints and history of
- * buckets, and only writes that add values to them are refused. A full server must still store its own state in order
- * to start, and tombstones in order to get room again. Tables and history have limits of their own.
+ * Decides which commits a server accepts near its data limit. The limit covers the records, hints and history of
+ * buckets, and only writes that add values are refused. A full server must still store its own state in order to start,
+ * and tombstones in order to free space. Tables and history have their own limits.
  */
 
 import { StorageError, TabringError } from "../../src/base/errors.ts";
@@ -12,12 +12,12 @@ import { decodeRecord } from "../../src/wire/record.ts";
 import { type LogContents, bytesOfWrite, isBucketStore } from "./log-contents.ts";
 
 export const DATA_BYTES_MAX = 512 * 1_048_576;
-/** Room beyond the limit for tombstones of keys that this server does not have. */
+/** Space allowed beyond the limit for tombstones of keys that this server does not have. */
 const TOMBSTONE_RESERVE_BYTES = 64 * 1_048_576;
 
 export class DataLimit {
   readonly #bytesMax: number;
-  /** The size of the data when a commit was last refused, unless a later one has added data. */
+  /** The size of the data when a commit was last refused. Reset when a later commit adds data or frees space. */
   #refusedAtBytes = Infinity;
 
   constructor(bytesMax = DATA_BYTES_MAX) {
@@ -35,7 +35,7 @@ export class DataLimit {
     return bucketBytes >= Math.min(this.#bytesMax, this.#refusedAtBytes);
   }
 
-  /** For commits that are about to be applied in this order: why each one is refused, or undefined if it fits. */
+  /** Given commits in the order of application, returns an error for each refused commit and undefined for the rest. */
   refusals(contents: LogContents, commits: readonly (readonly StorageWrite[])[]): (StorageError | undefined)[] {
     let bytes = contents.bucketBytes;
     let refusal: StorageError | undefined;
@@ -69,7 +69,7 @@ export class DataLimit {
   }
 }
 
-/** A tombstone can be larger than the value that it replaces, and can stand beside a concurrent value. */
+/** Sizes cannot identify a delete: a tombstone can be larger than the old value, or have a concurrent sibling. */
 function isDelete(before: Uint8Array | undefined, after: Uint8Array): boolean {
   const siblings = siblingsOf(after);
   return siblings.some(({ value }) => value === null) && weightOf(siblings) <= weightOf(siblingsOf(before));

@@ -81,7 +81,7 @@ async function copies(label: string): Promise<Buffer[]> {
 
 describe("FileStorage, the end of the log", () => {
   // Paper: E15.
-  test("a log cut at any byte keeps its whole entries, and can be written again", async () => {
+  test("a log truncated at any byte keeps its complete entries, and can be written again", async () => {
     await threeCommits();
     const [whole, watermark] = [await readFile(log), await readFile(`${log}.end`)];
     const interrupted = encodeEntry(5, put("d", "value of d"));
@@ -110,7 +110,7 @@ describe("FileStorage, the end of the log", () => {
       "the image of a later entry in its value",
       () => encodeEntry(5, put("d", Buffer.concat([entry(), entry()]))).slice(0, -1),
     ],
-  ])("an unacknowledged tail with %s is cut off", async (_, tail) => {
+  ])("an unacknowledged tail with %s is truncated", async (_, tail) => {
     const [, , third] = await threeCommits();
     await appendFile(log, tail());
     const storage = await opened();
@@ -138,9 +138,9 @@ describe("FileStorage, the end of the log", () => {
   });
 });
 
-describe("FileStorage, damage in the middle", () => {
+describe("FileStorage, corruption in the middle", () => {
   // Paper: E11.
-  test("a flipped bit before a whole entry is refused with its offset, and the file is unchanged", async () => {
+  test("a flipped bit before an intact entry is refused with its offset, and the file is unchanged", async () => {
     const [first, second] = (await threeCommits()) as [number, number];
     const whole = await readFile(log);
     for (let at = first; at < second; at++) {
@@ -180,7 +180,7 @@ describe("FileStorage, groups, limits and compaction", () => {
     await storage.close();
   });
 
-  test("a full store refuses a write by name and still accepts what fits", async () => {
+  test("a full store refuses a write with an error and still accepts what fits", async () => {
     const storage = await opened({ dataBytesMax: 1_000 });
     await storage.commit(put("a", new Uint8Array(900)), "relaxed");
     await expect(storage.commit(put("b", new Uint8Array(900)), "relaxed")).rejects.toThrow(
@@ -320,7 +320,7 @@ describe("FileStorage, a disk that fails", () => {
     const behind = storage.commit(put("b", "2"), "relaxed");
     await expect(behind).rejects.toBeInstanceOf(StorageError);
     expect(storage.sizes.liveBytes).toBe(3);
-    await expect(storage.commit(put("c", "3"), "relaxed")).rejects.toThrow(/nothing more is written/);
+    await expect(storage.commit(put("c", "3"), "relaxed")).rejects.toThrow(/writing has stopped/);
     await expect(storage.read([{ store: "records", key: "a" }])).rejects.toBeInstanceOf(StorageError);
     await storage.close();
     const next = await opened();
@@ -361,7 +361,7 @@ describe("FileStorage, a disk that fails", () => {
     await storage.commit(put("a", "1"), "strict");
     await change();
     await expect(storage.commit(put("b", "2"), "strict")).rejects.toThrow(text);
-    await expect(storage.commit(put("c", "3"), "strict")).rejects.toThrow(/nothing more is written/);
+    await expect(storage.commit(put("c", "3"), "strict")).rejects.toThrow(/writing has stopped/);
     await storage.close();
   });
 
@@ -369,7 +369,7 @@ describe("FileStorage, a disk that fails", () => {
     ["ENOSPC", /cannot be used: the disk is full\. No data was lost\./],
     ["EDQUOT", /the disk is full/],
     ["EIO", /the disk is on fire/],
-  ])("%s while the log is made: refused by name, and nothing half made is left", async (code, text) => {
+  ])("%s while the log is created is reported, and no partial file is left", async (code, text) => {
     const file = await handles();
     await rm(join(folder, "probe"));
     vi.spyOn(file, "write").mockRejectedValue(failure(code));
@@ -435,7 +435,7 @@ describe("FileStorage, a disk that fails", () => {
 });
 
 describe("FileStorage, one server for each folder", () => {
-  test("a second storage is refused by name until the first is closed", async () => {
+  test("a second storage is refused until the first is closed", async () => {
     const first = await opened();
     await expect(opened()).rejects.toThrow(/used by another server.*choose another folder/s);
     await first.commit(put("a", "1"), "relaxed");
@@ -470,7 +470,7 @@ describe("FileStorage, one server for each folder", () => {
     await (await opened()).close();
   });
 
-  test("a lock cut off by a power failure does not hold", async () => {
+  test("a lock file truncated by a power failure is stale", async () => {
     await writeFile(lock, "");
     await (await opened()).close();
   });
@@ -486,7 +486,7 @@ describe("FileStorage, one server for each folder", () => {
   });
 });
 
-test("a folder that cannot be created is refused by name", async () => {
+test("a folder that cannot be created is refused, and the error names it", async () => {
   await writeFile(join(folder, "file"), "");
   for (const path of [join(folder, "file"), join(folder, "file", "inside")]) {
     const opening = new FileStorage({ folder: path }).open();

@@ -1,14 +1,14 @@
 /**
- * The disk of a node in Node.js: one append-only log in a folder, and all values in memory.
+ * Storage for a node in Node.js: an append-only log in a folder, with all values also held in memory.
  *
- * A group of commits is written as one entry, flushed once (strict and relaxed commits alike), applied to the
- * memory and then acknowledged. One group is written at a time, so a crash can damage only the end of the log.
- * `open` locks the folder and replays the log (`log-opening.ts`). Compaction runs beside the commits
- * (`log-rewrite.ts`), which pause only while the new log replaces the old one.
+ * Commits are grouped. Each group is written as one entry, flushed once (for strict and relaxed commits alike), applied
+ * in memory and then acknowledged. Only one group is written at a time, so a crash can corrupt only the end of the log.
+ * `open` locks the folder and replays the log (`log-opening.ts`). Compaction (`log-rewrite.ts`) runs concurrently with
+ * commits, which pause only while the new log replaces the old one.
  *
- * After a failed write the log is cut back to the last whole group, and the next write is tried normally. If that
- * is impossible, if a flush fails, or if another program has changed the log, every call is refused until the
- * folder is opened again. Limits: the constants below, and `data-limit.ts`.
+ * After a failed write, the log is truncated to the last complete group, and the next write proceeds normally. If the
+ * truncation fails, a flush fails, or another program has changed the log, every call is refused until the folder is
+ * reopened. For limits, see the constants below and `data-limit.ts`.
  */
 
 import { mkdir, rename, type FileHandle } from "node:fs/promises";
@@ -28,14 +28,14 @@ import { LOG_FILE, causeOf, messageOf, restrictFiles, syncFolder, writeAll } fro
 const WAITING_BYTES_MAX = 64 * 1_048_576;
 const WAITING_COMMITS_MAX = 65_536;
 const GROUP_BYTES_MAX = 16 * 1_048_576;
-/** Compaction starts at this multiple of the data, which leaves room below twice the data for the commits meanwhile. */
+/** Compact at this ratio of log size to live data. Concurrent commits then have headroom before the ratio reaches 2. */
 const COMPACT_FACTOR = 1.5;
 const GARBAGE_BYTES_MIN = 65_536;
-/** Replaced data is purged after this delay for each MiB of the log, which keeps the extra disk writes low. */
+/** The delay before replaced data is purged, per MiB of log. Scaling the delay keeps write amplification low. */
 const PURGE_MS_PER_MIB = 5_000;
 const PURGE_MS_MAX = 3_600_000;
 const COMPACT_AGAIN_MS = 30_000;
-/** Peers keep offering what a full server lacks, so its notice is repeated at most this often. */
+/** Peers keep offering data that a full server lacks, so the "full" notice is repeated at most this often. */
 const FULL_NOTICE_MS = 600_000;
 
 export interface FileStorageOptions extends LogOwner {
@@ -43,7 +43,7 @@ export interface FileStorageOptions extends LogOwner {
   readonly folder: string;
   /** See `data-limit.ts`. */
   readonly dataBytesMax?: number | undefined;
-  /** Called with what `open` had to repair, and when writing or compacting begins to fail. */
+  /** Called when `open` repairs something, and when writes or compactions start to fail. */
   readonly onNotice?: (text: string) => void;
 }
 
@@ -70,13 +70,15 @@ export class FileStorage implements Storage {
   /** The offset of the next entry, and its number. */
   #end = 0;
   #number = 0;
-  /** The last group could not be written, and `onNotice` was told. */
+  /** Whether the last group failed to be written. `onNotice` has then been called already. */
   #fails = false;
   #reportedFullAt = -Infinity;
   #waiting: WaitingCommit[] = [];
   #waitingBytes = 0;
   #writing: Promise<void> | undefined;
-  /** The last task that needs the log for itself: a group of commits, or the end of a compaction. */
+  /**
+   * The tail of the queue of tasks that need exclusive access to the log: commit groups and the end of a compaction.
+   */
   #turn: Promise<unknown> = Promise.resolve();
   #rewrite: LogRewrite | undefined;
   #compacting: Promise<void> | undefined;
@@ -92,7 +94,7 @@ export class FileStorage implements Storage {
     this.#notice = options.onNotice ?? (() => {});
   }
 
-  /** Bytes of the log, and of the current keys and values in it. */
+  /** The size of the log, and the size of the live keys and values in it. */
   get sizes(): { readonly logBytes: number; readonly liveBytes: number } {
     return { logBytes: this.#end, liveBytes: this.#disk.bytes };
   }
@@ -122,7 +124,7 @@ export class FileStorage implements Storage {
       await syncFolder(folder);
       this.#state = "open";
     } catch (error) {
-      await this.#letGo();
+      await this.#release();
       this.#disk = new LogContents();
       this.#state = "new";
       throw openingErrorOf(error, folder);
@@ -130,7 +132,7 @@ export class FileStorage implements Storage {
     if (this.trouble === "full") this.#reportFull();
     // The watermark protects only a log that this release has written.
     if (isLegacy) await this.compact();
-    // A server that is restarted often might never reach the timer.
+    // Compact now, because a server that restarts often might never reach the compaction timer.
     else if (this.#disk.hasReplacedData) void this.compact();
     else this.#planCompaction();
   }
@@ -152,8 +154,8 @@ export class FileStorage implements Storage {
     )
       return Promise.reject(
         new StorageError(
-          `The disk is behind: ${this.#waiting.length} commits wait for it. This one was not written; what was ` +
-            "acknowledged before is safe. Write more slowly.",
+          `The disk cannot keep up: ${this.#waiting.length} commits are queued. This commit was not written; ` +
+            "acknowledged writes are safe. Write more slowly.",
         ),
       );
     const copies = writes.map(copyOfWrite);
@@ -196,18 +198,18 @@ export class FileStorage implements Storage {
     this.#closing ??= (async () => {
       this.#state = "closed";
       this.#refusal = new StorageError(
-        "The storage is closed. Nothing was written; what was acknowledged before is safe. Open the folder again.",
+        "The storage is closed. Nothing was written; acknowledged writes are safe. Open the folder again.",
       );
       clearTimeout(this.#compactionTimer);
       await this.#writing;
       await this.#compacting;
-      await this.#letGo();
+      await this.#release();
       this.#disk = new LogContents();
     })();
     return this.#closing;
   }
 
-  async #letGo(): Promise<void> {
+  async #release(): Promise<void> {
     await this.#log?.close().catch(() => {});
     await this.#watermark?.close().catch(() => {});
     this.#log = this.#watermark = undefined;
@@ -227,9 +229,9 @@ export class FileStorage implements Storage {
     return result;
   }
 
-  /** Writes until no commit waits. It never throws: a failure rejects the commits of its group. */
+  /** Writes groups until the queue is empty. Never throws: a failure rejects the commits of the affected group. */
   async #writeGroups(): Promise<void> {
-    // Include what the rest of this turn commits.
+    // Yield once, so that other commits from the same event loop turn join the first group.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const group = this.#takeGroup();
@@ -272,8 +274,8 @@ export class FileStorage implements Storage {
     try {
       await writeAll(log, entry, this.#end);
     } catch (error) {
-      // Nothing was flushed, so the log is as before once its end is cut off.
-      if (await this.#cutEnd(log)) throw error;
+      // Nothing was flushed, so truncating the partial entry restores the log to its previous state.
+      if (await this.#truncateTail(log)) throw error;
       throw this.#break(error);
     }
     try {
@@ -295,24 +297,24 @@ export class FileStorage implements Storage {
   }
 
   /**
-   * Locks do not notice everything: a server in another container may use the same folder, and anyone may delete a
-   * file.
+   * The lock does not catch everything: a server in another container may use the same folder, and the file can be
+   * deleted at any time.
    */
   async #assertOwnLog(log: FileHandle): Promise<void> {
     const { size, nlink } = await log.stat();
     if (size === this.#end && nlink > 0) return;
     throw this.#refuse(
       `${this.#logPath} was ${nlink > 0 ? "written by another program" : "deleted or replaced"} while this ` +
-        "server had it, so nothing more is written to it. What other nodes have is safe. Make sure that no other " +
+        "server had it open, so writing has stopped. Data on other nodes is safe. Make sure that no other " +
         "server uses the folder, then start this one again.",
     );
   }
 
   /**
-   * False if the log still ends with an unfinished entry. A disk that became read-only cannot cut, but has not
-   * written anything either.
+   * Removes a partial entry from the end of the log, and returns false if that fails. The size is checked first,
+   * because a disk that became read-only cannot truncate but has not written anything either.
    */
-  async #cutEnd(log: FileHandle): Promise<boolean> {
+  async #truncateTail(log: FileHandle): Promise<boolean> {
     try {
       if ((await log.stat()).size !== this.#end) await log.truncate(this.#end);
       return true;
@@ -323,8 +325,8 @@ export class FileStorage implements Storage {
 
   #break(error: unknown): StorageError {
     return this.#refuse(
-      `The disk under ${this.#logPath} failed (${messageOf(error)}), so nothing more is written to it. Whether ` +
-        "the last write was stored is not known; what was acknowledged before is safe. Look at the disk, then " +
+      `The disk under ${this.#logPath} failed (${messageOf(error)}), so writing has stopped. Whether ` +
+        "the last write was stored is unknown; acknowledged writes are safe. Check the disk, then " +
         "start the server again.",
     );
   }
@@ -376,7 +378,7 @@ export class FileStorage implements Storage {
     }
   }
 
-  /** Returns the replaced file. */
+  /** Replaces the log with the rewritten one, and returns the handle of the old file. */
   async #switchTo(rewrite: LogRewrite): Promise<FileHandle> {
     const [old, watermark, hasTables] = [this.#log!, this.#watermark!, this.#hasTables];
     await rewrite.finish();
@@ -401,7 +403,7 @@ export class FileStorage implements Storage {
 function openingErrorOf(error: unknown, folder: string): StorageError {
   if (error instanceof StorageError) return error;
   return new StorageError(
-    `The data folder ${folder} cannot be used: ${causeOf(error)}. No data was lost. Fix that, or ` +
+    `The data folder ${folder} cannot be used: ${causeOf(error)}. No data was lost. Fix the cause, or ` +
       "choose another folder.",
   );
 }
@@ -409,7 +411,7 @@ function openingErrorOf(error: unknown, folder: string): StorageError {
 function writingErrorOf(error: unknown, log: string): StorageError {
   if (error instanceof StorageError) return error;
   return new StorageError(
-    `${log} cannot be written: ${causeOf(error)}. This was not stored; what was acknowledged before is safe, and ` +
-      "reading goes on. Fix that, and writing goes on by itself.",
+    `${log} cannot be written: ${causeOf(error)}. This write was not stored; acknowledged writes are safe, and ` +
+      "reads still work. Writes resume automatically once the cause is fixed.",
   );
 }

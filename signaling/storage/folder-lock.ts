@@ -1,10 +1,10 @@
 /**
- * Allows one server for each data folder. `tabring.lock` names the process that uses the folder and when it
- * started, because process ids are reused, above all in containers.
+ * Ensures that only one server uses a data folder. `tabring.lock` records the holder's process id and start time,
+ * because process ids are reused, especially in containers.
  *
- * A crash leaves its lock behind. The lock of a process that is gone is replaced, by one process at a time: the one
- * that holds a second lock, `tabring.lock.takeover`. That lock is taken in the same way, so a crash during a
- * takeover blocks nobody either.
+ * A crash leaves a stale lock behind. To replace it, a process must first acquire a second lock,
+ * `tabring.lock.takeover`, so that only one process takes over. The second lock is acquired by the same procedure, so a
+ * crash during a takeover does not block later servers either.
  */
 
 import { randomUUID } from "node:crypto";
@@ -25,25 +25,27 @@ export async function lockFolder(folder: string): Promise<() => Promise<void>> {
     if (holder !== undefined)
       throw new StorageError(
         `The folder ${folder} is used by another server (process ${holder}). Nothing was changed. Stop that ` +
-          `server or choose another folder; if it is certain that none runs, delete ${path}.`,
+          `server or choose another folder; if you are sure that no server is running, delete ${path}.`,
       );
   } catch (error) {
     heldLocks.delete(mine);
     throw error;
   }
   return async () => {
-    // If the folder is no longer writable, the lock stays. It blocks nobody once this process is gone.
+    // If the folder is no longer writable, the lock file remains. It becomes stale when this process exits.
     if ((await readFile(path, "utf8").catch(() => undefined)) === mine) await rm(path, { force: true }).catch(() => {});
     heldLocks.delete(mine);
   };
 }
 
-/** The locks that this process holds or is taking. Any other lock with its process id is from an earlier process. */
+/**
+ * The locks that this process holds or is acquiring. Any other lock with this process id is from an earlier process.
+ */
 const heldLocks = new Set<string>();
 
 /**
- * Writes the lock `mine` to `path`. Returns the living process that already holds it, or undefined if the lock is
- * now ours.
+ * Tries to acquire the lock at `path` by writing `mine`. Returns undefined on success, or the id of the running process
+ * that holds the lock.
  */
 async function take(path: string, mine: string): Promise<number | undefined> {
   if (await place(path, mine, link)) return undefined;
@@ -54,7 +56,7 @@ async function take(path: string, mine: string): Promise<number | undefined> {
   const rival = await take(takeover, mine);
   if (rival !== undefined) return rival;
   try {
-    // Another process may have replaced or freed it before we got the second lock.
+    // Another process may have replaced or released the lock before we acquired the takeover lock.
     if (found !== undefined && (await readLock(path)) === found) {
       await place(path, mine, rename);
       return undefined;
@@ -75,8 +77,8 @@ async function readLock(path: string): Promise<string | undefined> {
 }
 
 /**
- * The process that holds this lock, or undefined if it is gone. An unreadable lock was cut off by a power failure,
- * so nobody holds it.
+ * Returns the id of the process that holds this lock, or undefined if it has exited. An unparsable lock file was
+ * truncated by a power failure, so it is stale.
  */
 async function livingHolder(lock: string): Promise<number | undefined> {
   let holder: { pid?: unknown; started?: unknown };
@@ -97,14 +99,14 @@ async function livingHolder(lock: string): Promise<number | undefined> {
   return started !== undefined && typeof holder.started === "string" && started !== holder.started ? undefined : pid;
 }
 
-/** When a process started, as a text that can only be compared for equality. Undefined if the system does not say. */
+/** Returns a process's start time as an opaque string, or undefined if the system does not provide it. */
 async function startOf(pid: number): Promise<string | undefined> {
   try {
     const [stat, boot] = await Promise.all([
       readFile(`/proc/${pid}/stat`, "utf8"),
       readFile("/proc/sys/kernel/random/boot_id", "utf8"),
     ]);
-    // The 22nd field. The second one, the name, may contain anything but ends with the last parenthesis.
+    // The start time is field 22. Field 2, the name, may contain any character but ends at the last parenthesis.
     const ticks = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];
     return ticks === undefined ? undefined : `${boot.trim()}/${ticks}`;
   } catch {
@@ -113,8 +115,8 @@ async function startOf(pid: number): Promise<string | undefined> {
 }
 
 /**
- * Puts a complete file in place, so that nobody reads half of it. With `link` it returns false if a file is already
- * there; with `rename` it replaces that file.
+ * Creates the file atomically, so that readers never see partial content. With `link`, returns false if the file
+ * already exists; with `rename`, replaces it.
  */
 async function place(path: string, content: string, how: typeof link): Promise<boolean> {
   const draft = `${path}.${randomUUID()}`;

@@ -22,7 +22,7 @@ export class LogContents extends MemoryDisk {
     }
   }
 
-  /** The size of a log that has each key once, apart from the headers of its entries. */
+  /** The size of the log if each key were written once, excluding entry headers. */
   get compactedBytes(): number {
     return STORE_NAMES.reduce((sum, store) => sum + WRITE_HEADER_BYTES * this.stores[store].size, this.bytes);
   }

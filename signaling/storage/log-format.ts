@@ -1,11 +1,11 @@
 /**
- * The bytes of the server's log: `TABRING1`, followed by entries. All numbers are little-endian.
+ * The on-disk format of the server's log: `TABRING1`, followed by entries. All numbers are little-endian.
  *
  *   entry   header, body
  *   header  `TBR1`, the entry's number, the length and the CRC-32 of the body, the CRC-32 of these 16 bytes
  *   body    for each write: its store, the lengths of its key and its value, the key in UTF-16, the value
  *
- * Every release reads this format, so a folder can go back to an earlier one.
+ * Every release reads this format, so a data folder remains usable after a downgrade.
  */
 
 import type { FileHandle } from "node:fs/promises";
@@ -16,7 +16,7 @@ import type { StorageWrite } from "../../src/driver/ports.ts";
 
 export const LOG_START = new TextEncoder().encode("TABRING1");
 export const HEADER_BYTES = 20;
-/** What a write takes in addition to its key and value. */
+/** The overhead of each write, in addition to its key and value. */
 export const WRITE_HEADER_BYTES = 7;
 
 const MAGIC = 0x31524254; // "TBR1"
@@ -60,7 +60,7 @@ export function decodeHeader(bytes: Buffer): EntryHeader | undefined {
   return { number: bytes.readUInt32LE(4), length: bytes.readUInt32LE(8), sum: bytes.readUInt32LE(12) };
 }
 
-/** The write at this offset of a body, with a view of its value. Undefined if it does not parse. */
+/** Decodes the write at offset `at` without copying its value. Returns undefined if it is malformed. */
 export function decodeWrite(body: Buffer, at: number): { write: StorageWrite; end: number } | undefined {
   const keyAt = at + WRITE_HEADER_BYTES;
   const store = STORE_NAMES[body[at]!];
@@ -73,7 +73,7 @@ export function decodeWrite(body: Buffer, at: number): { write: StorageWrite; en
   return { write: { store, key: body.toString("utf16le", keyAt, valueAt), value }, end };
 }
 
-/** The writes of a body, with copies of the values. Undefined if it does not parse. */
+/** Decodes all writes of an entry's body and copies their values. Returns undefined if the body is malformed. */
 export function decodeBody(body: Buffer): StorageWrite[] | undefined {
   const writes: StorageWrite[] = [];
   for (let at = 0; at < body.length;) {
@@ -124,7 +124,7 @@ export class LogReader {
     return undefined;
   }
 
-  /** A view of this range, or of as much of it as the file has. */
+  /** Returns a view of this byte range, which is shorter than requested if the file ends first. */
   async bytes(offset: number, wanted: number): Promise<Buffer> {
     const length = Math.min(wanted, this.size - offset);
     if (offset < this.#start || offset + length > this.#start + this.#buffer.length) {

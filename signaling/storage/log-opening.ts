@@ -1,11 +1,11 @@
 /**
- * Opens the log of a locked folder, and repairs it where that is allowed; `log-replay.ts` has the conditions.
+ * Opens the log of a locked folder and repairs it if allowed. The conditions are defined in `log-replay.ts`.
  *
- *   torn          the tail is copied to `tabring.log.torn-TIME` and then cut off
+ *   torn          the tail is copied to `tabring.log.torn-TIME`, and the log is truncated
  *   cut           the file is kept as `tabring.log.damaged-TIME` and replaced by a new log
- *   corrupt       the same, but only in a salvage. Otherwise the folder is refused
+ *   corrupt       the same as for cut, but only in a salvage; otherwise opening fails
  *
- * A repair takes effect in one step, so it can be interrupted anywhere and is then repeated at the next start.
+ * A repair takes effect atomically. If it is interrupted, it is repeated at the next start.
  */
 
 import { constants } from "node:fs";
@@ -22,18 +22,18 @@ import { LOG_FILE, copyPathOf, syncFolder, unlessMissing, writePrivate } from ".
 
 export const SALVAGE_ADVICE =
   "Nothing was changed. Restore the folder from a backup, or start the server once with --salvage (the option " +
-  "`salvage`): it keeps a copy of the damaged log, loads what is intact and fetches the rest from other nodes.";
+  "`salvage`): it keeps a copy of the corrupt log, loads what is intact and fetches the rest from other nodes.";
 
 /** Any of these files shows that the folder has had a log. */
 const TRACE_OF_A_LOG = /^tabring\.(identity|log\.(end|next|damaged|torn))/;
 
-/** What the user of a log contributes to opening it. */
+/** Hooks through which the user of a log takes part in opening it. */
 export interface LogOwner {
   /** If set, a corrupt or missing log is salvaged instead of refused. */
   readonly salvage?: WriteCheck | undefined;
   /**
-   * Sees the replayed log before any file is changed, and may refuse it by throwing. The returned writes become durable
-   * atomically with the creation or the repair of the log.
+   * Called with the replayed log before any file is changed, and may reject the log by throwing. The returned writes
+   * become durable atomically with the creation or repair of the log.
    */
   readonly prepare?: (replay: Replay, isNew: boolean) => Promise<readonly StorageWrite[]>;
 }
@@ -52,13 +52,18 @@ export async function openLog(folder: string, owner: LogOwner, notice: (text: st
     let replay = emptyReplay(watermark);
     if (reader !== undefined) replay = await replayLog(path, reader, watermark, owner.salvage);
     else if (!isNew)
-      replay = { ...replay, condition: "corrupt", fault: "is missing, but this folder has had one", hasLost: true };
+      replay = {
+        ...replay,
+        condition: "corrupt",
+        fault: "is missing, but this folder previously had a log",
+        hasLost: true,
+      };
     if (replay.condition === "corrupt" && owner.salvage === undefined)
       throw new StorageError(`${path} ${replay.fault}. ${SALVAGE_ADVICE}`);
     const writes = (await owner.prepare?.(replay, isNew)) ?? [];
     replay.contents.apply(writes);
     if (file !== undefined && reader !== undefined && replay.fault === "" && writes.length === 0) {
-      if (replay.condition === "torn") await cutTornTail(path, file, reader, replay.end, notice);
+      if (replay.condition === "torn") await truncateTornTail(path, file, reader, replay.end, notice);
       // The previous process may have ended between its last write and the flush.
       await file.datasync();
       // These are left over from an interrupted rewrite, and hold nothing that the log lacks.
@@ -73,7 +78,7 @@ export async function openLog(folder: string, owner: LogOwner, notice: (text: st
   }
 }
 
-async function cutTornTail(
+async function truncateTornTail(
   path: string,
   file: FileHandle,
   reader: LogReader,
@@ -102,7 +107,7 @@ async function replaceLog(
     await rewrite.copy();
     await rewrite.finish();
     if (copy !== undefined) await keepAs(path, copy);
-    // Beside a damaged log, an interrupted compaction may have the only intact copy of some records.
+    // If the log is corrupt, the output of an interrupted compaction may hold the only intact copy of some records.
     await unlessMissing(rename(`${path}.next`, await copyPathOf(`${path}.next`, "damaged")));
     await syncFolder(folder);
     await rename(rewrite.path, path);
@@ -116,14 +121,14 @@ async function replaceLog(
     const outcome = replay.hasLost
       ? `Acknowledged writes may be missing here. ${replay.contents.stores.records.size} records were loaded, and ` +
         "the rest is fetched from other nodes that have it."
-      : "The damage was corrected, and nothing was lost.";
-    notice(`${path} ${replay.fault}. ${outcome}${copy === undefined ? "" : ` The damaged file is kept as ${copy}.`}`);
+      : "The corruption was corrected, and nothing was lost.";
+    notice(`${path} ${replay.fault}. ${outcome}${copy === undefined ? "" : ` The corrupt file is kept as ${copy}.`}`);
   }
   const { file, lastStart, end, number } = rewrite;
   return { ...replay, file, lastStart, end, number, isLegacy: false };
 }
 
-/** A hard link needs no space. File systems without hard links get a copy. */
+/** Prefers a hard link, which needs no space, and copies the file if the file system does not support links. */
 async function keepAs(path: string, copy: string): Promise<void> {
   try {
     await link(path, copy);

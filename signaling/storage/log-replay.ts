@@ -1,12 +1,12 @@
 /**
- * Reads a log into memory and judges its condition. Nothing here changes a file.
+ * Reads a log into memory and classifies its condition. This module never changes a file.
  *
  *   intact   all entries are intact, and they reach the watermark
- *   torn     a write beyond the watermark was interrupted. It was never acknowledged
+ *   torn     a write beyond the watermark was interrupted, and was never acknowledged
  *   cut      the last write is incomplete, and it was or may have been acknowledged
  *   corrupt  anything else: a wrong checksum, entries out of sequence, or a log that ends far before its watermark
  *
- * The replay of a corrupt log stops at the first fault, unless it is a salvage.
+ * Except in a salvage, the replay of a corrupt log stops at the first error.
  */
 
 import { crc32 } from "../../src/base/crc32.ts";
@@ -22,7 +22,7 @@ const UNWRITTEN = Buffer.alloc(16);
 export interface Replay {
   readonly contents: LogContents;
   condition: "intact" | "torn" | "cut" | "corrupt";
-  /** What is wrong, as the predicate of a sentence about the file. */
+  /** A description of the problem that can follow the file name in a message, such as "is truncated". */
   fault: string;
   /** Whether `contents` may lack acknowledged writes. */
   hasLost: boolean;
@@ -32,7 +32,7 @@ export interface Replay {
   number: number;
   /** Whether a release without watermarks created this file. */
   isLegacy: boolean;
-  /** Undefined if there is none that applies to this file. */
+  /** Undefined if no watermark applies to this file. */
   watermark: Watermark | undefined;
 }
 
@@ -45,8 +45,8 @@ export async function replayLog(
 ): Promise<Replay> {
   const start = await reader.bytes(0, LOG_START.length);
   const first = reader.size < LOG_START.length ? undefined : await reader.entryAt(LOG_START.length);
-  // Logs with a watermark begin with an empty entry. An earlier release that compacts the log drops that entry, and
-  // leaves behind the watermark of the previous file.
+  // A log with a watermark begins with an empty entry. When an earlier release compacts the log, it drops that entry
+  // and leaves the stale watermark of the previous file behind.
   const isLegacy = first !== undefined && first.body.length > 0;
   const watermark = isLegacy ? undefined : stored;
   const replay = { ...emptyReplay(watermark), isLegacy };
@@ -60,7 +60,7 @@ export async function replayLog(
   if (!start.equals(LOG_START)) {
     if (first === undefined && /^TABRING[2-9]/.test(start.toString("latin1")))
       throw new StorageError(
-        `${path} is not a log that this version can read. It was left as it is. Use the version that wrote it, or ` +
+        `${path} is not a log that this version can read. Nothing was changed. Use the version that wrote it, or ` +
           "another folder.",
       );
     found("is corrupt in its first 8 bytes");
@@ -73,7 +73,7 @@ export async function replayLog(
       const writes = decodeBody(entry.body);
       if (writes === undefined)
         throw new StorageError(
-          `${path} has an entry at byte ${offset} that is intact but not understood. It was left as it is. Use the ` +
+          `${path} has an entry at byte ${offset} that is intact but cannot be decoded. Nothing was changed. Use the ` +
             "version that wrote it.",
         );
       replay.contents.apply(writes);
@@ -82,7 +82,7 @@ export async function replayLog(
       replay.number++;
       continue;
     }
-    const tail = entry === undefined ? await judgeTail(reader, offset, number, watermark) : "corrupt";
+    const tail = entry === undefined ? await classifyTail(reader, offset, number, watermark) : "corrupt";
     if (tail === "torn") return replay.condition === "corrupt" ? replay : { ...replay, condition: "torn" };
     if (tail === "cut" && salvage === undefined) return cut(replay, reader.size);
     const isShort = watermark !== undefined && reader.size < watermark.end;
@@ -107,11 +107,16 @@ export function emptyReplay(watermark: Watermark | undefined): Replay {
 }
 
 function cut(replay: Replay, size: number): Replay {
-  return { ...replay, condition: "cut", fault: `ends at byte ${size}, before its last write does`, hasLost: true };
+  return {
+    ...replay,
+    condition: "cut",
+    fault: `ends at byte ${size}, before the end of its last write`,
+    hasLost: true,
+  };
 }
 
-/** Judges the bytes from `offset` on, where no intact entry begins. */
-async function judgeTail(
+/** Classifies the tail of the log that starts at `offset`, where no intact entry begins. */
+async function classifyTail(
   reader: LogReader,
   offset: number,
   number: number,
@@ -130,7 +135,7 @@ async function judgeTail(
   if (watermark === undefined)
     return number > 0 && (isIncomplete || tail.every((byte) => byte === 0)) ? "cut" : "corrupt";
   if (isIncomplete) return "torn";
-  // The watermark may be behind. An entry that has its full length and no unwritten part was probably acknowledged.
+  // The watermark may lag behind the log. A full-length entry without unwritten sectors was probably acknowledged.
   const isWritten =
     header === undefined
       ? left > HEADER_BYTES &&

@@ -1,11 +1,11 @@
 /**
- * Writes the current keys and values to a new log while commits continue in the old one. Steps, in order:
+ * Writes the current keys and values to a new log while commits continue in the old log. The steps are:
  *
- *   copy      all keys are written page by page, and then the keys that were committed meanwhile
- *   finish    with commits paused: the last changed keys are written, and the file is flushed
- *   replace   the owner renames the file. Until then a crash leaves the old log in charge
+ *   copy      all keys are written page by page, followed by the keys that were committed in the meantime
+ *   finish    with commits paused, the last changed keys are written and the file is flushed
+ *   replace   the caller renames the file; after a crash before this step, the old log is used
  *
- * Limits: one page in memory, and the name of each changed key.
+ * Memory use is bounded by one page plus the names of the changed keys.
  */
 
 import { rm, type FileHandle } from "node:fs/promises";
@@ -16,13 +16,13 @@ import { LOG_START, encodeEntry } from "./log-format.ts";
 import { createPrivate, writeAll } from "./private-files.ts";
 
 const ENTRY_BYTES = 262_144;
-/** The copy writes this many bytes for each byte that is committed, so that it overtakes any load. */
+/** The copy writes this many bytes per committed byte, so that it finishes under any write load. */
 const PACE = 8;
 /** The file is flushed in steps, because one large flush would delay the flushes of commits. */
 const FLUSH_BYTES = 16 * 1_048_576;
 const CATCH_UPS_MAX = 4;
 const KEYS_PER_SCAN = 1_024;
-/** Longer than a key in the log can be, so it sorts after all of them. */
+/** Longer than any key in the log, so it sorts after all of them. */
 const AFTER_ALL_KEYS = "\uffff".repeat(65_536);
 /** The node's own state comes first, so that it survives a truncation. */
 const STORES: readonly StoreName[] = ["meta", "records", "hints", "history", "leaves"];
@@ -38,7 +38,7 @@ export class LogRewrite {
   readonly #isCancelled: () => boolean;
   #changed = new Map<StoreName, Set<string>>();
   #changedBytes = 0;
-  /** Bytes that the next write has to add to keep pace with commits. */
+  /** The number of bytes that the copy must still write to keep pace with commits. */
   #owedBytes = 0;
   #flushedEnd = 0;
 
@@ -53,7 +53,7 @@ export class LogRewrite {
     this.#isCancelled = isCancelled;
   }
 
-  /** Must be called for each commit from the start of `copy` on. */
+  /** Must be called for every commit once `copy` has started. */
   onCommitted(writes: readonly StorageWrite[]): void {
     for (const write of writes) {
       const keys = this.#changed.get(write.store) ?? new Set();
@@ -73,7 +73,7 @@ export class LogRewrite {
 
   async finish(): Promise<void> {
     await this.#writeChanged();
-    // A log that is cut inside its last entry opens without a salvage, so that entry must not hold old data.
+    // A log that is truncated within its last entry opens without a salvage, so that entry must not hold old data.
     const last = encodeEntry(this.number++, []);
     this.lastStart = this.end;
     await this.#append([last]);

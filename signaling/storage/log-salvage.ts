@@ -1,7 +1,7 @@
 /**
- * Recovers writes from a corrupt part of a log. A single flipped bit is located by the entry's checksum and corrected.
- * With more damage, each write that can be verified by itself is kept, because one entry of a compacted log may hold
- * thousands of records.
+ * Recovers writes from a corrupt part of a log. A single flipped bit is located with the entry's checksum and
+ * corrected. If the corruption is wider, every write that can be verified individually is kept, because one entry of a
+ * compacted log may hold thousands of records.
  */
 
 import { crc32 } from "../../src/base/crc32.ts";
@@ -13,7 +13,7 @@ export type WriteCheck = (write: StorageWrite) => "sound" | "unsound" | "unverif
 
 export interface Salvaged {
   readonly writes: readonly StorageWrite[];
-  /** Whether these are exactly the writes that were stored there. */
+  /** Whether the recovered writes are exactly those that the entry originally held. */
   readonly isComplete: boolean;
   /** The offset and the number with which the replay continues. */
   readonly end: number;
@@ -36,11 +36,11 @@ export async function salvageAt(
   }
   const body = await reader.bytes(offset + HEADER_BYTES, header.length);
   const end = offset + HEADER_BYTES + body.length;
-  // A repeated entry would replace newer values.
+  // Applying a duplicate of an earlier entry would overwrite newer values.
   if (header.number < number) return { writes: [], isComplete: false, end, number };
   const corrected = body.length === header.length ? correctedBytes(body, header.sum) : undefined;
   const writes = corrected && decodeBody(corrected);
-  // Wider damage can have the checksum of a single flipped bit by chance, so the correction is verified.
+  // Wider corruption can produce the same checksum as a single flipped bit by chance, so verify the correction.
   if (writes !== undefined && writes.every((write) => check(write) !== "unsound"))
     return { writes, isComplete: header.number === number, end, number: header.number + 1 };
   return { writes: soundWrites(body, check), isComplete: false, end, number: header.number + 1 };
@@ -52,7 +52,7 @@ function correctedHeader(bytes: Buffer): ReturnType<typeof decodeHeader> {
   return header;
 }
 
-/** The bytes with this CRC-32 that differ from `bytes` in at most one bit, if there are any. */
+/** Finds bytes that have the CRC-32 `sum` and differ from `bytes` in at most one bit, or returns undefined. */
 function correctedBytes(bytes: Buffer, sum: number): Buffer | undefined {
   const syndrome = crc32(bytes) ^ sum;
   if (syndrome === 0) return bytes;
@@ -70,7 +70,7 @@ function flipped(bytes: Buffer, bit: number): Buffer {
   return copy;
 }
 
-/** The lengths of an unsound write cannot be trusted, so the search for the next write advances byte by byte. */
+/** The length fields of an invalid write cannot be trusted, so the search for the next write advances byte by byte. */
 function soundWrites(bytes: Buffer, check: WriteCheck): StorageWrite[] {
   const writes: StorageWrite[] = [];
   for (let at = 0; at < bytes.length;) {

@@ -15,7 +15,7 @@ export interface Watermark {
   /** The offsets at which the last flushed entry begins and ends. */
   readonly lastStart: number;
   readonly end: number;
-  /** Whether the log has rows of tables. If it never had any, a salvage need not distrust them. */
+  /** Whether the log has ever held table data. If not, a salvage need not mark the tables as untrusted. */
   readonly hasTables: boolean;
 }
 
@@ -41,7 +41,7 @@ export class WatermarkFile {
     this.#file = file;
   }
 
-  /** Synchronous, because 21 bytes reach the page cache sooner than a call reaches the thread pool. */
+  /** Writes synchronously, because copying 21 bytes to the page cache is faster than dispatching to the thread pool. */
   raise(watermark: Watermark): void {
     try {
       writeSync(this.#file.fd, encode(watermark), 0, BYTES, 0);
@@ -50,7 +50,7 @@ export class WatermarkFile {
     }
   }
 
-  /** Sets it durably, which lowering it requires. */
+  /** Writes and flushes the watermark. Lowering the watermark must always be durable. */
   async set(watermark: Watermark): Promise<void> {
     await writeAll(this.#file, encode(watermark), 0);
     await this.#file.datasync();

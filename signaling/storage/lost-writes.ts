@@ -1,8 +1,9 @@
 /**
- * What a node's stored state needs after its log has lost acknowledged writes.
+ * Adjusts a node's stored state after its log has lost acknowledged writes.
  *
- * Records need nothing: an old version is replaced when it is merged with a newer one, and a node never reuses an actor
- * after a restart (`src/core/replica/mint.ts`). What has to go is every claim that the disk is complete.
+ * Records need no adjustment: an old version is superseded when it is merged with a newer one, and a node never reuses
+ * an actor after a restart (`src/core/replica/mint.ts`). But all metadata that claims that the disk is complete must be
+ * removed.
  */
 
 import { crc32 } from "../../src/base/crc32.ts";
@@ -25,7 +26,7 @@ import type { WriteCheck } from "./log-salvage.ts";
 const TABLE_STATE_KEY = `${DISK_PREFIX}state`;
 const TABLE_KEY = /^table\/\d+\/[a-z-]+(\/\d+)?$/;
 
-/** The node's values have a checksum of their own (`src/wire/record.ts`), and an address begins with its key's hash. */
+/** Each stored value has its own checksum (`src/wire/record.ts`), and each address begins with the hash of its key. */
 export const checkWrite: WriteCheck = ({ store, key, value }) => {
   const isAddressOf = (name: Key) => key.startsWith(recordAddress(name, positionOf(name)));
   if (store === "meta" && key !== META_KEY && !TABLE_KEY.test(key)) return "unsound";
@@ -48,17 +49,17 @@ export function nodeStateOf(disk: MemoryDisk): NodeMeta | undefined {
   return bytes && unlessCorrupt(() => decodeMeta(bytes));
 }
 
-/** `mayHaveTables`: whether the lost writes may have included rows of tables. */
+/** Returns the writes that adjust the state. Set `mayHaveTables` if the lost writes may have included table data. */
 export function writesAfterLoss(disk: MemoryDisk, mayHaveTables: boolean): StorageWrite[] {
   const state = nodeStateOf(disk);
   return [
-    // With its positions in the logs of its peers, the node would not ask for the lost writes again.
+    // If the node kept its positions in its peers' logs, it would not request the lost writes again.
     { store: "meta", key: META_KEY, value: state === undefined ? null : encodeMeta(withoutPositions(state)) },
-    // Without this row the history counts as complete only from now on, so `rewind` does not rely on it.
+    // Without this marker, the history counts as complete only from now on, so `rewind` does not rely on older history.
     { store: "history", key: COVERED_ADDRESS, value: null },
     ...disk.stores.leaves.keys().map((key): StorageWrite => ({ store: "leaves", key, value: null })),
     ...(state?.view === undefined ? [] : [leafSums(disk, state.view.parameters.partitions)]),
-    ...(mayHaveTables ? [doubtfulTables(disk)] : []),
+    ...(mayHaveTables ? [markTablesUntrusted(disk)] : []),
   ];
 }
 
@@ -66,7 +67,7 @@ function withoutPositions({ caughtUp: _, ...state }: NodeMeta): NodeMeta {
   return state;
 }
 
-/** The stored sums may include lost records. Anti-entropy would then find the trees equal and repair nothing. */
+/** Recomputes the Merkle leaf sums. Sums that include lost records would hide the loss from anti-entropy. */
 function leafSums(disk: MemoryDisk, partitions: number): StorageWrite {
   const sums = new Map<Leaf, Digest>();
   for (const address of disk.stores.records.keys()) {
@@ -79,15 +80,16 @@ function leafSums(disk: MemoryDisk, partitions: number): StorageWrite {
 }
 
 /**
- * The node may have lost votes and entries that it promised, so it must neither vote nor lead. Its rows stay, because a
- * recovery may have no better copy. If the state itself is lost, an empty row stands in for it: the tables take that
- * for a damaged disk, whereas no row at all would mean that they never existed.
+ * Marks the table replica as untrusted. The node may have lost votes and log entries that it acknowledged, so it must
+ * neither vote nor lead. Its data is kept, because a recovery may find no better copy. If the state row itself is lost,
+ * an empty row is written: the tables treat an empty row as a corrupt disk, whereas a missing row would mean that they
+ * never existed.
  */
-function doubtfulTables(disk: MemoryDisk): StorageWrite {
+function markTablesUntrusted(disk: MemoryDisk): StorageWrite {
   const row = disk.stores.meta.get(TABLE_STATE_KEY);
   const text = row && decodeTableRow(row);
-  const doubtful = text === undefined ? "{}" : JSON.stringify({ ...(JSON.parse(text) as object), isDoubtful: true });
-  return { store: "meta", key: TABLE_STATE_KEY, value: encodeTableRow(doubtful) };
+  const untrusted = text === undefined ? "{}" : JSON.stringify({ ...(JSON.parse(text) as object), isDoubtful: true });
+  return { store: "meta", key: TABLE_STATE_KEY, value: encodeTableRow(untrusted) };
 }
 
 function unlessCorrupt<Value>(decode: () => Value): Value | undefined {

@@ -10,7 +10,7 @@ export const IDENTITY_FILE = "tabring.identity";
 
 const PRIVATE_NAME = /^tabring\.(log|identity|pem)\b/;
 
-/** Creates an empty file. An existing file is removed first, because it would keep its mode and its readers. */
+/** Creates an empty file. An existing file is removed first, because it would keep its permissions and open handles. */
 export async function createPrivate(path: string): Promise<FileHandle> {
   await rm(path, { force: true });
   return open(path, "wx+", PRIVATE_MODE);
@@ -35,7 +35,7 @@ export async function writePrivate(path: string, content: Uint8Array): Promise<v
   await syncFolder(dirname(path));
 }
 
-/** Restricts files that an earlier release created, or that were copied from a backup, to their owner. */
+/** Makes the files readable only by their owner. Earlier releases and backups may have left wider permissions. */
 export async function restrictFiles(folder: string, notice: (text: string) => void): Promise<void> {
   if (process.platform === "win32") return;
   for (const name of (await readdir(folder)).filter((each) => PRIVATE_NAME.test(each))) {
@@ -58,7 +58,7 @@ export async function copyPathOf(path: string, label: "damaged" | "torn"): Promi
   }
 }
 
-/** Resolves with undefined if the file does not exist. Any other failure is not mistaken for that. */
+/** Resolves with undefined if the file does not exist. All other errors are rethrown. */
 export async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
   try {
     return await operation;
@@ -75,7 +75,7 @@ export async function writeAll(file: FileHandle, bytes: Uint8Array, offset: numb
   }
 }
 
-/** Makes the name of a new or renamed file durable. Systems that cannot flush a folder do this by themselves. */
+/** Makes the directory entry of a new or renamed file durable. Skipped on Windows, which cannot flush a directory. */
 export async function syncFolder(folder: string): Promise<void> {
   if (process.platform === "win32") return;
   const handle = await open(folder, "r");
@@ -86,7 +86,7 @@ export async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** The cause of a failed file operation, for an operator. */
+/** Describes the cause of a failed file operation for the operator. */
 export function causeOf(error: unknown): string {
   if (hasCode(error, "ENOSPC", "EDQUOT")) return "the disk is full";
   if (hasCode(error, "EACCES", "EPERM", "EROFS")) return "the disk is read-only, or this account may not write there";
