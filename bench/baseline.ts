@@ -1,16 +1,18 @@
 /**
- * The floor: the least that replicated put and get cost when written by hand on WebRTC and IndexedDB. It has no
- * clocks, ring, hints, timeouts, trees, checksums or repair, and every tab keeps every key.
+ * The baseline: a minimal hand-written replicated put and get on WebRTC and IndexedDB, which shows the lowest possible
+ * cost. It has no clocks, ring, hints, timeouts, trees, checksums or repair, and every tab stores every key. Its system
+ * id is "floor".
  *
- * A put waits for its own commit and one remote acknowledgement (W=2); a get for the first two of three replies (R=2).
+ * A put waits for its local commit and one remote acknowledgement (W=2). A get waits for the first two of three replies
+ * (R=2).
  *
- * The sharded floor is for larger rings. Each key has three owners, which any tab asks directly, with the same quorums.
- * It reads from memory, and appends one row for each commit, as a journal does.
+ * The sharded baseline is for larger rings. Each key has three owners, which any tab contacts directly, with the same
+ * quorums. It reads from memory, and appends one entry per commit, like a journal.
  *
- * A message is: kind (1 byte), request (4), for put and get the length of the key (1) and the key in ASCII, for
- * put and found the length of the value (2) and the value.
+ * A message consists of its kind (1 byte) and request id (4 bytes). `put` and `get` add the key's length (1 byte) and
+ * the key in ASCII. `put` and `found` add the value's length (2 bytes) and the value.
  *
- * Limits: a message must fit into one frame. Nothing else is bounded, so its load must end when it falls behind.
+ * A message must fit into one frame. Nothing else is bounded, so the load must stop when the baseline falls behind.
  */
 
 export const FRAME_BYTES = 16_384;
@@ -20,33 +22,33 @@ const OWNERS = 3;
 const QUORUM = 2;
 const KIND = { put: 1, stored: 2, get: 3, found: 4, missing: 5 } as const;
 
-export type FloorMessage =
+export type BaselineMessage =
   | { readonly kind: "put"; readonly request: number; readonly key: string; readonly value: Uint8Array }
   | { readonly kind: "get"; readonly request: number; readonly key: string }
   | { readonly kind: "found"; readonly request: number; readonly value: Uint8Array }
   | { readonly kind: "stored" | "missing"; readonly request: number };
 
-/** The place of a tab among all tabs of a sharded floor. */
+/** A tab's index among the tabs of a sharded baseline, and the number of tabs. */
 export interface Shard {
   readonly tab: number;
   readonly of: number;
 }
 
-/** Three tabs in a row, from one that the key's hash chooses. */
+/** The owners are three consecutive tabs, starting at the tab selected by the key's hash. */
 function ownersOf(key: string, tabs: number): number[] {
   let hash = 0;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 16_777_619);
   return Array.from({ length: OWNERS }, (_, i) => ((hash >>> 8) + i) % tabs);
 }
 
-/** Fills one frame again and again. */
+/** Writes messages into one reusable frame buffer. */
 export class FrameWriter {
   readonly #bytes = new Uint8Array(FRAME_BYTES);
   readonly #view = new DataView(this.#bytes.buffer);
   #length = 0;
 
   /** Returns false, and writes nothing, if the message no longer fits. */
-  add(message: FloorMessage): boolean {
+  add(message: BaselineMessage): boolean {
     const keyBytes = "key" in message ? 1 + message.key.length : 0;
     const valueBytes = "value" in message ? 2 + message.value.length : 0;
     if (this.#length + HEAD_BYTES + keyBytes + valueBytes > FRAME_BYTES) return false;
@@ -67,7 +69,7 @@ export class FrameWriter {
     return true;
   }
 
-  /** A view of what was written, valid until the next `add`; empty if nothing was. */
+  /** Resets the buffer and returns a view of its contents, which may be empty and is valid until the next `add`. */
   take(): Uint8Array<ArrayBuffer> {
     const frame = this.#bytes.subarray(0, this.#length);
     this.#length = 0;
@@ -76,9 +78,9 @@ export class FrameWriter {
 }
 
 /** The messages of one frame. Values are copied, because IndexedDB would store the whole buffer behind a view. */
-export function readFrame(frame: Uint8Array): FloorMessage[] {
+export function readFrame(frame: Uint8Array): BaselineMessage[] {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
-  const messages: FloorMessage[] = [];
+  const messages: BaselineMessage[] = [];
   let at = 0;
   const key = (): string => {
     const end = at + 1 + frame[at]!;
@@ -101,19 +103,19 @@ export function readFrame(frame: Uint8Array): FloorMessage[] {
     else if (kind === KIND.found) messages.push({ kind: "found", request, value: value() });
     else if (kind === KIND.stored) messages.push({ kind: "stored", request });
     else if (kind === KIND.missing) messages.push({ kind: "missing", request });
-    else throw new Error(`A frame of the floor has an unknown message of kind ${kind}.`);
+    else throw new Error(`A baseline frame has a message of the unknown kind ${kind}.`);
   }
   return messages;
 }
 
-/** One object store. Waiting writes share a transaction, and so do the reads of one turn. */
-class FloorStorage {
+/** A single object store. Queued writes share a transaction, and so do the reads of one event loop turn. */
+class BaselineStorage {
   readonly #database: IDBDatabase;
   #writes: { readonly key: string; readonly value: Uint8Array; readonly done: () => void }[] = [];
   #reads: { readonly key: string; readonly done: (value: Uint8Array | undefined) => void }[] = [];
   #transactions = 0;
   #writeTurn = false;
-  /** Only a journal has the values in memory. */
+  /** The values in memory. Used only in journal mode. */
   readonly #values: Map<string, Uint8Array> | undefined;
   #rows = 0;
 
@@ -122,12 +124,12 @@ class FloorStorage {
     this.#values = isJournal ? new Map() : undefined;
   }
 
-  static open(isJournal: boolean): Promise<FloorStorage> {
+  static open(isJournal: boolean): Promise<BaselineStorage> {
     return new Promise((resolve, reject) => {
       const request = indexedDB.open("floor", 1);
       request.onupgradeneeded = () => request.result.createObjectStore("items");
-      request.onsuccess = () => resolve(new FloorStorage(request.result, isJournal));
-      request.onerror = () => reject(request.error ?? new Error("The floor's database cannot be opened."));
+      request.onsuccess = () => resolve(new BaselineStorage(request.result, isJournal));
+      request.onerror = () => reject(request.error ?? new Error("The baseline's database cannot be opened."));
     });
   }
 
@@ -199,22 +201,22 @@ interface PendingGet {
   readonly resolve: (value: Uint8Array | undefined) => void;
 }
 
-export class Floor {
-  readonly #storage: FloorStorage;
+export class Baseline {
+  readonly #storage: BaselineStorage;
   readonly #shard: Shard | undefined;
-  /** In the order of the tabs. */
+  /** Ordered by tab index. */
   readonly #peers: Peer[] = [];
   readonly #puts = new Map<number, PendingPut>();
   readonly #gets = new Map<number, PendingGet>();
   readonly #turn = new MessageChannel();
   #turnDue = false;
   #requests = 0;
-  /** Messages sent to all peers together. */
+  /** The total number of messages sent to all peers. */
   messagesSent = 0;
-  /** Hears of each put of another tab twice: when it has arrived, and when it is stored. */
+  /** Called twice for each put from another tab: when it arrives, and when it has been stored. */
   onPut: ((value: Uint8Array, isStored: boolean) => void) | undefined;
 
-  private constructor(storage: FloorStorage, shard: Shard | undefined) {
+  private constructor(storage: BaselineStorage, shard: Shard | undefined) {
     this.#storage = storage;
     this.#shard = shard;
     this.#turn.port1.onmessage = () => {
@@ -223,11 +225,11 @@ export class Floor {
     };
   }
 
-  static async open(shard?: Shard): Promise<Floor> {
-    return new Floor(await FloorStorage.open(shard !== undefined), shard);
+  static async open(shard?: Shard): Promise<Baseline> {
+    return new Baseline(await BaselineStorage.open(shard !== undefined), shard);
   }
 
-  // Signaling: systems.ts carries the descriptions, complete with all candidates, from tab to tab.
+  // Signaling: systems.ts passes the session descriptions, including all ICE candidates, between the tabs.
 
   /** The first step, on the offering side. */
   async offer(): Promise<{ peer: number; sdp: string }> {
@@ -301,7 +303,7 @@ export class Floor {
     return this.#peers.push(peer) - 1;
   }
 
-  #received(from: Peer, message: FloorMessage): void {
+  #received(from: Peer, message: BaselineMessage): void {
     const { request } = message;
     switch (message.kind) {
       case "put":
@@ -348,11 +350,11 @@ export class Floor {
     get.resolve(get.value);
   }
 
-  #send(to: Peer, message: FloorMessage): void {
+  #send(to: Peer, message: BaselineMessage): void {
     this.messagesSent++;
     if (!to.frame.add(message)) {
       this.#flush(to);
-      if (!to.frame.add(message)) throw new Error("A message of the floor must fit into one frame.");
+      if (!to.frame.add(message)) throw new Error("A baseline message must fit into one frame.");
     }
     if (this.#turnDue) return;
     this.#turnDue = true;

@@ -1,4 +1,4 @@
-/** Shows where the browser process spends its time, and with it IndexedDB: Chromium's trace of tasks over one round. */
+/** Profiles the browser process, which runs IndexedDB, with Chromium's task trace over one round. */
 
 import type { Browser } from "@playwright/test";
 
@@ -7,12 +7,12 @@ const TASKS_SHOWN = 6;
 interface TraceEvent {
   readonly name: string;
   readonly pid: number;
-  /** Processor microseconds. */
+  /** CPU time in microseconds. */
   readonly tdur?: number;
   readonly args?: { readonly name?: string; readonly src_file?: string; readonly src_func?: string };
 }
 
-/** The tasks of its thread pool by the place that posted them, the most expensive first. */
+/** Returns the process's thread pool tasks, grouped by the code that posted them, most expensive first. */
 export async function browserTasks(browser: Browser, work: () => Promise<unknown>): Promise<string[]> {
   await browser.startTracing(undefined, { categories: ["toplevel"] });
   await work();

@@ -1,4 +1,4 @@
-/** The chart of docs/performance.md: four panels of bars. It has its own background, in a light and a dark form. */
+/** The chart in docs/performance.md: four bar charts on an opaque background, with a light and a dark theme. */
 
 import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
@@ -57,7 +57,7 @@ function panelsOf(all: readonly Measurement[]): Panel[] {
   ];
 }
 
-function drawn({ title, unit, bars }: Panel, place: number): string[] {
+function renderPanel({ title, unit, bars }: Panel, place: number): string[] {
   const most = Math.max(...bars.map(({ value }) => value));
   return [
     `<g transform="translate(${(place % 2) * PANEL.width} ${Math.floor(place / 2) * PANEL.height})">`,
@@ -83,7 +83,7 @@ export function chartOf(all: readonly Measurement[]): string {
     "<title>Tabring beside the baseline and other libraries, driven from three tabs</title>",
     `<style>${STYLE}</style>`,
     `<rect class="page" width="${width}" height="${height}" rx="6"/>`,
-    ...panelsOf(all).flatMap(drawn),
+    ...panelsOf(all).flatMap(renderPanel),
     "</svg>\n",
   ].join("\n");
 }

@@ -1,4 +1,4 @@
-/** Tests the load itself, on a system that answers at once. */
+/** Tests the load generator against a system that responds immediately. */
 
 import { describe, expect, test } from "vitest";
 import { OverloadedError } from "../src/index.ts";
@@ -10,8 +10,8 @@ const KEYS = 20;
 class Table implements System {
   readonly items = new Map<string, Uint8Array>();
   readonly touched = new Map<string, number>();
-  underWay = 0;
-  underWayMost = 0;
+  inFlight = 0;
+  inFlightMax = 0;
 
   async get(key: string): Promise<Uint8Array | undefined> {
     await this.#answer(key);
@@ -25,13 +25,13 @@ class Table implements System {
 
   async #answer(key: string): Promise<void> {
     this.touched.set(key, (this.touched.get(key) ?? 0) + 1);
-    this.underWayMost = Math.max(this.underWayMost, ++this.underWay);
+    this.inFlightMax = Math.max(this.inFlightMax, ++this.inFlight);
     await Promise.resolve();
-    this.underWay--;
+    this.inFlight--;
   }
 }
 
-/** Runs until there are many requests, however slow the machine is. */
+/** Runs until there are enough requests for stable statistics, however slow the machine is. */
 async function requests(table: Table, workload: Workload, inFlight = 1): Promise<Sample> {
   const gets: number[] = [];
   const puts: number[] = [];
@@ -50,11 +50,11 @@ async function loaded(): Promise<Table> {
 }
 
 describe("the load", () => {
-  test("loading slows down for a system that is overloaded, and gives up if that takes nothing", async () => {
+  test("loading slows down for an overloaded system, and fails if the system accepts nothing", async () => {
     const table = new Table();
     const taking = (atOnce: number): System => ({
       get: (key) => table.get(key),
-      put: (key, value) => (table.underWay < atOnce ? table.put(key, value) : Promise.reject(new OverloadedError())),
+      put: (key, value) => (table.inFlight < atOnce ? table.put(key, value) : Promise.reject(new OverloadedError())),
     });
     await expect(load(taking(0), range(0, KEYS))).rejects.toThrow(OverloadedError);
     await load(taking(2), range(0, KEYS));
@@ -86,11 +86,11 @@ describe("the load", () => {
   });
 
   // Paper: E22.
-  test("exactly the requested number of requests is under way at a time", async () => {
+  test("exactly the requested number of requests is in flight at a time", async () => {
     const table = await loaded();
-    table.underWayMost = 0;
+    table.inFlightMax = 0;
     await requests(table, "a", 7);
-    expect(table.underWayMost).toBe(7);
+    expect(table.inFlightMax).toBe(7);
   });
 
   test("a get that finds nothing ends the round with an error", async () => {
@@ -98,6 +98,6 @@ describe("the load", () => {
     empty.put = () => Promise.resolve();
     await expect(
       closedLoop(empty, { workload: "b", inFlight: 1, durationMs: 20, keys: KEYS, seed: 1 }),
-    ).rejects.toThrow(/gave no bytes/);
+    ).rejects.toThrow(/returned no bytes/);
   });
 });

@@ -1,9 +1,9 @@
 /**
- * The load: YCSB's workload A (half reads, half updates of whole items) or B (95 of 100 requests are reads).
- * All keys are equally likely.
+ * The load generator for YCSB workloads A (50% reads, 50% updates of whole items) and B (95% reads). Keys are
+ * distributed uniformly.
  *
- * It runs in closed loops, side by side. Each has one request under way, and sends the next when that is
- * answered. The same seed gives all systems the same requests.
+ * Several closed loops run concurrently. Each loop has one request in flight, and sends the next when that request
+ * completes. The same seed gives all systems the same requests.
  */
 
 import { OverloadedError } from "../src/base/errors.ts";
@@ -11,7 +11,7 @@ import { Prng } from "../src/base/prng.ts";
 import { Items, assertItem, keyOf } from "./items.ts";
 
 export interface System {
-  /** Its values must be ASCII. */
+  /** Whether the system's values must be ASCII. */
   readonly isText?: boolean;
   /** The value; undefined if there is none. */
   get(key: string): Promise<Uint8Array | undefined>;
@@ -21,7 +21,7 @@ export interface System {
 export type Workload = "a" | "b";
 
 export interface Mix {
-  /** Or one kind of request alone. */
+  /** A YCSB workload, or only gets or only puts. */
   readonly workload: Workload | "gets" | "puts";
   readonly keys: number;
   readonly seed: number;
@@ -36,9 +36,9 @@ export interface Round extends Mix {
 
 /** What one tab measured in a round. */
 export interface Sample {
-  /** From the first request to the last answer. */
+  /** The time from the first request to the last response. */
   readonly elapsedMs: number;
-  /** Milliseconds of each get and put, in the order of the answers. */
+  /** The latency of each get and put in milliseconds, in order of completion. */
   readonly gets: readonly number[];
   readonly puts: readonly number[];
 }
@@ -46,7 +46,7 @@ export interface Sample {
 const READ_SHARE: Readonly<Record<Mix["workload"], number>> = { a: 0.5, b: 0.95, gets: 1, puts: 0 };
 const LOADS_IN_FLIGHT = 256;
 
-/** Calls `work` for all numbers in their order, with this many calls under way. */
+/** Calls `work` for each number in order, with up to `inFlight` concurrent calls. */
 export async function forEach(
   numbers: readonly number[],
   inFlight: number,
@@ -59,7 +59,7 @@ export async function forEach(
   await Promise.all(Array.from({ length: inFlight }, loop));
 }
 
-/** Puts each of the keys once. Those that an overloaded system refuses are put afterwards, fewer at a time. */
+/** Puts each key once. Puts that an overloaded system refuses are retried afterwards with less concurrency. */
 export async function load(system: System, keys: readonly number[], inFlight = LOADS_IN_FLIGHT): Promise<void> {
   const items = Items.of(system);
   const refused: number[] = [];
@@ -90,7 +90,7 @@ export function requestsOf(
   };
 }
 
-/** Rejects if a request fails or a get does not return its item: the figures of a broken system mean nothing. */
+/** Rejects if a request fails or a get returns the wrong item, because a broken system's results are meaningless. */
 export async function closedLoop(system: System, round: Round): Promise<Sample> {
   const request = requestsOf(system, round);
   const gets: number[] = [];

@@ -1,4 +1,4 @@
-/** In a tab: looks at Tabring's journal, and has it folded between rounds. */
+/** Runs in a tab: inspects Tabring's journal, and forces a checkpoint between rounds. */
 
 import { rowRange } from "../src/browser/indexeddb-storage.ts";
 import { JOURNAL_LIMITS } from "../src/driver/journal.ts";
@@ -13,7 +13,7 @@ function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
   });
 }
 
-/** The key of the oldest or the newest row; 0 if there is none. */
+/** Returns the key of the oldest or newest journal entry, or 0 if the journal is empty. */
 export async function journalRow(which: "oldest" | "newest"): Promise<number> {
   for (const { name = "" } of await indexedDB.databases()) {
     if (!name.startsWith("tabring/")) continue;
@@ -21,7 +21,7 @@ export async function journalRow(which: "oldest" | "newest"): Promise<number> {
     try {
       if (!database.objectStoreNames.contains("journal")) continue;
       const rows = database.transaction("journal").objectStore("journal");
-      // Row 0 only reserves room, and row 1 marks the index by key.
+      // Skip entry 0, which only reserves space, and entry 1, which is the marker of the key index.
       const cursor = await resultOf(rows.openKeyCursor(rowRange(2, Infinity), which === "oldest" ? "next" : "prev"));
       return Number(cursor?.key ?? 0);
     } finally {
@@ -31,15 +31,18 @@ export async function journalRow(which: "oldest" | "newest"): Promise<number> {
   throw new Error("Tabring's journal was not found, so its deferred work cannot be counted.");
 }
 
-/** Does now what the store would do half a minute later, during another system's round. No round runs meanwhile. */
+/**
+ * Forces the checkpoint that would otherwise run half a minute later, during another system's round. No round may run
+ * at the same time.
+ */
 export async function finishDeferredWork(store: Store): Promise<void> {
-  // To find the oldest row, the browser would step over all that were removed.
+  // Look for the newest entry, because the browser would scan all deleted entries to find the oldest.
   const hasRows = async (): Promise<boolean> => (await journalRow("newest")) > 0;
   if (!(await hasRows())) return;
   const { foldAboveBytes } = JOURNAL_LIMITS;
   JOURNAL_LIMITS.foldAboveBytes = 0;
   try {
-    // The journal looks at its limits at each commit.
+    // The journal checks its limits on each commit, so trigger one with a key that this node owns.
     let key = 0;
     while (store.preferenceList(`rest${key}`)[0]!.node !== store.status.node) key++;
     await store.put(`rest${key}`, new Uint8Array(1), { w: 1, policy: "last-write-wins" });

@@ -18,7 +18,7 @@ export const FILES = {
   chart: new URL("../docs/performance.svg", import.meta.url),
 };
 
-/** The tables that have rows. */
+/** Returns the non-empty tables with their titles. */
 export function sectionsOf(all: readonly Measurement[]): [title: string, text: string][] {
   const sections = { ...tablesOf(all), Summary: summaryOf(all), Conditions: conditionsOf(all) };
   return Object.entries(sections).filter(([, text]) => text !== "");

@@ -2,10 +2,10 @@ import { describe, expect, test } from "vitest";
 import { encodeMessage } from "../src/wire/codec.ts";
 import { controlFrame, FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../src/wire/frame.ts";
 import { type Figures, figuresOf, groupingOf, median, percentile, ratios, rounded, spreadOf } from "./figures.ts";
-import { FRAME_BYTES, type FloorMessage, FrameWriter, readFrame } from "./baseline.ts";
+import { FRAME_BYTES, type BaselineMessage, FrameWriter, readFrame } from "./baseline.ts";
 import { messagesIn } from "./traffic.ts";
 
-describe("figures", () => {
+describe("metrics", () => {
   test("the median is the middle value in any order", () => {
     expect(median([9, 1, 5])).toBe(5);
     expect(median([4, 1, 2, 10])).toBe(3);
@@ -65,8 +65,8 @@ describe("figures", () => {
   });
 });
 
-describe("the floor's frames", () => {
-  const messages: FloorMessage[] = [
+describe("the baseline's frames", () => {
+  const messages: BaselineMessage[] = [
     { kind: "put", request: 1, key: "user1", value: Uint8Array.of(1, 2, 3) },
     { kind: "get", request: 2, key: "user22" },
     { kind: "found", request: 0xffff_ffff, value: new Uint8Array(900).fill(7) },
@@ -87,7 +87,7 @@ describe("the floor's frames", () => {
 
   test("end at 16 KiB", () => {
     const writer = new FrameWriter();
-    const message: FloorMessage = { kind: "found", request: 1, value: new Uint8Array(900) };
+    const message: BaselineMessage = { kind: "found", request: 1, value: new Uint8Array(900) };
     let added = 0;
     while (writer.add(message)) added++;
     expect(added).toBe(Math.floor(FRAME_BYTES / 907));

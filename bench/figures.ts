@@ -1,24 +1,24 @@
 /**
- * Turns the samples of the tabs into the reported figures: medians of rounds, and ratios of the two systems
- * within one round, which a shared machine disturbs least.
+ * Turns the tabs' samples into the reported metrics: medians across rounds, and ratios between the two systems within a
+ * round. These are the least sensitive to noise on a shared machine.
  */
 
 import type { Sample } from "./closed-loop.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** The figures of one system in one round, or the medians of several rounds. */
+/** The metrics of one system in one round, or the medians of several rounds. */
 export interface Figures {
-  /** Requests answered in a second by all tabs together. */
+  /** Requests completed per second by all tabs together. */
   readonly throughput: number;
   readonly getP50Ms: number;
   readonly getP99Ms: number;
   readonly putP50Ms: number;
   readonly putP99Ms: number;
-  /** Processor time of all processes of the browser for one request. */
+  /** CPU time per request, summed over all browser processes. */
   readonly cpuMicrosPerRequest: number;
 }
 
-/** What a request costs on disk and wire, and how well requests are grouped there; over all tabs. */
+/** The disk and network cost of a request, and how well requests are batched, over all tabs. */
 export interface Grouping {
   readonly recordsPerTransaction: number;
   readonly readsPerTransaction: number;
@@ -30,22 +30,20 @@ export interface Grouping {
 
 const FIGURES = ["throughput", "getP50Ms", "getP99Ms", "putP50Ms", "putP99Ms", "cpuMicrosPerRequest"] as const;
 
-/** The middle value, or the mean of the two middle ones. NaN for an empty list. */
+/** The middle value, or the mean of the two middle values. NaN for an empty array. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const middle = (sorted.length - 1) / 2;
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2;
 }
 
-/**
- * The smallest value that at least this share of all values does not exceed (nearest rank). NaN for an empty list.
- */
+/** The nearest-rank percentile, with `share` from 0 to 1. NaN for an empty array. */
 export function percentile(values: readonly number[], share: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
 }
 
-/** The figures of one round, from the samples of the loading tabs and the processor time. */
+/** Computes the metrics of one round from the samples of the driving tabs and the CPU time. */
 export function figuresOf(samples: readonly Sample[], cpuSeconds: number): Figures {
   const gets = samples.flatMap((sample) => sample.gets);
   const puts = samples.flatMap((sample) => sample.puts);
@@ -76,8 +74,8 @@ export function medians<Round extends Record<keyof Round, number>>(rounds: reado
 }
 
 /**
- * `ours` divided by `base`, for the same rounds of two systems. It is the median of the ratios of the rounds,
- * because a disturbance in a round affects both systems.
+ * Divides `ours` by `base`, which hold the same rounds of two systems. Returns the median of the per-round ratios,
+ * because a disturbance during a round affects both systems.
  */
 export function ratios(ours: readonly Figures[], base: readonly Figures[]): Figures {
   return ofEach((name) => median(ours.map((figures, round) => figures[name] / base[round]![name])));
@@ -101,7 +99,7 @@ export function groupingOf(tabs: readonly Traffic[], requests: number): Grouping
   };
 }
 
-/** Three significant digits, for people and for a short line of JSON. A value that is not finite becomes `null`. */
+/** Rounds to three significant digits, for readability and compact JSON. A non-finite value becomes `null`. */
 export function rounded(value: number): number | null {
   return Number.isFinite(value) ? Number(value.toPrecision(3)) : null;
 }

@@ -1,19 +1,19 @@
-/** The host of a virtual machine can take the processor away, and no load average shows that. */
+/** Measures CPU steal time, which the host of a virtual machine takes and which the load average does not show. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { sum } from "./figures.ts";
 
 const STAT = "/proc/stat";
-/** Later columns count guests, whose time is in the first two already. */
+/** Later columns count guest time, which the first two columns already include. */
 const STEAL_COLUMN = 8;
 
-/** With a larger share taken, a measurement says more about the host than about the system. */
+/** Above this share of steal time, a measurement says more about the host than about the system. */
 export const STOLEN_MAX = 0.05;
 
 /** Undefined except on Linux. */
 export const processorTimes = (): string | undefined => (existsSync(STAT) ? readFileSync(STAT, "utf8") : undefined);
 
-/** The share of the time between two `processorTimes` that the host has taken. */
+/** The share of steal time between two readings of `processorTimes`. */
 export function stolenShare(before: string | undefined, after: string | undefined): number | undefined {
   if (before === undefined || after === undefined) return undefined;
   const ticksOf = (times: string): number[] =>

@@ -3,9 +3,9 @@
 import { Prng } from "../src/base/prng.ts";
 
 export const VALUE_BYTES = 900;
-/** How many different bodies there are. They are random, so that compression saves nothing. */
+/** The number of distinct payloads. They are random, so that compression saves nothing. */
 const BODIES = 256;
-/** A number is six ASCII characters of five bits each, from "0" on. */
+/** A number is encoded as six ASCII characters of five bits each, offset from "0". */
 const DIGITS = 6;
 const ZERO = 48;
 const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -28,17 +28,17 @@ function numberAt(value: Uint8Array, at: number): number {
 export const keyIn = (value: Uint8Array): number => numberAt(value, 0);
 export const versionIn = (value: Uint8Array): number => numberAt(value, DIGITS);
 
-/** Cheap enough for each get of a round. */
+/** A check that is cheap enough to run on every get of a round. */
 export function assertItem(key: number, value: Uint8Array | undefined): asserts value is Uint8Array {
   if (value?.length !== VALUE_BYTES)
-    throw new WrongItemError(`A get of ${keyOf(key)} gave ${value?.length ?? "no"} bytes.`);
-  if (keyIn(value) !== key) throw new WrongItemError(`A get of ${keyOf(key)} gave the item of another key.`);
+    throw new WrongItemError(`A get of ${keyOf(key)} returned ${value?.length ?? "no"} bytes.`);
+  if (keyIn(value) !== key) throw new WrongItemError(`A get of ${keyOf(key)} returned the item of another key.`);
 }
 
 export class Items {
   static readonly #made = new Map<boolean, Items>();
   readonly #bodies: readonly Uint8Array[];
-  /** Of the last value. */
+  /** The version of the most recently generated value. */
   version = 0;
 
   private constructor(isText: boolean) {
@@ -56,10 +56,10 @@ export class Items {
     return this.#make(key, ++this.version, bytes);
   }
 
-  /** Compares every byte, and demands a version of at least `since`. */
+  /** Compares every byte, and requires a version of at least `since`. */
   assertWhole(key: number, value: Uint8Array | undefined, since = 0, bytes = VALUE_BYTES): void {
     if (value?.length !== bytes || this.#make(key, versionIn(value), bytes).some((byte, i) => byte !== value[i]))
-      throw new WrongItemError(`The item of ${keyOf(key)} is missing or damaged.`);
+      throw new WrongItemError(`The item of ${keyOf(key)} is missing or corrupt.`);
     if (versionIn(value) < since) throw new WrongItemError(`The item of ${keyOf(key)} is out of date.`);
   }
 

@@ -26,7 +26,7 @@ function librariesOf(all: readonly Measurement[]): string {
   });
 }
 
-/** The tables by the titles of their markers in the page. */
+/** Returns the tables, keyed by the titles of their markers in the page. */
 export function manualTablesOf(all: readonly Measurement[]): Record<string, string> {
   return {
     Libraries: librariesOf(all),

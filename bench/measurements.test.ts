@@ -1,4 +1,4 @@
-/** From the command line to the page, without a browser. */
+/** Tests the benchmark from the command line to the published pages, without a browser. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -53,7 +53,7 @@ test("a write that was skipped is shown with the next one of its key", () => {
   expect(latenciesOf([at(0, 1, 0), at(0, 2, 10)], [at(1, 5, 1), at(0, 2, 13)])).toEqual([13, 3]);
 });
 
-test("a new measurement replaces only its own, and not if it has failed", () => {
+test("a new measurement replaces only the same part's result, and only if it succeeded", () => {
   const [open, live] = [measurement({}), measurement({ part: "live" })];
   const [again, failed] = [
     { ...open, date: "later" },
@@ -69,7 +69,7 @@ test("the highest rate is below the first one that missed, also after saving", (
   expect(summaryOf(fromFile(toFile([measurement({ rows })])))).toMatch(/highest rate[^|]*\| 500 /);
 });
 
-test("a measurement is named if the host has taken the processor from it", () => {
+test("a measurement with much CPU steal time is reported as disturbed", () => {
   const before = "cpu  100 0 100 100 0 0 0 100 50 0\ncpu0 1 1 1 1 1 1 1 1 1 1";
   const stolen = stolenShare(before, "cpu  150 0 110 115 0 0 0 125 90 0\ncpu0 2 2 2 2 2 2 2 2 2 2");
   expect([stolen, stolenShare(undefined, undefined)]).toEqual([0.25, undefined]);

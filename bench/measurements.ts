@@ -1,4 +1,4 @@
-/** The figures of the benchmark as data: what is saved, printed as JSON, and turned into tables. */
+/** The benchmark's results as data, which is saved, printed as JSON and turned into tables. */
 
 import { rounded } from "./figures.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
@@ -15,7 +15,7 @@ import type { TablesRow } from "./parts/tables.ts";
 import { PARTS, type PartName, UsageError } from "./plan.ts";
 import type { Subject } from "./systems.ts";
 
-/** A cost beside another one of the same run. */
+/** A cost compared with a reference cost from the same run. */
 export interface RatioRow {
   readonly kind: "ratio";
   readonly what: string;
@@ -42,24 +42,24 @@ export type Row =
   | TablesRow
   | SimulatedRow;
 
-/** One part for one subject. */
+/** The results of one benchmark part for one system. */
 export interface Measurement {
   readonly part: PartName;
   readonly subject: Subject;
-  /** Of another library. */
+  /** The version of a third-party library. */
   readonly version?: string | undefined;
   readonly browser?: string | undefined;
   readonly machine: string;
   readonly processors: number;
   /** The load average before the run. */
   readonly load: number;
-  /** The share of the processor that the host of a virtual machine took meanwhile. */
+  /** The share of CPU time that the host of a virtual machine stole during the measurement. */
   readonly stolen?: number | undefined;
   readonly date: string;
   readonly rounds: number;
   readonly roundMs: number;
   readonly seconds: number;
-  /** Why it ended early. The rows are those that were complete by then. */
+  /** Why the measurement ended early. `rows` then holds the rows completed so far. */
   readonly failure?: string | undefined;
   readonly rows: readonly Row[];
 }
@@ -71,7 +71,7 @@ export function rowsOf<Kind extends Row["kind"]>(
   return all.flatMap(({ rows }) => rows).filter((row): row is Extract<Row, { kind: Kind }> => row.kind === kind);
 }
 
-/** Newer measurements replace older ones, but one that failed does not replace one that did not. */
+/** Newer measurements replace older ones, except that a failed measurement never replaces a successful one. */
 export function merged(older: readonly Measurement[], newer: readonly Measurement[]): Measurement[] {
   const kept = new Map<string, Measurement>();
   for (const each of [...older, ...newer]) {
@@ -81,14 +81,14 @@ export function merged(older: readonly Measurement[], newer: readonly Measuremen
   return [...kept.values()].sort((a, b) => PARTS.indexOf(a.part) - PARTS.indexOf(b.part));
 }
 
-/** Counts and settings stay exact. */
+/** Rounds fractions. Integers, such as counts and settings, stay exact. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_, each: unknown) =>
     typeof each === "number" && !Number.isInteger(each) ? rounded(each) : each,
   );
 }
 
-/** One line for each row. */
+/** Formats the measurements as JSON with one line per row. */
 export function toFile(measurements: readonly Measurement[]): string {
   return `${toJson({ measurements }).replace(/\{"(part|kind)":/g, "\n$&")}\n`;
 }
@@ -96,6 +96,6 @@ export function toFile(measurements: readonly Measurement[]): string {
 export function fromFile(text: string): Measurement[] {
   const saved = JSON.parse(text, (_, each: unknown) => each ?? Number.NaN) as { measurements?: Measurement[] };
   if (!Array.isArray(saved.measurements) || !saved.measurements.every(({ rows }) => Array.isArray(rows)))
-    throw new UsageError("It has no figures of this benchmark.");
+    throw new UsageError("The file contains no benchmark results.");
   return saved.measurements;
 }

@@ -1,4 +1,4 @@
-/** The open loop on a clock that the test moves, and the checks of items. */
+/** Tests the open loop on a fake clock, and the validation of items. */
 
 import { expect, test } from "vitest";
 import { OverloadedError } from "../src/index.ts";
@@ -8,7 +8,7 @@ import { type OpenSample, openFiguresOf, openLoop } from "./open-loop.ts";
 
 const items = Items.of({});
 
-/** `stallMs`: the first sleep takes so much longer. */
+/** `stallMs` is added to the first sleep. */
 function run(changes: Partial<System>, stallMs = 0): Promise<OpenSample> {
   let now = 0;
   const sleep = async (ms: number): Promise<void> => {
@@ -38,7 +38,7 @@ test("a tab that stalls sends the same requests, and their latency counts from t
 test.each([
   ["overloaded", () => Promise.reject(new OverloadedError())],
   ["unanswered", () => new Promise<void>(() => undefined)],
-])("%s requests are counted by name, and miss every bound", async (why, put) => {
+])("%s requests are counted by cause, and miss every bound", async (why, put) => {
   const sample = await run({ put });
   expect(sample.misses).toEqual({ [why]: sample.asked.puts });
   expect(openFiguresOf([sample]).p999Ms).toBe(Infinity);
@@ -54,5 +54,5 @@ test("an item that is old or has one wrong bit is refused", () => {
   items.assertWhole(999_999, value, items.version);
   expect(() => items.assertWhole(999_999, value, items.version + 1)).toThrow(/out of date/);
   value[899]! ^= 1;
-  expect(() => items.assertWhole(999_999, value)).toThrow(/damaged/);
+  expect(() => items.assertWhole(999_999, value)).toThrow(/corrupt/);
 });

@@ -1,6 +1,6 @@
 /**
- * An open loop: requests are due at random times (a Poisson process), whether or not earlier ones were answered.
- * Latency counts from the due time, so a tab that is too busy to send a request hides nothing.
+ * An open loop: requests are due at random times (a Poisson process), whether or not earlier requests have completed.
+ * Latency is measured from the due time, so it includes the delay of a tab that is too busy to send a request.
  */
 
 import { Prng } from "../src/base/prng.ts";
@@ -8,9 +8,9 @@ import { type Mix, type Sample, type System, requestsOf } from "./closed-loop.ts
 import { percentile, sum } from "./figures.ts";
 import { WrongItemError } from "./items.ts";
 
-/** How long after the last request of a round answers still count. */
+/** How long to wait for responses after the last request of a round. */
 const DRAIN_MS = 6_000;
-/** A tab that is behind lets the system work after this many requests. */
+/** A tab that is behind schedule yields to the system after this many requests. */
 const BURST_MAX = 1_024;
 
 export interface OpenRound extends Mix {
@@ -20,9 +20,9 @@ export interface OpenRound extends Mix {
 
 export interface OpenSample extends Sample {
   readonly asked: { readonly gets: number; readonly puts: number };
-  /** Milliseconds from call to answer, of the requests that were accepted in the last third of the round. */
+  /** The milliseconds from call to response of each accepted request in the last third of the round. */
   readonly lastCalls: readonly number[];
-  /** By the code of the error, or "unanswered". */
+  /** The number of failed requests by error code, or under "unanswered". */
   readonly misses: Readonly<Record<string, number>>;
 }
 
@@ -73,7 +73,7 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
 
 export interface OpenFigures {
   readonly answeredPerSecond: number;
-  /** Of gets or puts, whichever is worse. A miss counts as endless. */
+  /** The worse of the values for gets and puts. A failed request counts as infinite latency. */
   readonly p999Ms: number;
   readonly acceptedP50Ms: number;
   readonly acceptedP999Ms: number;

@@ -24,19 +24,19 @@ export const PARTS = [
 ] as const;
 export type PartName = (typeof PARTS)[number];
 
-export const HELP = `npm run bench -- [flags]; lists have commas. bench/README.md explains the method.
+export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/README.md explains the method.
 
   --parts LIST      ${PARTS.join(",")}
                     All by default; only closed with --quick, --workload, --in-flight or --profile
-  --tables          the same as --parts tables: one leader of tables beside a bucket
-  --systems LIST    tabring,${PEER_NAMES.join(",")}; the floor runs with tabring
+  --tables          the same as --parts tables: compares a table with a bucket
+  --systems LIST    tabring,${PEER_NAMES.join(",")}; the baseline runs with tabring
   --workload LIST   YCSB's a (half reads) and b (95 % reads)
-  --in-flight LIST  requests under way: 1,32,128. The parts keys, uncached, rings and scale take the highest
+  --in-flight LIST  concurrent requests: 1,32,128. The parts keys, uncached, rings and scale use the highest
   --drivers LIST    how many tabs send requests: 3,1
   --keys N          10000. keys, uncached and lists also take ten times as many; peers, rings, scale and tables a tenth
-  --rounds N        3. closed plays three times as many
+  --rounds N        3. closed runs three times as many
   --round-ms N      1000. Other durations and the size of a burst are in proportion
-  --rates LIST      open: requests a second, 250 to 8000
+  --rates LIST      open: requests per second, 250 to 8000
   --records LIST    reopen: 100000,1000000
   --tabs LIST       rings: 3,6,12. scale takes the highest
   --nodes LIST      simulated: 3,10,30,100,300
@@ -45,10 +45,10 @@ export const HELP = `npm run bench -- [flags]; lists have commas. bench/README.m
   --quick           small sizes and short rounds
   --profile         closed, live, rings, scale: also where the first tab spends its time; tables: the leader;
                     keys: the browser process
-  --sqlite          has Chromium keep IndexedDB in SQLite, not in LevelDB
-  --json            one object as the last line, in place of the tables
+  --sqlite          makes Chromium store IndexedDB in SQLite instead of LevelDB
+  --json            prints one JSON object as the last line instead of the tables
   --write           also updates bench/results.*, docs/performance.md and its chart
-  --from FILE       measures nothing, and takes saved figures`;
+  --from FILE       reads saved results instead of measuring`;
 
 export class UsageError extends Error {}
 
@@ -56,7 +56,7 @@ export interface Plan {
   readonly parts: readonly PartName[];
   readonly systems: readonly Subject[];
   readonly workloads: readonly Workload[];
-  /** Descending. The other lists of numbers ascend. */
+  /** In descending order. The other arrays of numbers are ascending. */
   readonly drivers: readonly number[];
   readonly inFlight: readonly number[];
   readonly rates: readonly number[];

@@ -17,12 +17,12 @@ const REPOSITORY = fileURLToPath(new URL("..", import.meta.url));
 export interface ProfiledFunction {
   readonly name: string;
   /**
-   * File and line; empty for the browser's own code. `(program)` is native code: events, IndexedDB,
-   * structured clones, the channel.
+   * The file and line; empty for the browser's own code. `(program)` is native code: events, IndexedDB, structured
+   * clones and the data channel.
    */
   readonly place: string;
   readonly selfMs: number;
-  /** The share of the time in which the thread was busy. */
+  /** This function's share of the thread's busy time. */
   readonly share: number;
 }
 
@@ -96,7 +96,7 @@ export function profileTable(title: string, { durationMs, busy, sources, package
   return [whole, ...rows].join("\n");
 }
 
-/** Finds the place in the repository by the source map of the bundle. */
+/** Maps a position in the bundle to a source file and line, using the source map. */
 async function placeOf(
   maps: Map<string, SourceMap>,
   builtFolder: string,

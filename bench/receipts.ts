@@ -1,6 +1,7 @@
 /**
- * The other libraries do not say when a write has reached a second tab. So each tab reports what it sees on a data
- * channel of the benchmark, in one message a turn. A version also stands for all earlier ones of its key.
+ * The other libraries do not report when a write has reached a second tab. Each tab therefore acknowledges the values
+ * that it sees on a separate data channel, with one message per event loop turn. Acknowledging a version also
+ * acknowledges all earlier versions of the key.
  */
 
 import { gathered } from "./baseline.ts";
@@ -32,7 +33,7 @@ export class Receipts {
     if (this.#unsent.push(keyIn(value), versionIn(value)) === 2) this.#turn.port2.postMessage(null);
   }
 
-  // Signaling, in the same steps as the floor's.
+  // Signaling, in the same steps as in baseline.ts.
 
   offer(): Promise<{ peer: number; sdp: string }> {
     return this.answer(undefined);

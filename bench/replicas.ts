@@ -1,27 +1,27 @@
-/** Tabring, the floor and the other libraries behind one interface, in a tab. */
+/** A common interface for Tabring, the baseline and the other libraries. Runs in a tab. */
 
 import type { Peer, PeerModule } from "./compare/peers.ts";
 import type { Store } from "../src/index.ts";
 import type { System } from "./closed-loop.ts";
-import type { Floor } from "./baseline.ts";
+import type { Baseline } from "./baseline.ts";
 import type { Receipts } from "./receipts.ts";
 
 export type Entries = readonly (readonly [key: string, value: Uint8Array])[];
 
 export interface Replica extends System {
-  /** From now on reports changes: of these keys at least. `isEarly`: it is reported again when it is stored. */
+  /** Starts reporting changes of at least these keys. A change with `isEarly` is reported again when it is stored. */
   watch(keys: readonly string[], show: (value: Uint8Array, isEarly?: boolean) => void): void;
   /** Writes a key that is watched. */
   change(key: string, value: Uint8Array): Promise<unknown>;
-  /** Writes for all tabs. Tabring resolves when all have stored it; of the others, `watch` tells. */
+  /** Writes to all tabs. Tabring resolves when all tabs have stored the entries; for other systems, use `watch`. */
   spread(entries: Entries): Promise<unknown>;
 }
 
 export function tabringReplica(store: Store): Replica {
-  // An update of YCSB has not read what it replaces. A blind put would pile up siblings, so the last write wins, as
-  // in the floor.
+  // A YCSB update does not read the value that it replaces. Such blind puts would pile up siblings, so use
+  // last-write-wins, as the baseline does.
   const policy = "last-write-wins";
-  // What `store.bucket(name)` does by default, but with bytes for JSON.
+  // The defaults of `store.bucket(name)`, but with raw bytes instead of JSON.
   const watched = store.bucket<Uint8Array>("watched", {
     codec: { encode: (value) => value, decode: (bytes) => bytes },
     conflicts: "newest",
@@ -37,12 +37,12 @@ export function tabringReplica(store: Store): Replica {
   };
 }
 
-export function floorReplica(floor: Floor): Replica {
-  const put = floor.put.bind(floor);
+export function baselineReplica(baseline: Baseline): Replica {
+  const put = baseline.put.bind(baseline);
   return {
-    get: floor.get.bind(floor),
+    get: baseline.get.bind(baseline),
     put,
-    watch: (_, show) => (floor.onPut = (value, isStored) => show(value, !isStored)),
+    watch: (_, show) => (baseline.onPut = (value, isStored) => show(value, !isStored)),
     change: put,
     spread: (entries) => Promise.all(entries.map(([key, value]) => put(key, value))),
   };

@@ -1,4 +1,4 @@
-/** Limits for the messages and flushes that a ring needs. Measured in counts on virtual time. */
+/** Upper bounds for the messages and flushes that a ring needs, counted in virtual time. */
 
 import { expect, test } from "vitest";
 import { formingCost, loadCost } from "./ring-costs.ts";
@@ -12,7 +12,7 @@ test("an empty ring forms with few messages and flushes, however many partitions
   expect(twelve.joinMs).toBeLessThan(1_000);
 });
 
-test("twelve tabs whose replies are all late send hardly more messages for a request than calm ones", () => {
+test("twelve overloaded tabs send barely more messages per request than lightly loaded tabs", () => {
   const [calm, overloaded] = [loadCost(12), loadCost(256)];
   expect(overloaded.messages).toBeLessThan(1.3 * calm.messages);
   expect(overloaded.failed).toBe(0);

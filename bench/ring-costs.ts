@@ -1,4 +1,4 @@
-/** What rings of simulated nodes cost, in counts that are the same on every machine. */
+/** The costs of rings of simulated nodes, as counts that are the same on every machine. */
 
 import { Prng } from "../src/base/prng.ts";
 import { DynamoNode } from "../src/core/dynamo-node.ts";
@@ -16,7 +16,7 @@ const AT_REST_MS: Millis = 2_500;
 const JOIN_MS_MAX: Millis = 60_000;
 
 export interface FormingCost {
-  /** Without pings and pongs, which measure the time that has passed. */
+  /** Excludes pings and pongs, whose number depends only on the elapsed time. */
   readonly messages: number;
   /** Strict writes of the view. */
   readonly flushes: number;
@@ -24,7 +24,7 @@ export interface FormingCost {
   readonly joinMs: Millis;
 }
 
-/** Empty tabs join one after the other beside a server without data, each when the ring has come to rest. */
+/** Empty tabs join a server that keeps no data, one at a time, each after the ring has settled. */
 export function formingCost(tabs: number): FormingCost {
   const total = { messages: 0, flushes: 0, joinMs: 0 };
   let atLastView = { ...total };
@@ -63,29 +63,29 @@ export function formingCost(tabs: number): FormingCost {
 
 const TABS = 12;
 const KEYS = 1_000;
-/** About what a message costs twelve real tabs that share one core. */
+/** Roughly the cost of a message when twelve real tabs share one core. */
 const MESSAGE_MS: Millis = 1;
 const WARM_UP_MS: Millis = 5_000;
 const LOAD_MS: Millis = 15_000;
 
 export interface LoadCost {
-  /** Of all kinds, for each request that was answered. */
+  /** Messages of all kinds per successful request. */
   readonly messages: number;
   readonly answered: number;
-  /** Requests that ended without their quorum. Those that were rejected unharmed are not among them. */
+  /** Requests that ended without a quorum, excluding those that were rejected as overloaded. */
   readonly failed: number;
 }
 
 /**
- * Twelve tabs share one processor, so each message waits for all that were sent before it, and every extra message
- * slows down all the others. Half of the requests are puts, and each caller asks again when it has its answer.
+ * Simulates twelve tabs that share one CPU, so each message waits for all earlier messages, and every extra message
+ * slows down the rest. Half of the requests are puts, and each caller sends its next request when it gets a response.
  */
 export function loadCost(inFlight: number): LoadCost {
   const total = { messages: 0, answered: 0, failed: 0 };
   let busyUntil = 0;
   const drawMs = (prng: Prng): Millis => {
     busyUntil = Math.max(busyUntil, simulator.now) + MESSAGE_MS;
-    // Tabs get the processor in no fixed order.
+    // Add jitter, because tabs are scheduled in no fixed order.
     return Math.ceil(((busyUntil - simulator.now) * prng.between(25, 175)) / 100);
   };
   const simulator: Simulator = new Simulator(1, {

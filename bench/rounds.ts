@@ -1,4 +1,4 @@
-/** What the parts share: loading keys, and playing rounds of the closed loop in several tabs. */
+/** Helpers shared by the parts: loading keys, and running rounds of the closed loop in several tabs. */
 
 import { setTimeout as pause } from "node:timers/promises";
 import { browserTasks } from "./browser-tasks.ts";
@@ -14,7 +14,7 @@ import { type Cpu, type Tabs, call, totalOf } from "./tabs.ts";
 const LOADED_AT_ONCE = 20_000;
 const KEYS_CHECKED = 100;
 
-/** What a part is given. */
+/** The input of a benchmark part. */
 export interface Job {
   readonly plan: Plan;
   readonly subject: Subject;
@@ -30,7 +30,7 @@ export interface Setting {
   readonly keys: number;
 }
 
-/** The first three add up to `cpuMicrosPerRequest`. The last is the share of it that was spent after the round. */
+/** The first three fields add up to `cpuMicrosPerRequest`. `deferredMicros` is the part spent after the round. */
 export type CpuSplit = Readonly<Record<`${keyof Cpu | "deferred"}Micros`, number>>;
 
 export const isPeer = (system: SystemName): boolean => system !== "tabring" && system !== "floor";
@@ -58,14 +58,14 @@ export async function prepare(job: Job, system: SystemName, keys: number): Promi
   await job.tabs.rest();
 }
 
-/** The same without a rest, if `loaded` keys are there already. */
+/** Like `prepare`, but skips the first `loaded` keys and does not wait for deferred work. */
 export async function warmUp(job: Job, system: SystemName, keys: number, loaded: number): Promise<void> {
   const { tabs, plan } = job;
   for (const from of range(loaded, keys, LOADED_AT_ONCE)) {
     job.progress(`${system}: loading, ${from} of ${keys} keys`);
     await call(tabs.pages[0]!, "load", system, from, Math.min(keys, from + LOADED_AT_ONCE), isPeer(system) ? 64 : 256);
   }
-  // A get of another library reads only its own tab, which may not have the key yet.
+  // The other libraries read only from the local tab, which may not have the key yet.
   if (isPeer(system)) await tabs.quiet();
   const drivers = tabs.pages.length;
   await play(
@@ -111,7 +111,9 @@ export async function play(
   );
 }
 
-/** One turn of a system: a round of each setting, and then a rest. Returns figures in the order of `settings`. */
+/**
+ * Runs one turn of a system: a round per setting, then the deferred work. Returns metrics in the order of `settings`.
+ */
 export async function playTurn(
   job: Job,
   system: SystemName,
@@ -132,9 +134,9 @@ export async function playEach(
 ): Promise<Played[]> {
   const { tabs } = job;
   const played: Played[] = [];
-  // Light loads go first, so that they do not meet what heavy ones leave behind.
+  // Light loads go first, so that they are not slowed down by the leftover work of heavy loads.
   for (const [i, setting] of [...settings.entries()].sort(([, a], [, b]) => a.inFlight - b.inFlight)) {
-    // Each round has its own seed, or it would find the keys of the last one in the cache.
+    // Each round has its own seed, or it would find the previous round's keys in the cache.
     played[i] = await tabs.timed(() => play(job, system, setting, turn * 100 + i, durationMs));
     job.progress(
       `${system}, round ${turn}, ${titleOf(setting)}: ${figuresOf(played[i].result, 0).throughput.toFixed(0)}/s`,
@@ -148,7 +150,7 @@ interface Played {
   readonly cpu: Cpu;
 }
 
-/** Shares the processor time of a rest among the rounds before it, by their numbers of puts. */
+/** Distributes the CPU time of deferred work over the preceding rounds, in proportion to their puts. */
 export function billed(
   played: readonly Played[],
   rest: Cpu = { renderers: 0, browser: 0, network: 0 },
@@ -167,7 +169,7 @@ export function billed(
   });
 }
 
-/** Some keys from all over the range. */
+/** Returns an evenly spaced sample of the keys in the range. */
 export const someOf = (from: number, before: number): number[] =>
   range(from, before, Math.ceil((before - from) / KEYS_CHECKED));
 
@@ -191,10 +193,10 @@ export async function printBrowserTasks({ tabs }: Job, title: string, work: () =
   console.log([`The browser process, ${title}. Processor time of its background tasks:`, ...rows].join("\n"));
 }
 
-/** For one tab and one second. */
+/** Per tab and second. */
 export type IdleFigures = Readonly<Record<"idleCpuMs" | "idleBytes" | "idleFrames" | "idleTransactions", number>>;
 
-/** By default for ten seconds, the period of anti-entropy and of the scrub. */
+/** Measures idle tabs, by default for ten seconds, which is the period of anti-entropy and of the scrub. */
 export async function idle({ tabs, plan, progress }: Job): Promise<IdleFigures> {
   progress("idle");
   const ms = 10 * plan.roundMs;

@@ -1,7 +1,7 @@
 /**
- * Measures how smoothly the lab draws: 60 simulated nodes with gossip and callers, played at several speeds
- * in headless Chromium. It reports the times between frames and asserts nothing. It uses the pages of the
- * last build (npx vite build app).
+ * Measures how smoothly the lab renders 60 simulated nodes with gossip and clients, at several playback speeds in
+ * headless Chromium. It reports frame times and asserts nothing. It uses the pages of the last build (npx vite build
+ * app).
  *
  *   npm run bench:lab -- [--nodes 60] [--seconds 10] [--json]
  */

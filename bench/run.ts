@@ -1,9 +1,9 @@
 /**
- * `npm run bench`: measures Tabring beside a floor written by hand (baseline.ts) and beside other libraries (compare/).
- * plan.ts has the flags, parts/ the measurements, and docs/performance.md the method.
+ * `npm run bench`: compares Tabring with a hand-written baseline (baseline.ts) and with other libraries (compare/).
+ * plan.ts defines the flags, parts/ has the measurements, and README.md explains the method.
  *
- * Each measurement has its own browser, so one that fails takes no other with it; the exit code is then 1. A missed
- * target is no failure. Progress goes to stderr. The figures are saved after each measurement.
+ * Each measurement has its own browser, so a failure does not affect the others, but the exit code is then 1. A slow
+ * result is not a failure. Progress goes to stderr. The results are saved after each measurement.
  */
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -32,7 +32,7 @@ import { type Subject, TABS } from "./systems.ts";
 import { Tabs } from "./tabs.ts";
 
 const SAVED = "test-results/bench.json";
-/** A measurement that makes no progress for this long, beyond the time of its rounds, is given up. */
+/** A measurement is aborted if it makes no progress for this long, in addition to the time of its rounds. */
 const STALLED_MS = 240_000;
 const HEARTBEAT_MS = 15_000;
 
@@ -49,7 +49,7 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   rings,
   scale,
   tables,
-  // Loading the simulator takes seconds.
+  // These parts are imported lazily, because loading the simulator takes seconds.
   async *counts(job) {
     yield* (await import("./parts/counts.ts")).counts(job);
   },
@@ -66,7 +66,7 @@ function subjectsOf(part: PartName, { systems }: Plan): readonly Subject[] {
   return systems.filter((subject) => (subject === "tabring") !== (part === "peers"));
 }
 
-function tell(text: string): void {
+function report(text: string): void {
   const line = `${new Date(performance.now()).toISOString().slice(11, 19)} ${text}`;
   process.stderr.write(`${line}\n`);
 }
@@ -81,7 +81,7 @@ async function versionOf(subject: Subject): Promise<string | undefined> {
   return libraries.versionOf(PEERS[subject]);
 }
 
-/** Never rejects. */
+/** Runs one measurement. Never rejects: an error is returned as `failure`. */
 async function attempt(
   part: PartName,
   job: Omit<Job, "progress">,
@@ -94,7 +94,7 @@ async function attempt(
   const progress = (text: string): void => {
     silentMs = 0;
     watchdog?.refresh();
-    tell(`${label}: ${text}`);
+    report(`${label}: ${text}`);
   };
   const collect = async (): Promise<void> => {
     for await (const row of RUN[part]({ ...job, progress })) rows.push(row);
@@ -105,14 +105,14 @@ async function attempt(
     await new Promise<void>((resolve, reject) => {
       watchdog = setInterval(() => {
         silentMs += HEARTBEAT_MS;
-        if (silentMs < STALLED_MS + (10 + job.plan.rounds) * job.plan.roundMs) tell(`${label}: still at it`);
+        if (silentMs < STALLED_MS + (10 + job.plan.rounds) * job.plan.roundMs) report(`${label}: still running`);
         else reject(new Error(`No progress for ${silentMs / 1_000} s.`));
       }, HEARTBEAT_MS);
       collect().then(resolve, reject);
     });
     return { version, rows };
   } catch (error) {
-    tell(`${label}: FAILED. ${String(error)}`);
+    report(`${label}: FAILED. ${String(error)}`);
     return {
       version,
       failure: String(error)
@@ -129,7 +129,7 @@ async function attempt(
 
 async function measure(plan: Plan): Promise<Measurement[]> {
   const jobs = plan.parts.flatMap((part) => subjectsOf(part, plan).map((subject) => ({ part, subject })));
-  if (jobs.length === 0) throw new UsageError("None of these parts measures one of these systems.");
+  if (jobs.length === 0) throw new UsageError("None of the selected parts measures any of the selected systems.");
   const conditions = {
     machine: `${cpus()[0]?.model}, ${type()}, Node ${process.versions.node}`,
     processors: availableParallelism(),
@@ -175,7 +175,7 @@ async function measure(plan: Plan): Promise<Measurement[]> {
   } finally {
     await scope.close();
   }
-  tell(`The figures are in ${SAVED}.`);
+  report(`The results are in ${SAVED}.`);
   // Rounded as in the file, so that the tables are the same whenever they are written.
   return fromFile(toFile(all));
 }

@@ -1,4 +1,4 @@
-/** What a measurement has started. `close` undoes it in the opposite order, even if only a part was set up. */
+/** The resources that a measurement has started. `close` releases them in reverse order, even after a partial setup. */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ export class Scope {
   readonly #undo: (() => Promise<unknown>)[] = [];
   #closing: Promise<void> | undefined;
 
-  /** What is started after `close`, by work that ran out of time, is undone at once. */
+  /** A resource that is registered after `close`, by work that timed out, is released immediately. */
   defer(undo: () => Promise<unknown>): void {
     this.#undo.push(undo);
     if (this.#closing !== undefined) void this.close();
@@ -20,7 +20,9 @@ export class Scope {
     return folder;
   }
 
-  /** May be called again while it runs: by a signal, and then by the code that failed because of it. */
+  /**
+   * May be called again while it runs: first by a signal handler, then by the code that failed because of the signal.
+   */
   close(): Promise<void> {
     return (this.#closing = Promise.resolve(this.#closing).then(async () => {
       for (let each = this.#undo.pop(); each !== undefined; each = this.#undo.pop())

@@ -1,4 +1,4 @@
-/** A table and a bucket of one store behind the same interface, in a tab. Both get the same values. */
+/** A common interface for a table and a bucket of the same store, which get the same values. Runs in a tab. */
 
 import type { ReadOptions, Store } from "../src/index.ts";
 import type { System } from "./closed-loop.ts";

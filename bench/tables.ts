@@ -1,4 +1,4 @@
-/** The tables of the benchmark. They are Markdown with even columns, for the terminal and results.md alike. */
+/** The benchmark's result tables, as Markdown with aligned columns that suits both the terminal and results.md. */
 
 import { PEERS } from "./compare/peers.ts";
 import { rounded } from "./figures.ts";

@@ -9,13 +9,13 @@ import type { BenchPage } from "./page.ts";
 import type { Scope } from "./scope.ts";
 import { serve } from "./site.ts";
 
-/** The browser is quiet if it uses less than this share of one core for each tab, and two more, for QUIET_MS. */
+/** The browser is quiet if, for QUIET_MS, it uses less than this share of a core times the number of tabs plus two. */
 const QUIET_SHARE = 0.05;
 const QUIET_MS = 300;
 const REST_MS_MAX = 90_000;
 const ERRORS_SHOWN = 5;
 
-/** Processor seconds. IndexedDB runs in `browser`, which also has all other helper processes. */
+/** CPU seconds. `browser` includes IndexedDB and all other helper processes. */
 export type Cpu = Readonly<Record<"renderers" | "browser" | "network", number>>;
 
 export const totalOf = (cpu: Cpu): number => sum(Object.values(cpu));
@@ -23,7 +23,7 @@ export const totalOf = (cpu: Cpu): number => sum(Object.values(cpu));
 type Methods = { [Name in keyof BenchPage]: Extract<BenchPage[Name], (...given: never[]) => unknown> };
 type Answer<Name extends keyof Methods> = Awaited<ReturnType<Methods[Name]>>;
 
-/** Calls a method of the page. JSON costs the tab far less than Playwright's own way to carry long lists. */
+/** Calls a method of the page. For long arrays, JSON costs the tab far less than Playwright's own serialization. */
 export async function call<Name extends keyof Methods>(
   page: Page,
   name: Name,
@@ -41,9 +41,9 @@ export class Tabs {
   /** The folder of the built page and its source maps. */
   readonly builtFolder: string;
   browserVersion: string | undefined;
-  /** What the tabs are told of the device's memory, if it is set before the first one opens. */
+  /** Overrides `navigator.deviceMemory`. Must be set before the first tab opens. */
   deviceGiB: number | undefined;
-  /** Whether Chromium keeps IndexedDB in SQLite, if it is set before the first tab opens. */
+  /** Whether Chromium keeps IndexedDB in SQLite. Must be set before the first tab opens. */
   usesSqlite = false;
   #browser: { readonly context: BrowserContext; readonly inspector: CDPSession } | undefined;
   #errors = 0;
@@ -81,7 +81,7 @@ export class Tabs {
     return Promise.all(this.pages.map((page) => call(page, name, ...given)));
   }
 
-  /** What all processes of the browser use while `work` runs. */
+  /** Measures the CPU time of all browser processes while `work` runs. */
   async timed<Result>(work: () => Promise<Result>): Promise<{ result: Result; cpu: Cpu }> {
     const processes = async () => (await this.#browser!.inspector.send("SystemInfo.getProcessInfo")).processInfo;
     const before = new Map((await processes()).map(({ id, cpuTime }) => [id, cpuTime]));
@@ -103,7 +103,7 @@ export class Tabs {
         throw new Error(`The browser is still busy ${REST_MS_MAX / 1_000} s after its load.`);
   }
 
-  /** Waits until the work that was put off is done, so that it is not billed to the next system. */
+  /** Waits until deferred work is done, so that it is not charged to the next system. */
   async rest(): Promise<void> {
     await this.all("finishDeferredWork");
     await this.quiet();

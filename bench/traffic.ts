@@ -1,6 +1,7 @@
 /**
- * Counts what a system writes to disk and wire, by wrapping the browser's own methods of IndexedDB and data channels.
- * So the measured code needs no counters, and both systems are counted alike. Only the floor counts its own messages.
+ * Counts a system's disk and network traffic by wrapping the browser's IndexedDB and data channel methods. The measured
+ * code therefore needs no counters, and both systems are counted in the same way. The one exception is that the
+ * baseline counts its own messages.
  */
 
 import { FRAME_KIND, FrameReader, readNotes } from "../src/wire/frame.ts";
@@ -31,24 +32,24 @@ export function startCounting(name: "tabring" | "floor"): { stop(): Traffic } {
   };
   const isOurs = (database: IDBDatabase): boolean => database.name.split("/")[0] === name;
   const undo = [
-    standBefore(IDBDatabase.prototype, "transaction", (database, [, mode]) => {
+    intercept(IDBDatabase.prototype, "transaction", (database, [, mode]) => {
       if (!isOurs(database)) return;
       if (mode === "readwrite") counts.writeTransactions++;
       else counts.readTransactions++;
     }),
     ...(["put", "add"] as const).map((method) =>
-      standBefore(IDBObjectStore.prototype, method, (store) => {
+      intercept(IDBObjectStore.prototype, method, (store) => {
         if (isOurs(store.transaction.db)) counts.recordsWritten++;
       }),
     ),
-    standBefore(WebSocket.prototype, "send", (_, [data]) => {
+    intercept(WebSocket.prototype, "send", (_, [data]) => {
       counts.serverBytes += (data as Uint8Array | string).length;
     }),
-    standBefore(IDBObjectStore.prototype, "get", (store) => {
+    intercept(IDBObjectStore.prototype, "get", (store) => {
       if (isOurs(store.transaction.db)) counts.recordsRead++;
     }),
-    standBefore(RTCDataChannel.prototype, "send", (channel, [data]) => {
-      // One end of a link of tabring has no name for its channel.
+    intercept(RTCDataChannel.prototype, "send", (channel, [data]) => {
+      // Identify the baseline's channels, because a Tabring channel has no label at one end of the link.
       if ((channel.label === "floor") !== (name === "floor")) return;
       const frame = data as Uint8Array;
       counts.frames++;
@@ -64,26 +65,26 @@ export function startCounting(name: "tabring" | "floor"): { stop(): Traffic } {
   };
 }
 
-/** Calls `stored` whenever a transaction of this page that has written is complete, until the result is called. */
+/** Calls `stored` whenever a transaction of this page that has written completes. Returns a function to stop. */
 export function watchCommits(stored: () => void): () => void {
   const undo = (["put", "add"] as const).map((method) =>
-    standBefore(IDBObjectStore.prototype, method, (store) => store.transaction.addEventListener("complete", stored)),
+    intercept(IDBObjectStore.prototype, method, (store) => store.transaction.addEventListener("complete", stored)),
   );
   return () => undo.forEach((each) => each());
 }
 
-/** Shows `look` each call of a method before it happens. The returned function removes the wrapper. */
-function standBefore<Host extends object, Name extends keyof Host>(
+/** Wraps a method so that `look` is called before each call. The returned function removes the wrapper. */
+function intercept<Host extends object, Name extends keyof Host>(
   prototype: Host,
   name: Name,
   look: (host: Host, parameters: readonly unknown[]) => void,
 ): () => void {
   const method = prototype[name] as (...parameters: unknown[]) => unknown;
-  function standIn(this: Host, ...parameters: unknown[]): unknown {
+  function wrapper(this: Host, ...parameters: unknown[]): unknown {
     look(this, parameters);
     return method.apply(this, parameters);
   }
-  prototype[name] = standIn as Host[Name];
+  prototype[name] = wrapper as Host[Name];
   return () => (prototype[name] = method as Host[Name]);
 }
 
@@ -97,7 +98,7 @@ export function messagesIn(frame: Uint8Array): number {
   let messages = 0;
   while (reader.left > 0) {
     const head = reader.uint();
-    // The first part of a cut message gives the length of the whole.
+    // The first fragment of a split message also carries the total length.
     if (head % 4 === 1) reader.uint();
     reader.view(Math.floor(head / 4));
     messages++;

@@ -1,16 +1,16 @@
-/** Browsers with a profile on disk each, and the tabs in them that share one value. */
+/** Simulated devices (browsers with separate on-disk profiles) whose tabs share one value. */
 
 import { type BrowserContext, type Page, chromium, errors } from "@playwright/test";
 import { chromiumLaunch } from "../../e2e/support/browser.ts";
 
-/** What the page has. Times are milliseconds since 1970. */
+/** A global in the page. Times are milliseconds since the Unix epoch. */
 declare const shared: {
   readonly shownAt: Map<string, number>;
   readonly opened: Promise<(text: string) => unknown>;
   now(): number;
 };
 
-/** A script for the start of a page. */
+/** An init script that prevents the page from using STUN or TURN servers. */
 export const NO_ICE_SERVERS = `window.RTCPeerConnection = class extends RTCPeerConnection {
   constructor(config) {
     if (config?.iceServers?.length) throw new Error("The comparison uses no STUN or TURN server.");
@@ -30,9 +30,9 @@ export function pageHtml(server: unknown): string {
 export function openDevice(profile: string, { args = [], ...launch } = chromiumLaunch()): Promise<BrowserContext> {
   return chromium.launchPersistentContext(profile, {
     ...launch,
-    // No other name is resolved, so no library reaches a public server.
+    // Only local host names resolve, so no library can reach a public server.
     args: [...args, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"],
-    // With this permission WebRTC uses this computer's addresses directly, and announces no names in the network.
+    // With this permission, WebRTC uses this computer's IP addresses directly and announces no mDNS names.
     permissions: ["microphone"],
   });
 }
@@ -43,7 +43,7 @@ export async function openTab(device: BrowserContext, address: string): Promise<
   return tab;
 }
 
-/** Returns when the write began. */
+/** Writes the text, and returns the time at which the write began. */
 export function write(tab: Page, text: string): Promise<number> {
   return tab.evaluate(async (text) => {
     const set = await shared.opened;
@@ -53,7 +53,7 @@ export function write(tab: Page, text: string): Promise<number> {
   }, text);
 }
 
-/** When the tab first showed the text; undefined if it does not in time. */
+/** Returns the time at which the tab first showed the text, or undefined on timeout. */
 export async function shownAt(tab: Page, text: string, timeout: number): Promise<number | undefined> {
   try {
     const at = await tab.waitForFunction((text) => shared.shownAt.get(text), text, { timeout, polling: 50 });

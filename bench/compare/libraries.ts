@@ -1,4 +1,4 @@
-/** The libraries of the comparison, and what can be measured of them without a browser. */
+/** The compared libraries, and the properties that can be measured without a browser. */
 
 import { execSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -14,7 +14,7 @@ export const ROOT = join(HERE, "..", "..");
 export interface Library {
   readonly title: string;
   readonly npm: string;
-  /** Its name in `server.js`. */
+  /** The name of the library's server in `server.js`. */
   readonly server: string;
   readonly page: URL;
 }
@@ -41,7 +41,7 @@ export function versionOf({ npm }: Pick<Library, "npm">): string {
   return (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 }
 
-/** Without empty lines, and without the first and last line of `share`. */
+/** Counts the page's lines, excluding empty lines and the first and last line of `share`. */
 export function linesOf({ page }: Library): number {
   return (
     readFileSync(page, "utf8")
@@ -50,7 +50,7 @@ export function linesOf({ page }: Library): number {
   );
 }
 
-/** Where TypeScript finds the declarations. */
+/** Reports where the library's type declarations come from. */
 export function typesOf({ npm }: Library): string {
   const from = join(npm === "tabring" ? ROOT : HERE, "page.ts");
   const options = { module: ts.ModuleKind.ESNext, moduleResolution: ts.ModuleResolutionKind.Bundler };
@@ -59,7 +59,7 @@ export function typesOf({ npm }: Library): string {
   return file.includes("/node_modules/@types/") ? "from `@types`" : "included";
 }
 
-/** The minified scripts of a page, by their names. The first to load is `page.js`. */
+/** Bundles a page, and returns its minified scripts by file name. The entry point is `page.js`. */
 export async function scriptsOf({ page }: Pick<Library, "page">): Promise<ReadonlyMap<string, Uint8Array>> {
   const { outputFiles } = await build({
     entryPoints: { page: fileURLToPath(page) },

@@ -12,7 +12,7 @@ import { startLibraryServer } from "./start-server.ts";
 const WARM_UPS = 5;
 const WRITES = 30;
 const BETWEEN_MS = 100;
-/** For work in the background: after the tabs have met, and before they close. */
+/** A pause for background work, after the tabs have connected and before they close. */
 const REST_MS = 2_000;
 const ARRIVAL_MS = 60_000;
 const REMAINS_MS = 10_000;
@@ -46,7 +46,7 @@ export async function measure(library: Library, devices: Devices, folder: string
     const latenciesMs = await latencies(devices, origin);
     const bytes = gzippedBytes(loaded);
     const onNewDevice = await remains(devices.newcomer, origin);
-    server.demand();
+    server.assertRunning();
     await server.stop();
     return { bytes, latenciesMs, onNewDevice, withoutServer: await remains(devices.reader, origin) };
   } finally {
@@ -59,11 +59,11 @@ async function latencies(devices: Devices, origin: string): Promise<number[]> {
   const [writer, reader] = [await openTab(devices.writer, origin), await openTab(devices.reader, origin)];
   const send = async (text: string): Promise<number> => {
     const written = await write(writer, text);
-    // The tabs are left alone while the value travels.
+    // Do not poll the tabs while the value is in flight.
     await pause(BETWEEN_MS);
     const shown = await shownAt(reader, text, ARRIVAL_MS);
     if (shown === undefined) throw new Error(`"${text}" did not reach the second device.`);
-    // The next write must not wait for what is left of this one, such as a checkpoint.
+    // Let the remaining work of this write, such as a checkpoint, finish before the next write.
     await pause(BETWEEN_MS);
     return shown - written;
   };

@@ -16,16 +16,16 @@ export const PEER_NAMES = Object.keys(PEERS) as readonly PeerName[];
 
 type Value = Uint8Array | string;
 
-/** What a file in `peers/` exports. It calls `show` with each new value of any key. */
+/** The interface of each module in `peers/`. The module calls `show` with each new value of any key. */
 export interface PeerModule {
   open(server: unknown, show: (value: Value) => void): Peer | Promise<Peer>;
 }
 
 export interface Peer {
-  /** It stores texts, and no bytes. */
+  /** Whether the library stores strings rather than bytes. */
   readonly isText?: boolean;
   isLinked(others: number): boolean;
   read(key: string): Value | undefined | Promise<Value | undefined>;
-  /** One call of the library. */
+  /** Writes all entries in a single call to the library. */
   write(entries: readonly (readonly [key: string, value: Value])[]): unknown;
 }

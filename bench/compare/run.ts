@@ -38,7 +38,7 @@ function rowOf(library: Library, { bytes, latenciesMs, withoutServer, onNewDevic
   ]);
 }
 
-// Refuses all arguments.
+// Reject any command-line arguments.
 parseArgs({});
 const load = loadavg()[0]!.toFixed(1);
 installLibraries();

@@ -1,6 +1,7 @@
 /**
- * The server of one library, in a process of its own, on a free port of this computer. It keeps its files in the
- * working folder, and sends its parent what a page needs to reach it. Arguments: its name, the pages' origin.
+ * Runs one library's server in its own process, on a free local port. The server stores its files in the working
+ * directory, and sends the parent process the details that a page needs to connect. The arguments are the server's name
+ * and the origin of the pages.
  */
 
 import { once } from "node:events";
@@ -46,7 +47,7 @@ const SERVERS = {
   },
 
   async "y-webrtc"() {
-    // Its script has no option for the host, and would listen on all of them.
+    // The y-webrtc script has no option for the host, and would listen on all interfaces.
     const server = http.createServer();
     const listen = server.listen.bind(server);
     http.createServer = () => Object.assign(server, { listen: () => listen(LOCAL) });
@@ -74,7 +75,7 @@ const SERVERS = {
     return addressOf((await startSignalingServerSimplePeer(LOCAL)).server);
   },
 
-  /** Only the relay. GUN's whole server would also look for others by multicast, and keep a fourth copy on disk. */
+  /** Only GUN's relay. The full server would also discover peers by multicast and keep a fourth copy on disk. */
   async gun() {
     const { default: Gun } = await import("gun/gun.js");
     await import("gun/lib/yson.js");
@@ -88,7 +89,7 @@ const SERVERS = {
     const { Repo } = await import("@automerge/automerge-repo");
     const { WebSocketServerAdapter } = await import("@automerge/automerge-repo-network-websocket");
     const server = new WebSocketServer(LOCAL);
-    // By default it drops a page that is busy for five seconds.
+    // With the default timeout, the adapter drops a page that is busy for five seconds.
     const repo = new Repo({ network: [new WebSocketServerAdapter(server, 60_000)] });
     const { url } = repo.create(Object.fromEntries(Array.from({ length: 64 }, (_, i) => [`group${i}`, {}])));
     return { address: await addressOf(server), document: url };

@@ -4,10 +4,10 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 
 export interface LibraryServer {
-  /** What a page needs to reach it. */
+  /** The details that a page needs to connect to the server. */
   readonly address: Promise<unknown>;
-  /** Throws if it has ended by itself. */
-  demand(): void;
+  /** Throws if the server has exited unexpectedly. */
+  assertRunning(): void;
   stop(): Promise<unknown>;
 }
 
@@ -18,15 +18,15 @@ export function startLibraryServer(name: string, folder: string, origin = ""): L
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });
   const ended = once(server, "exit");
-  const demand = (): void => {
-    if (server.exitCode !== null) throw new Error(`The server of ${name} has ended; see above.`);
+  const assertRunning = (): void => {
+    if (server.exitCode !== null) throw new Error(`The server of ${name} has exited; see its output above.`);
   };
   return {
     address: Promise.race([once(server, "message"), ended]).then(([address]: unknown[]) => {
-      demand();
+      assertRunning();
       return address;
     }),
-    demand,
+    assertRunning,
     stop: () => {
       server.kill();
       return ended;

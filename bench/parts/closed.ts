@@ -1,4 +1,4 @@
-/** YCSB in a closed loop, Tabring beside the floor: the parts "closed", "keys" and "uncached". */
+/** Closed-loop YCSB for Tabring and the baseline: the parts "closed", "keys" and "uncached". */
 
 import { type Figures, type Grouping, groupingOf, medians, ratios, spreadOf, sum } from "../figures.ts";
 import {
@@ -21,23 +21,25 @@ import {
 import { openSystems } from "../systems.ts";
 
 const SYSTEMS = ["tabring", "floor"] as const;
-/** The closed loop plays this many times `--rounds`, because single turns on a shared machine differ by a third. */
+/** The closed loop runs this multiple of `--rounds`, because single turns on a shared machine differ by a third. */
 const TURNS_PER_ROUND = 3;
 const COUNTING_MS = 200;
 const SETTLING_ROUND_MS = 2_000;
 const SETTLING_ROUNDS_MAX = 300;
-/** A journal is steady if folds have removed this share of as many rows as were added, over these rounds. */
+/**
+ * A journal is steady if, over `STEADY_ROUNDS` rounds, checkpoints remove this share of the number of entries added.
+ */
 const STEADY_SHARE = 0.8;
 const STEADY_ROUNDS = 4;
-/** Its cache holds a third of 100,000 keys. */
+/** With this much device memory, the cache holds a third of 100,000 keys. */
 const PHONE_GIB = 2;
 
 export interface Compared extends Setting {
   readonly tabring: Figures & CpuSplit & Partial<Grouping>;
   readonly floor: Figures & CpuSplit & Partial<Grouping>;
-  /** Tabring's figures divided by the floor's. */
+  /** Tabring's metrics divided by the baseline's. */
   readonly ratio: Figures;
-  /** The lowest and the highest ratio of throughput. Missing in the figures of earlier runs. */
+  /** The lowest and the highest throughput ratio. Missing from the results of earlier runs. */
   readonly spread?: readonly [number, number];
 }
 
@@ -49,7 +51,7 @@ export interface UncachedRow extends Setting, Figures, CpuSplit {
 
 type Turns = Record<"tabring" | "floor", (Figures & CpuSplit)[][]>;
 
-/** The systems take turns, and so does the one that goes first. */
+/** The systems take turns, and alternate which of them goes first. */
 async function compare(job: Job, settings: readonly Setting[], keys: number, count: number): Promise<Compared[]> {
   const turns: Turns = { tabring: [], floor: [] };
   for (let turn = 1; turn <= count; turn++)
@@ -91,8 +93,9 @@ export async function* closed(job: Job): AsyncGenerator<ClosedRow> {
 }
 
 /**
- * Plays until the journals no longer grow. From then on, folds go with the load. The rows that loaded the keys must be
- * gone too: fewer of their writes were replaced, so they cost more to fold than any row of the load itself.
+ * Runs the load until the journals stop growing, so that checkpoints keep pace with the load. The entries from the
+ * initial loading of keys must also be gone: fewer of their writes were overwritten, so they cost more to checkpoint
+ * than any entry of the workload itself.
  */
 async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
   const loadedTo = await job.tabs.all("journalRow", "newest");
@@ -110,8 +113,8 @@ async function reachSteadyState(job: Job, setting: Setting): Promise<void> {
 }
 
 /**
- * The same tabs, first with few keys and then with ten times as many. A is played without rests, so that its figures
- * are those of a lasting load. B would need half a minute to reach that state, and is played in turns.
+ * Measures the same tabs with few keys and then with ten times as many. Workload A runs without pauses, so that its
+ * metrics reflect a sustained load. Workload B would need half a minute to reach that state, so it runs in turns.
  */
 export async function* keys(job: Job): AsyncGenerator<KeysRow> {
   const { tabs, plan } = job;
@@ -149,7 +152,7 @@ export async function* keys(job: Job): AsyncGenerator<KeysRow> {
   }
 }
 
-/** Tabring alone, with more keys than its cache holds. It does not rest between the rounds. */
+/** Measures only Tabring, with more keys than its cache holds and no pauses between rounds. */
 export async function* uncached(job: Job): AsyncGenerator<UncachedRow> {
   const { tabs, plan } = job;
   tabs.deviceGiB = PHONE_GIB;

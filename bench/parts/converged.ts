@@ -7,12 +7,12 @@ import { type Job, isPeer, someOf } from "../rounds.ts";
 import { TABS, openSystems } from "../systems.ts";
 import { call, totalOf } from "../tabs.ts";
 
-/** The other libraries also take many writes in one call. */
+/** The other libraries are also measured with this many writes per call. */
 export const BATCH = 32;
 
 interface Rates {
   readonly perSecond: number;
-  /** Until the last tab has finished writing to IndexedDB. */
+  /** The rate measured until the last tab has finished writing to IndexedDB. */
   readonly storedPerSecond: number;
 }
 
@@ -46,7 +46,7 @@ async function burst(
   );
   const from = Math.min(...spans.map((span) => span.from));
   const to = shown.flat().reduce((last, { at }) => Math.max(last, at), Math.max(...spans.map((span) => span.to)));
-  // Tabring and the floor have stored what they report.
+  // Tabring and the baseline report a write only after storing it. The other libraries may still be writing.
   if (isPeer(system)) await tabs.quiet();
   const storedAt = Math.max(to, ...(await tabs.all("storedAt")));
   return { perSecond: (writes * 1_000) / (to - from), storedPerSecond: (writes * 1_000) / (storedAt - from) };
@@ -69,7 +69,7 @@ export async function* converged(job: Job): AsyncGenerator<ConvergedRow> {
         const setting = { system, drivers, writes, perCall };
         const rounds: Rates[] = [];
         const first = written;
-        // A slow system gets fewer rounds: each of them is long.
+        // A slow system gets fewer rounds, because each of its rounds takes long.
         const until = performance.now() + plan.rounds * plan.roundMs;
         const { cpu } = await tabs.timed(async () => {
           for (; rounds.length < plan.rounds && performance.now() < until; written += writes)

@@ -1,4 +1,4 @@
-/** Messages of simulated rings under overload and while they form. The counts are the same on every machine. */
+/** Counts the messages of simulated rings under overload and while they form. The counts are deterministic. */
 
 import { setImmediate as turn } from "node:timers/promises";
 import type { RatioRow } from "../measurements.ts";

@@ -9,7 +9,7 @@ import type { Job } from "../rounds.ts";
 import { type SimulatedRow, simulate } from "./simulated.ts";
 
 const OPEN = 10;
-/** After its start, a node checks that it has no records of the partitions of others. */
+/** Long enough for the check at startup that a node holds no records of other nodes' partitions. */
 const START_MS = 25_000;
 const IDLE_MS = 120_000;
 const KEYS = 200;
@@ -19,9 +19,9 @@ export interface ClosedMembersRow {
   readonly kind: "closed-members";
   readonly open: number;
   readonly closed: number;
-  /** The fewest other open members that one of them reaches. */
+  /** The smallest number of other open members that any open member reaches. */
   readonly reached: number;
-  /** For one open tab and one second. */
+  /** Per open tab and second. */
   readonly idleBytes: number;
   readonly idleBytesWithoutClosed: number;
 }
@@ -37,7 +37,7 @@ export interface CrowdRow {
   /** Gets that failed, or did not find an acknowledged put. */
   readonly failedGets: number;
   readonly lists: number;
-  /** Lists that say that they are complete, and have every acknowledged key. */
+  /** Lists that report themselves as complete and contain every acknowledged key. */
   readonly completeLists: number;
 }
 

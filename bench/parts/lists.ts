@@ -1,4 +1,4 @@
-/** A list of 20 keys in one tab, alone and beside many other keys. */
+/** Lists 20 keys in one tab, with and without many other keys in the store. */
 
 import { medians } from "../figures.ts";
 import type { Job } from "../rounds.ts";
@@ -11,7 +11,7 @@ const FILLED_AT_ONCE = 10_000;
 const LISTS_PER_ROUND = 100;
 
 interface ListFigures {
-  /** The first list after a start, which finds no record in memory. */
+  /** The first list after startup, when no record is cached in memory. */
   readonly firstMs: number;
   readonly laterMs: number;
   readonly laterCpuMs: number;

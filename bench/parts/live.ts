@@ -7,7 +7,9 @@ import { type Job, printProfile } from "../rounds.ts";
 import { TABS, openSystems } from "../systems.ts";
 import { call } from "../tabs.ts";
 
-/** Between two writes of a tab. It is longer than any of the systems holds back a change that follows another. */
+/**
+ * The interval between a tab's writes. It is longer than the delay with which any system batches consecutive changes.
+ */
 const GAP_MS = 123;
 const WARM_UPS = 100;
 const WARM_UP_GAP_MS = 12;
@@ -16,7 +18,7 @@ export interface LiveRow {
   readonly kind: "live";
   readonly system: SystemName;
   readonly drivers: number;
-  /** The floor, when the value has arrived but is not stored yet. */
+  /** True for the baseline's additional row, which measures arrival before the value is stored. */
   readonly isEarly: boolean;
   readonly samples: number;
   readonly p50Ms: number;
@@ -24,7 +26,7 @@ export interface LiveRow {
   readonly maxMs: number;
 }
 
-/** A write is shown when it or a later one of its key is. */
+/** A write counts as shown when it, or a later write of the same key, is shown. */
 export function latenciesOf(written: readonly Sighting[], shown: readonly Sighting[]): number[] {
   return written.map(
     ({ key, version, at }) => shown.find((each) => each.key === key && each.version >= version)!.at - at,

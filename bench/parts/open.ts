@@ -8,7 +8,7 @@ import { type Job, mixesOf, prepare } from "../rounds.ts";
 import { openSystems } from "../systems.ts";
 import { call } from "../tabs.ts";
 
-/** The paper's promise for the 99.9th percentile. */
+/** The Dynamo paper's latency bound for the 99.9th percentile. */
 export const BOUND_MS = 300;
 
 interface Load {
@@ -31,7 +31,7 @@ export interface OpenRow extends OpenFigures, Load {
 
 export const holds = ({ p999Ms }: OpenFigures): boolean => p999Ms < BOUND_MS;
 
-/** Each call of the returned function plays one more round, and returns the figures of all so far. */
+/** Each call of the returned function runs one more round, and returns the metrics of all rounds so far. */
 function roundsAt(job: Job, load: Load, perSecond: number): () => Promise<OpenRow> {
   const { tabs, plan } = job;
   const { system, drivers, durationMs } = load;
@@ -71,8 +71,9 @@ function roundsAt(job: Job, load: Load, perSecond: number): () => Promise<OpenRo
 }
 
 /**
- * Raises the rate until the system misses the bound. The rates on both sides of that edge get all rounds, the others
- * one. Only Tabring goes on beyond the edge: the other systems have no limits, and their queues would only grow.
+ * Raises the rate until the system misses the latency bound. The rates on either side of that threshold get all rounds,
+ * and the other rates get one. Only Tabring continues beyond the threshold, because the other systems do not limit
+ * their queues, which would only grow.
  */
 export async function climb(job: Job, load: Load, rounds: number): Promise<OpenRow[]> {
   const steps = job.plan.rates.map((perSecond) => roundsAt(job, load, perSecond));
@@ -83,7 +84,7 @@ export async function climb(job: Job, load: Load, rounds: number): Promise<OpenR
   };
   for (const [i, step] of steps.entries()) {
     rows.push(await step());
-    // A system that answers far fewer than it is asked has not just had bad luck.
+    // If the system completes far fewer requests than it receives, the miss is not noise and needs no more rounds.
     const isBehind = rows[i]!.answeredPerSecond < 0.7 * rows[i]!.perSecond;
     if (!holds(rows[i]!) && (isBehind || !(await complete(i)))) break;
   }
@@ -98,7 +99,7 @@ export async function* open(job: Job): AsyncGenerator<OpenRow> {
     await prepare(job, system, keys);
     for (const drivers of all) yield* await climb(job, { system, drivers, keys, durationMs: 2 * roundMs }, rounds);
   }
-  // Overload, for longer than a request may take.
+  // Finally, overload Tabring for longer than the request timeout.
   yield await roundsAt(
     job,
     { system: "tabring", drivers: all[0]!, keys, durationMs: 12 * roundMs },

@@ -1,4 +1,4 @@
-/** YCSB on another library. A get reads the own tab, and a put ends when a second tab shows it. */
+/** YCSB on a third-party library. A get reads from the local tab, and a put completes when a second tab shows it. */
 
 import type { Figures } from "../figures.ts";
 import type { SystemName } from "../page.ts";

@@ -1,4 +1,4 @@
-/** One tab with many records, beside the server: how fast it opens, its memory, and what it does when idle. */
+/** One tab with many records, connected to the server: its startup time, its memory use and its idle cost. */
 
 import { medians } from "../figures.ts";
 import { type IdleFigures, type Job, idle, someOf } from "../rounds.ts";
@@ -16,7 +16,7 @@ export interface ReopenRow extends IdleFigures {
   readonly calledMs: number;
   readonly onlineMs: number;
   readonly firstGetMs: number;
-  /** Until online, if the tab was closed right after its last write. */
+  /** The time until the tab is online, if it was closed right after its last write. */
   readonly unrestedMs: number;
   /** Memory above that of an empty store. */
   readonly writtenBytes: number;

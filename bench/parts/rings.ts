@@ -1,4 +1,4 @@
-/** Rings of several real tabs: forming, requests from all of them, and an idle node. */
+/** Rings of several real tabs: the cost of forming the ring, of requests from all tabs, and of an idle node. */
 
 import { type Figures, type Grouping, groupingOf, medians } from "../figures.ts";
 import { range } from "../items.ts";

@@ -15,9 +15,9 @@ import { encodeMessage } from "../../src/wire/codec.ts";
 import { Items, keyOf, range } from "../items.ts";
 import type { Job } from "../rounds.ts";
 
-/** The same for all sizes. In a larger ring, the other nodes have no token. */
+/** The same for all ring sizes. In a ring with more nodes than partitions, the extra nodes have no token. */
 const PARTITIONS = 512;
-/** After its start, a node checks that it has no records of the partitions of others. */
+/** Long enough for the check at startup that a node holds no records of other nodes' partitions. */
 const START_MS = 24_000;
 const IDLE_MS = 10_000;
 const KEYS = 1_000;
@@ -28,16 +28,16 @@ type Cost = Record<"micros" | "messages" | "bytes", number>;
 export interface SimulatedRow {
   readonly kind: "simulated";
   readonly nodes: number;
-  /** For one node and one second. */
+  /** Per node and second. */
   readonly idle: Cost;
-  /** For one request, in all nodes; half of the requests are gets. */
+  /** Per request, summed over all nodes. Half of the requests are gets. */
   readonly request: Cost;
-  /** For one node, until all know that a newcomer holds its partitions. */
+  /** Per node, until all nodes know that a new node holds its partitions. */
   readonly join: Cost;
   readonly joinMs: number;
 }
 
-/** A simulator whose nodes add what they do to `cost`. */
+/** Creates a simulator whose nodes add their CPU time and messages to `cost`. */
 function meteredSimulator(cost: Cost): Simulator {
   return new Simulator(1, {
     network: calmNetwork,
@@ -149,7 +149,7 @@ export async function simulate(
 }
 
 export async function* simulated({ plan, progress }: Job): AsyncGenerator<SimulatedRow> {
-  // Otherwise the smallest ring would pay for compiling the code.
+  // Warm up first, or the smallest ring would pay for JIT compilation.
   await simulate(30, () => undefined);
   for (const nodes of plan.nodes) yield await simulate(nodes, progress);
 }

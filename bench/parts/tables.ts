@@ -1,4 +1,4 @@
-/** One leader of tables beside a bucket in the same three tabs: first the server leads, then a tab. */
+/** Compares a table with a bucket in the same three tabs, first with the server as leader and then with a tab. */
 
 import type { Page } from "@playwright/test";
 import type { Sample } from "../closed-loop.ts";
@@ -11,10 +11,10 @@ import { TABS, joinTabring, startSeed } from "../systems.ts";
 import type { Keeping } from "../table-load.ts";
 import { call } from "../tabs.ts";
 
-/** With their log they stay well below the most that tables can hold. */
+/** This many keys, together with their log, stay well below the size limit of tables. */
 const KEYS_MAX = 5_000;
 const WARM_UP_IN_FLIGHT = 32;
-const SEATING = { polling: 50, timeout: 60_000 };
+const VOTERS_WAIT = { polling: 50, timeout: 60_000 };
 
 const REQUESTS = {
   tablePut: ["table", "puts"],
@@ -29,7 +29,7 @@ const NAMES = Object.keys(REQUESTS) as RequestName[];
 export interface Speed {
   /** The median of the rounds. */
   readonly perSecond: number;
-  /** Of the requests of all rounds together: one round of single requests has too few for a p99. */
+  /** Computed over all rounds together, because one round of sequential requests has too few samples for a p99. */
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
@@ -48,10 +48,11 @@ export function speedOf(rounds: readonly (readonly Sample[])[]): Speed {
   return { perSecond, p50Ms: percentile(all, 0.5), p99Ms: percentile(all, 0.99) };
 }
 
-/** Waits until all seats are taken. Returns the tabs with the leader last. */
-async function seated({ tabs }: Job, leader: TablesRow["leader"]): Promise<Page[]> {
+/** Waits until every tab reaches all voters. Returns the tabs with the leader last. */
+async function waitForVoters({ tabs }: Job, leader: TablesRow["leader"]): Promise<Page[]> {
   const votes = leader === "server" ? TABS + 2 : TABS;
-  for (const page of tabs.pages) await page.waitForFunction((all) => window.bench.reachesVotes(all), votes, SEATING);
+  for (const page of tabs.pages)
+    await page.waitForFunction((all) => window.bench.reachesVotes(all), votes, VOTERS_WAIT);
   const leads = await tabs.all("leads");
   if (leads.includes(true) !== (leader === "tab")) throw new Error(`The leader is not the ${leader}.`);
   return [...tabs.pages.filter((_, i) => !leads[i]), ...tabs.pages.filter((_, i) => leads[i])];
@@ -59,8 +60,8 @@ async function seated({ tabs }: Job, leader: TablesRow["leader"]): Promise<Page[
 
 async function* measure(job: Job, leader: TablesRow["leader"], keys: number): AsyncGenerator<TablesRow> {
   const { tabs, plan } = job;
-  const pages = await seated(job, leader);
-  // The leading tab sends no requests. Its own reads need no message, and would drown those of the others.
+  const pages = await waitForVoters(job, leader);
+  // The leading tab sends no requests. Its reads need no messages, and would dominate those of the other tabs.
   const driversOf = (inFlight: number): number => Math.min(plan.drivers[0]!, TABS - 1, inFlight);
   let seed = 0;
   const play = (name: RequestName, inFlight: number, durationMs = plan.roundMs / 2): Promise<Sample[]> => {
@@ -81,7 +82,7 @@ async function* measure(job: Job, leader: TablesRow["leader"], keys: number): As
     job.progress(`the ${leader} leads, round ${round}`);
     for (const name of NAMES) {
       for (const inFlight of plan.inFlight) played.push({ name, inFlight, samples: await play(name, inFlight) });
-      // What writes leave to be done is not billed to the next kind of request.
+      // Finish the deferred work of writes, so that it is not charged to the next kind of request.
       if (REQUESTS[name][1] === "puts") await tabs.rest();
     }
   }
@@ -91,7 +92,7 @@ async function* measure(job: Job, leader: TablesRow["leader"], keys: number): As
     const since = await call(pages[0]!, "loadTables", keeping, someOf(0, keys));
     await tabs.all("checkTables", keeping, someOf(0, keys), since);
   }
-  await seated(job, leader);
+  await waitForVoters(job, leader);
 
   for (const inFlight of plan.inFlight) {
     const rounds = played.filter((round) => round.inFlight === inFlight);

@@ -1,6 +1,6 @@
 /**
- * One Chromium of a run, with its profile on disk and several tabs. It can be killed as a whole, suspended,
- * and started again with the same profile.
+ * One Chromium process of a chaos run, with an on-disk profile and several tabs. The browser can be killed, suspended,
+ * and restarted with the same profile.
  */
 
 import { type BrowserContext, chromium } from "@playwright/test";
@@ -50,7 +50,7 @@ export class BrowserProcess {
     return this.#running.killTab(tab);
   }
 
-  /** Ends the browser by SIGKILL, so that it can neither write nor say goodbye. */
+  /** Kills the browser with SIGKILL, so that it can neither finish its writes nor notify its peers. */
   async kill(): Promise<void> {
     const { context } = this.#running;
     const closed = context.waitForEvent("close");
@@ -59,7 +59,7 @@ export class BrowserProcess {
     this.#tabs = undefined;
   }
 
-  /** Suspends all processes of the browser until `wake`, as when a lid is closed. */
+  /** Suspends all processes of the browser until `wake`, as when a laptop's lid is closed. */
   sleep(): void {
     process.kill(-this.#pid, "SIGSTOP");
     this.#sleeps = true;
@@ -82,7 +82,7 @@ export class BrowserProcess {
   }
 }
 
-/** The browser's main process, which leads the group of all its processes. */
+/** Returns the id of the browser's main process, which is the leader of its process group. */
 async function processOf(context: BrowserContext): Promise<number> {
   const inspector = await context.browser()!.newBrowserCDPSession();
   const { processInfo } = await inspector.send("SystemInfo.getProcessInfo");

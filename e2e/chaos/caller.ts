@@ -1,7 +1,7 @@
 /**
- * One of the callers that read and write during a run. It keeps what it knows outside the pages and moves
- * from tab to tab. It does what an application may do: replaces what it has read or just written, deletes,
- * and sometimes writes without reading first.
+ * A simulated client that reads and writes during a run. It keeps its state outside the pages and moves from tab to
+ * tab. Like an application, it overwrites what it has read or just written, deletes keys, and sometimes writes without
+ * reading first.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -10,15 +10,15 @@ import type { Bytes, Tab } from "../support/cluster.ts";
 import type { HistoryLog, Write } from "./history.ts";
 import type { Read } from "./judge.ts";
 
-/** The pause between two requests. The tabs share the processor with everything else. */
+/** The think time between two requests, because the tabs share the CPU with everything else. */
 const THINKING_MS = 20;
 /**
- * A request without an answer by then has an unknown outcome. The store itself gives up after 5 seconds of
- * its own time.
+ * A request without a response after this time has an unknown outcome. The store itself times out after 5 seconds on
+ * its own clock.
  */
 const ANSWER_MS = 30_000;
 
-/** A context, and the operations that came with it. */
+/** A context, and the ids of the operations that were returned with it. */
 interface Known {
   readonly context: Bytes;
   readonly seen: readonly string[];
@@ -26,7 +26,7 @@ interface Known {
 
 export interface CallerHost {
   readonly log: HistoryLog;
-  /** The tabs that can be asked now. */
+  /** The tabs that can currently take requests. */
   readonly tabs: readonly Tab[];
   onRead(read: Read): void;
 }
@@ -35,7 +35,7 @@ export class Caller {
   readonly #name: string;
   readonly #host: CallerHost;
   readonly #prng: Prng;
-  /** The contexts of its own last writes. */
+  /** The context of this caller's last write to each key. */
   readonly #known = new Map<string, Known>();
   #tab: Tab | undefined;
   #ownKeys = 0;
@@ -47,14 +47,14 @@ export class Caller {
   }
 
   /**
-   * Sends one request after another until `stop` is aborted, and waits for the last one. `shared` are keys
-   * that other callers use, too.
+   * Sends requests sequentially until `stop` is aborted, and waits for the last one. The keys in `shared` are also used
+   * by other callers.
    */
   async run(shared: readonly string[], stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       const prng = this.#prng;
       if (prng.chance(0.2)) {
-        // No later write touches this key, so an error in it is still there when the run is judged.
+        // No later write touches this key, so any error in it is still visible when the run is checked.
         const own = `${this.#name}/${this.#ownKeys++}`;
         await this.#write(own, { blind: true, deletes: false });
         await this.#write(own, { blind: false, deletes: prng.chance(0.5) });
@@ -68,12 +68,13 @@ export class Caller {
   }
 
   /**
-   * Replaces what it wrote itself, if it still knows that, otherwise what it reads now. A blind write replaces nothing.
+   * Overwrites the caller's own last write if its context is still known, and otherwise reads the key first. A blind
+   * write has no context and overwrites nothing.
    */
   async #write(key: string, { blind, deletes }: { readonly blind: boolean; readonly deletes: boolean }): Promise<void> {
     const { tabs, log } = this.#host;
     const prng = this.#prng;
-    // It stays with a tab for a while, as a user does, and takes its contexts along to the next one.
+    // Like a user, the caller stays with one tab for a while. It carries its contexts over to the next tab.
     if (this.#tab === undefined || !tabs.includes(this.#tab) || prng.chance(0.05)) this.#tab = prng.pick(tabs);
     const tab = this.#tab;
     const operation = prng.hex(16);
@@ -91,12 +92,12 @@ export class Caller {
     else if ("code" in answer) log.ended(operation, "failed", answer);
     else {
       log.ended(operation, "acknowledged", { answered: answer.answered });
-      // If there are siblings, the next write may only replace what was read before.
+      // If there are siblings, discard the context, because the next write may only replace versions that were read.
       if (answer.siblings === 1) this.#known.set(key, { context: answer.context, seen: [operation] });
     }
   }
 
-  /** Undefined if there is no answer. */
+  /** Returns undefined if the read fails or gets no response. */
   async #read(tab: Tab, key: string): Promise<Known | undefined> {
     const answer = await answerOf(tab.page.evaluate((key) => window.chaos.get(key), key));
     if (answer === undefined || "code" in answer) return undefined;
@@ -105,13 +106,13 @@ export class Caller {
   }
 }
 
-/** The answer of the page; undefined if the page was gone first, or did not answer for very long. */
+/** Returns the page's response, or undefined if the page was closed first or did not respond within `ANSWER_MS`. */
 async function answerOf<Result>(asked: Promise<Result>): Promise<Result | undefined> {
   const late = new AbortController();
   try {
     return await Promise.race([asked, pause(ANSWER_MS, undefined, { signal: late.signal })]);
   } catch {
-    // An error of Playwright: the page, its process or its browser has ended.
+    // A Playwright error means that the page, its process or its browser has ended.
     return undefined;
   } finally {
     late.abort();

@@ -1,13 +1,14 @@
 /**
- * Plays faults on real tabs in several browsers and judges the result from outside. In each round, callers read
- * and write while faults happen, two at a time. Then the faults end, the cluster comes to rest, and every key is
- * read with a strict quorum and judged.
+ * Injects faults into real tabs in several browsers and checks the result as a black box. In each round, callers read
+ * and write while two faults at a time are active. Then the faults end, the cluster settles, and every key is read with
+ * a strict quorum and checked.
  *
- * Each round except the first wipes one disk, but only when all owners' disks have everything: the store promises
- * safety only for fewer than W lost disks before repair. A visitor who never returns is a lost disk too, so with
- * `visitors` one takes the place of the wiped disk in every other round.
+ * Each round except the first wipes one disk, but only after all owners have all their data, because the store is safe
+ * only if fewer than W disks are lost before repair. A visitor who never returns is also a lost disk, so with
+ * `visitors`, a visitor replaces the wiped disk in every other round.
  *
- * The seed decides the order of the faults and the requests of each caller. How they meet depends on the machine.
+ * The seed determines the order of the faults and the requests of each caller. Their interleaving depends on the
+ * machine.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -16,14 +17,14 @@ import type { Tab } from "../support/cluster.ts";
 import { Caller, type CallerHost } from "./caller.ts";
 import { type Fault, inject, OTHER_FAULTS, PROCESS_FAULTS } from "./faults.ts";
 import { HistoryLog } from "./history.ts";
-import { type Read, type Violation, contradictions, judge } from "./judge.ts";
+import { type Read, type Violation, contradictions, checkReads } from "./judge.ts";
 import { Stage } from "./stage.ts";
 
 const BROWSERS = 2;
 const TABS_EACH = 4;
 const CALLERS = 12;
 const KEYS_A_ROUND = 40;
-/** Keys of earlier rounds that callers use again. */
+/** The number of keys from earlier rounds that each round reuses. */
 const OLDER_KEYS = 10;
 
 export interface ChaosOptions {
@@ -34,7 +35,7 @@ export interface ChaosOptions {
   /** The log file. It is kept only if something was wrong. */
   readonly logPath: string;
   readonly say: (progress: string) => void;
-  /** Ends the run early, with an error. */
+  /** Aborting this signal ends the run early with an error. */
   readonly signal?: AbortSignal;
 }
 
@@ -44,7 +45,7 @@ export interface ChaosResult {
   readonly browsers: number;
   readonly tabs: number;
   readonly keys: number;
-  /** Writes, by the outcome that their callers learned. */
+  /** The number of writes by the outcome that their callers observed. */
   readonly acknowledged: number;
   readonly failed: number;
   readonly unknown: number;
@@ -58,7 +59,7 @@ export interface ChaosResult {
   readonly log: string | undefined;
 }
 
-/** Plays a run. Whatever happens, it ends everything that it has started. */
+/** Runs the chaos test. Always stops every process that it has started, even after a failure. */
 export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const run = new Run(options);
   const { signal } = options;
@@ -78,10 +79,10 @@ class Run implements CallerHost {
   readonly log: HistoryLog;
   readonly #stage: Stage;
   readonly #faults = new Map<Fault, number>();
-  /** By kind and operation, because a later round finds them again. */
+  /** Keyed by kind and operation, because later rounds find the same violations again. */
   readonly #violations = new Map<string, Violation>();
   #endsAt = 0;
-  #isSound = false;
+  #hasPassed = false;
 
   constructor(options: ChaosOptions) {
     this.#options = options;
@@ -95,7 +96,7 @@ class Run implements CallerHost {
   }
 
   async close(): Promise<void> {
-    this.log.close(!this.#isSound);
+    this.log.close(!this.#hasPassed);
     await this.#stage.close();
   }
 
@@ -115,7 +116,7 @@ class Run implements CallerHost {
       );
     }
     await this.#check("all");
-    this.#isSound = this.#violations.size === 0;
+    this.#hasPassed = this.#violations.size === 0;
     return this.#result();
   }
 
@@ -136,7 +137,7 @@ class Run implements CallerHost {
     await Promise.all([faults.finally(() => stop.abort()), ...callers.map((caller) => caller.run(keys, stop.signal))]);
   }
 
-  /** Plays one fault after another while there is time. */
+  /** Injects the faults one after another until the run's time is up. */
   async #inject(faults: readonly Fault[], prng: Prng): Promise<void> {
     for (const fault of faults) {
       if (this.#isOver) return;
@@ -149,15 +150,15 @@ class Run implements CallerHost {
 
   async #check(by: "one" | "all"): Promise<void> {
     await this.#stage.rest();
-    this.#found(judge(this.log, await this.#stage.read(this.log.keys(), by)));
+    this.#recordViolations(checkReads(this.log, await this.#stage.read(this.log.keys(), by)));
   }
 
-  /** Judges what a caller was shown while faults happened. */
+  /** Checks a read that a caller made while faults were active. */
   onRead(read: Read): void {
-    this.#found(contradictions(this.log, read));
+    this.#recordViolations(contradictions(this.log, read));
   }
 
-  #found(violations: readonly Violation[]): void {
+  #recordViolations(violations: readonly Violation[]): void {
     for (const violation of violations) {
       const name = `${violation.kind} ${violation.operation}`;
       if (this.#violations.has(name)) continue;
@@ -184,7 +185,7 @@ class Run implements CallerHost {
       fabricated: count("fabricated"),
       faults: Object.fromEntries(this.#faults),
       violations,
-      log: this.#isSound ? undefined : logPath,
+      log: this.#hasPassed ? undefined : logPath,
     };
   }
 }

@@ -1,11 +1,11 @@
-/** The flags of `npm run e2e:chaos`, and its result as text for people. */
+/** Parses the flags of `npm run e2e:chaos`, and formats its result as readable text. */
 
 import { parseArgs } from "node:util";
 import type { ChaosResult } from "./chaos.ts";
 
-export const USAGE = `Use: npm run e2e:chaos -- [--minutes M] [--seed N] [--visitors] [--json]
-  --minutes M  how long faults are played: more than 0, 1 by default
-  --seed N     decides the order of the faults: a whole number from 0, by default taken from the clock
+export const USAGE = `Usage: npm run e2e:chaos -- [--minutes M] [--seed N] [--visitors] [--json]
+  --minutes M  how long to inject faults: a positive number, 1 by default
+  --seed N     determines the order of the faults: a non-negative integer, by default taken from the clock
   --visitors   adds visitors who never return, and lets the tabs of one browser become dormant within seconds
   --json       prints only the result, as one object`;
 
@@ -16,7 +16,7 @@ export interface Settings {
   readonly visitors?: true;
 }
 
-/** The settings from the flags, or a text that says what is wrong with them. */
+/** Returns the settings, or an error message if the flags are invalid. */
 export function settingsOf(args: readonly string[]): Settings | string {
   try {
     const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
@@ -35,7 +35,7 @@ export function settingsOf(args: readonly string[]): Settings | string {
 export function summary(result: ChaosResult): string {
   const { acknowledged, failed, unknown, lost, resurrected, fabricated, keys, faults, violations, log } = result;
   const lines = [
-    `${acknowledged} writes to ${keys} keys were acknowledged, ${failed} failed, ${unknown} have no outcome.`,
+    `${acknowledged} writes to ${keys} keys were acknowledged, ${failed} failed, ${unknown} have an unknown outcome.`,
     `Faults: ${Object.entries(faults)
       .map(([fault, count]) => `${fault} ${count}`)
       .join(", ")}.`,

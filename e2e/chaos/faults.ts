@@ -1,4 +1,4 @@
-/** The faults of a run. Each ends by itself, and its promise resolves then. */
+/** The faults of a chaos run. Each fault ends by itself, and `inject` resolves when it has ended. */
 
 import { setTimeout as pause } from "node:timers/promises";
 import { unreachable } from "../../src/base/assert.ts";
@@ -7,13 +7,13 @@ import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { Tab } from "../support/cluster.ts";
 import type { Stage } from "./stage.ts";
 
-/** Faults of processes, one at a time. */
+/** Process faults, which are injected one at a time. */
 export const PROCESS_FAULTS = ["closed tab", "crashed tab", "killed browser", "sleeping browser"] as const;
-/** Faults of links, disks and time, at the same time as the others. */
+/** Link, disk and timing faults, which are injected concurrently with the process faults. */
 export const OTHER_FAULTS = ["frozen tab", "partition", "full disk", "server restart"] as const;
 export type Fault = (typeof PROCESS_FAULTS)[number] | (typeof OTHER_FAULTS)[number] | "wiped disk" | "visitor";
 
-/** Long enough that a browser's own slowness does not hide it, and that a store asks another node. */
+/** Long enough to stand out from a browser's normal delays, and for a store to try another node. */
 const FREEZE_MS = 1_500;
 const FREEZES = 4;
 
@@ -76,9 +76,7 @@ export async function inject(fault: Fault, stage: Stage, prng: Prng): Promise<vo
   }
 }
 
-/**
- * Acts on the tabs that are still open. Another fault may take a tab away meanwhile; then nothing is left to do to it.
- */
+/** Applies `act` to the tabs, ignoring errors from tabs that a concurrent fault has removed. */
 async function whileOpen(stage: Stage, tabs: readonly Tab[], act: (tab: Tab) => Promise<void>): Promise<void> {
   await Promise.all(
     tabs.map((tab) =>
@@ -93,9 +91,7 @@ function fillDisk(tab: Tab, full: boolean): Promise<void> {
   return tab.page.evaluate((full) => window.tabring!.store.faults.fillDisk(full), full);
 }
 
-/**
- * Freezes a page by a dialog: until it is answered, nothing in the page runs, while the browser keeps its links open.
- */
+/** Freezes a page with a modal dialog. No script runs until it is dismissed, but the browser keeps the links open. */
 async function freeze({ page }: Tab): Promise<void> {
   const [dialog] = await Promise.all([
     page.waitForEvent("dialog", { timeout: 0 }),

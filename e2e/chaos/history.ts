@@ -1,6 +1,6 @@
 /**
- * Logs what the callers of a run asked for, outside the pages, so that a dying page loses nothing. Each write
- * is logged before it is sent, and its outcome as soon as it is known. The file has one JSON object per line.
+ * Records the callers' writes outside the pages, so that a crashing page loses no history. Each write is logged before
+ * it is sent, and its outcome as soon as it is known. The file has one JSON object per line.
  */
 
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
@@ -12,13 +12,13 @@ export interface Write {
   readonly key: string;
   /** `null` for a delete. */
   readonly value: string | null;
-  /** The operations in its context, without those that these had seen themselves. */
+  /** The operations directly in the write's context, excluding those that they had seen in turn. */
   readonly seen: readonly string[];
 }
 
 /**
- * failed: the store refused the write or found no quorum. unknown: the page was gone before it answered. Both
- * may have taken effect.
+ * "failed" means that the store refused the write or reached no quorum. "unknown" means that the page did not respond.
+ * In both cases the write may have taken effect.
  */
 export type Outcome = "acknowledged" | "failed" | "unknown";
 

@@ -1,6 +1,6 @@
 /**
- * Checks that the judge finds the errors of a store: first on stores in memory whose disks were changed, then
- * on answers written in this file.
+ * Tests that the checker finds a store's errors: first with in-memory stores whose disks were tampered with, then with
+ * hard-coded read results.
  */
 
 import { afterEach, describe, expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { STORE_NAMES, MemoryDisk } from "../../src/driver/memory-storage.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 import type { TabringStore } from "../../src/store.ts";
 import type { Outcome, Write } from "./history.ts";
-import { type Read, contradictions, judge } from "./judge.ts";
+import { type Read, contradictions, checkReads } from "./judge.ts";
 
 class Notes {
   readonly writes = new Map<string, Write>();
@@ -30,7 +30,7 @@ describe("on three stores with three copies of each key", () => {
 
   const idOf = (text: string): string => Buffer.from(text.padEnd(16)).toString("hex");
 
-  /** With `replaces`, it first reads, and replaces what it has found. */
+  /** With `replaces`, reads the key first and overwrites the versions that it finds. */
   async function write(store: TabringStore, name: string, key: string, value: string | null, replaces = false) {
     const read = replaces ? await world.clock.during(store.get(key)) : undefined;
     const [operation, context] = [idOf(name), read?.context];
@@ -71,7 +71,7 @@ describe("on three stores with three copies of each key", () => {
     return copies;
   }
 
-  /** Closes every node, exchanges its disk, and opens it again. */
+  /** Closes every node, swaps its disk, and reopens it. */
   async function reopened(diskOf: (n: number) => MemoryDisk): Promise<TabringStore> {
     await world.close();
     for (const n of NODES) world.disks.set(n, diskOf(n));
@@ -84,13 +84,13 @@ describe("on three stores with three copies of each key", () => {
   test("unchanged disks have no violation", async () => {
     await written();
     const store = await reopened((n) => world.disks.get(n)!);
-    expect(judge(notes, await readAll(store))).toEqual([]);
+    expect(checkReads(notes, await readAll(store))).toEqual([]);
   });
 
   test("a record that was deleted from the disks is lost", async () => {
     await written();
     const store = await reopened((n) => copyOf(world.disks.get(n)!, (address) => !address.endsWith("put once")));
-    expect(judge(notes, await readAll(store))).toEqual([
+    expect(checkReads(notes, await readAll(store))).toEqual([
       { kind: "lost", key: "put once", operation: idOf("once"), node: store.status.node },
     ]);
   });
@@ -99,7 +99,7 @@ describe("on three stores with three copies of each key", () => {
     const copies = await written();
     const store = await reopened((n) => copies.get(n)!);
     const { node } = store.status;
-    expect(judge(notes, await readAll(store))).toEqual([
+    expect(checkReads(notes, await readAll(store))).toEqual([
       { kind: "lost", key: "put once", operation: idOf("once"), node },
       { kind: "lost", key: "replaced", operation: idOf("two"), node },
       { kind: "resurrected", key: "replaced", operation: idOf("one"), node, replacedBy: idOf("two") },
@@ -112,9 +112,9 @@ describe("on three stores with three copies of each key", () => {
     const copies = await written();
     const store = await reopened((n) => (n === 1 ? copies.get(n)! : world.disks.get(n)!));
     await write(store, "beside", "replaced", "beside");
-    expect(judge(notes, await readAll(store))).toEqual([]);
+    expect(checkReads(notes, await readAll(store))).toEqual([]);
     await write(store, "three", "replaced", "three", true);
-    for (const each of world.stores) expect(judge(notes, await readAll(each))).toEqual([]);
+    for (const each of world.stores) expect(checkReads(notes, await readAll(each))).toEqual([]);
   });
 });
 
@@ -127,14 +127,14 @@ function copyOf(disk: MemoryDisk, keeps: (address: string) => boolean = () => tr
   return copy;
 }
 
-describe("on answers", () => {
+describe("on hard-coded read results", () => {
   const answer = (...operations: string[]): Read => ({
     key: "key",
     node: "node",
     siblings: operations.map((operation) => ({ operation, value: "" })),
   });
   const found = (notes: Notes, ...operations: string[]) =>
-    judge(notes, [answer(...operations)]).map(({ kind, operation }) => `${kind} ${operation}`);
+    checkReads(notes, [answer(...operations)]).map(({ kind, operation }) => `${kind} ${operation}`);
 
   test("a write may be absent if a write that had seen it is shown, or was replaced itself", () => {
     const notes = new Notes().add("a").add("b", ["a"]).add("c", ["b"]);

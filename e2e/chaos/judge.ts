@@ -1,14 +1,14 @@
 /**
- * Compares what the store shows of a key with what callers have written.
+ * The checker: compares the versions that the store returns for a key with what the callers have written.
  *
- * A version may be absent only if a later write had seen it in its context, and that write is shown itself or
- * was replaced in the same way. So every acknowledged write must be reachable from the shown versions, by
- * following each write to those that it had seen.
+ * A version may be absent only if a later write had it in its context, and that write is either returned or was
+ * replaced in the same way. Every acknowledged write must therefore be reachable from the returned versions by
+ * following each write to the writes in its context.
  */
 
 import type { History, Write } from "./history.ts";
 
-/** What one node answered for a key, deletes included. */
+/** One node's response for a key, including tombstones. */
 export interface Read {
   readonly key: string;
   readonly node: string;
@@ -16,37 +16,39 @@ export interface Read {
 }
 
 /**
- * lost: an acknowledged write cannot be reached. resurrected: a version is shown although a write that took
- * effect had seen it. fabricated: no caller wrote this version, or not with this value.
+ * A broken guarantee:
+ * - lost: an acknowledged write is not reachable from the returned versions.
+ * - resurrected: a version is returned although a write that took effect had replaced it.
+ * - fabricated: no caller wrote this version, or not with this value.
  */
 export interface Violation {
   readonly kind: "lost" | "resurrected" | "fabricated";
   readonly key: string;
   readonly operation: string;
-  /** The node whose answer shows it. */
+  /** The node whose response shows the violation. */
   readonly node: string;
   /** For a resurrected version, a write that had seen it. */
   readonly replacedBy?: string;
 }
 
-/** Judges answers of strict quorums that were given while no write was under way. */
-export function judge(history: History, reads: readonly Read[]): Violation[] {
+/** Checks strict quorum reads that were made while no write was in flight. */
+export function checkReads(history: History, reads: readonly Read[]): Violation[] {
   const acknowledged = new Map<string, string[]>();
   for (const { key, operation } of history.writes.values())
     if (history.outcomes.get(operation) === "acknowledged")
       acknowledged.set(key, [...(acknowledged.get(key) ?? []), operation]);
-  return reads.flatMap((read) => judgeRead(history, acknowledged.get(read.key) ?? [], read));
+  return reads.flatMap((read) => checkRead(history, acknowledged.get(read.key) ?? [], read));
 }
 
 /**
- * Judges any answer at any time. It may lack the latest writes, but must not show a version beside one that
- * had seen it.
+ * Checks a read made at any time. It may lack the latest writes, but must not contain a version together with a write
+ * that replaced it.
  */
 export function contradictions(history: History, read: Read): Violation[] {
-  return judgeRead(history, [], read);
+  return checkRead(history, [], read);
 }
 
-function judgeRead({ writes }: History, acknowledged: readonly string[], { key, node, siblings }: Read): Violation[] {
+function checkRead({ writes }: History, acknowledged: readonly string[], { key, node, siblings }: Read): Violation[] {
   const isWritten = ({ operation, value }: Read["siblings"][number]): boolean => {
     const write = writes.get(operation);
     return write?.key === key && write.value === value;
@@ -69,8 +71,8 @@ function judgeRead({ writes }: History, acknowledged: readonly string[], { key, 
 }
 
 /**
- * Everything that these operations had seen, directly or through others, each with an operation that had seen
- * it directly.
+ * Returns all operations that these operations had seen, directly or transitively. Each is mapped to an operation that
+ * had seen it directly.
  */
 function seenBy(writes: ReadonlyMap<string, Write>, operations: readonly string[]): Map<string, string> {
   const seen = new Map<string, string>();

@@ -1,6 +1,6 @@
 /**
- * One tab of a run: a store where `Tab` of cluster.ts looks for it, and functions that work on many keys at
- * once. The fragment of the address names the cluster, and says whether this tab founds it.
+ * One tab of a chaos run. It exposes a store where the test helper `Tab` expects it, and functions that work on many
+ * keys at once. The URL fragment names the cluster, and says whether this tab bootstraps it.
  */
 
 import { type GetOptions, type GetResult, openStore } from "../../src/index.ts";
@@ -17,17 +17,17 @@ const READ_MS = 60_000;
 /** Shorter than most faults. */
 const BRIEF_MS = 1_500;
 
-// Folds come often enough for faults to meet them.
+// Checkpoint often, so that faults coincide with checkpoints.
 JOURNAL_LIMITS.foldAfterMs = 1_000;
 
 const fields = new URLSearchParams(location.hash.slice(1));
-const founds = fields.has("found");
+const bootstraps = fields.has("found");
 const store = await openStore({
   cluster: fields.get("cluster") ?? "",
   secret: fields.get("secret") ?? "",
   seeds: [`ws://${location.host}/signal`],
   ...(fields.has("brief") ? { dormantAfterMs: BRIEF_MS } : {}),
-  ...(founds ? { found: true, quorum: { partitions: PARTITIONS } } : {}),
+  ...(bootstraps ? { found: true, quorum: { partitions: PARTITIONS } } : {}),
 });
 
 async function get(key: string, options?: GetOptions): Promise<{ readonly read: Read; readonly context: Bytes }> {
@@ -45,7 +45,7 @@ function refusalOf(error: unknown): Refusal {
 }
 
 class ChaosPage {
-  /** Reads as a caller does, with the cluster's own quorum. */
+  /** Reads with the cluster's default quorum, as an application does. */
   get(key: string): Promise<{ readonly read: Read; readonly context: Bytes } | Refusal> {
     return get(key).catch(refusalOf);
   }
@@ -66,7 +66,7 @@ class ChaosPage {
     }
   }
 
-  /** The combined answer of `r` owners for each key. */
+  /** Reads each key from `r` of its owners. */
   async readAll(keys: readonly string[], r: number): Promise<Read[]> {
     const reads: Read[] = [];
     const queue = [...keys];
@@ -78,10 +78,10 @@ class ChaosPage {
     return reads;
   }
 
-  /** The clock and versions of each key on this tab's own disk, as text to compare. */
+  /** Returns the clock and versions of each key on this tab's disk, as strings that can be compared. */
   async onDisk(keys: readonly string[]): Promise<string[]> {
     const texts: string[] = [];
-    // A long run has more keys than a disk takes calls at once.
+    // Read in batches, because a long run has more keys than the storage accepts concurrent calls.
     for (let from = 0; from < keys.length; from += READS_AT_ONCE) {
       const some = keys.slice(from, from + READS_AT_ONCE);
       for (const { record } of await Promise.all(some.map((key) => store.inspector.recordsOf(key)))) {

@@ -1,5 +1,5 @@
 /**
- * Plays faults on real tabs and judges what they keep; see chaos.ts.
+ * Injects faults into real tabs and checks the data that they keep; see chaos.ts.
  *
  *   npm run e2e:chaos -- [--minutes M] [--seed N] [--visitors] [--json]
  *

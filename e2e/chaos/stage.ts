@@ -1,6 +1,6 @@
 /**
- * The environment of a run: a server, several browsers with their profiles, and the tabs of one cluster in
- * them. It also reads what the tabs show when everything is at rest.
+ * The environment of a chaos run: a server, several browsers with their profiles, and the tabs of one cluster. It also
+ * reads the keys for the checker once the cluster has settled.
  */
 
 import { randomBytes } from "node:crypto";
@@ -17,14 +17,14 @@ import { BrowserProcess } from "./browser-process.ts";
 import type { Read } from "./judge.ts";
 
 /**
- * A page without a store after this time is loaded again, as a user would do, because the server may have
- * stopped while it loaded.
+ * A page that has no store after this time is reloaded, as a user would do, because the server may have stopped while
+ * the page was loading.
  */
 const LOAD_MS = 30_000;
-/** How long to wait for things that merely take long on a busy machine. */
-const PATIENCE_MS = 300_000;
+/** The timeout for steps that can be very slow on a busy machine. */
+const TIMEOUT_MS = 300_000;
 const POLL_MS = 250;
-/** If two of three owners are read, the read meets every write that two of them have acknowledged. */
+/** A read from two of three owners overlaps with every write that two of them have acknowledged. */
 const STRICT = 2;
 const OWNERS = 3;
 
@@ -37,7 +37,7 @@ interface StageOptions {
 
 export class Stage {
   readonly browsers: readonly BrowserProcess[];
-  /** Tabs whose store is open and that no fault has taken away. */
+  /** Tabs whose store is open and that no fault has removed. */
   tabs: readonly Tab[] = [];
   #server: ServerProcess | undefined;
   readonly #folder: string;
@@ -72,7 +72,7 @@ export class Stage {
     await this.rest();
   }
 
-  /** Ends everything and removes its files. */
+  /** Stops all browsers and the server, and removes their files. */
   async close(): Promise<void> {
     for (const browser of this.browsers) await browser.close();
     await this.#visitor?.close();
@@ -102,7 +102,7 @@ export class Stage {
 
   async #openTab(browser: BrowserProcess, more = ""): Promise<void> {
     const tab = await browser.newTab();
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + TIMEOUT_MS;
     for (;;)
       try {
         // Otherwise a second attempt at the same address would load nothing.
@@ -122,7 +122,7 @@ export class Stage {
     return this.browsers.find(({ tabs }) => tabs.includes(tab))!;
   }
 
-  /** From now on no caller asks these tabs. */
+  /** Stops callers from sending requests to these tabs. */
   leave(tabs: readonly Tab[]): void {
     this.tabs = this.tabs.filter((tab) => !tabs.includes(tab));
   }
@@ -131,7 +131,7 @@ export class Stage {
     return this.#server!.kill();
   }
 
-  /** With `forgets`, the server starts with empty data. The tabs' cluster still meets in its room. */
+  /** With `forgets`, the server starts with an empty data folder. The tabs still use it for signaling. */
   async startServer(forgets: boolean): Promise<void> {
     this.#server = await this.#server!.restart(forgets ? join(this.#folder, `data-${++this.#servers}`) : undefined);
   }
@@ -180,16 +180,16 @@ export class Stage {
    */
   async rest(): Promise<void> {
     await Promise.all(this.tabs.map(({ page }) => page.evaluate(() => window.tabring!.store.faults.endAll())));
-    await until("the cluster comes to rest", async () => {
+    await until("the cluster settles", async () => {
       const states = await Promise.all(this.tabs.map((tab) => tab.status()));
-      const restless = states.filter(
+      const unsettled = states.filter(
         (status) =>
           status?.state !== "online" ||
           status.members !== this.tabs.length ||
           status.partitionsJoining > 0 ||
           status.hintsOwed > 0,
       );
-      return restless.length === 0 || restless.map((status) => `${status?.node}: ${status?.reason}`).join("\n");
+      return unsettled.length === 0 || unsettled.map((status) => `${status?.node}: ${status?.reason}`).join("\n");
     });
   }
 
@@ -215,8 +215,7 @@ export class Stage {
       const owners = await this.tabs[0]!.page.evaluate((keys) => window.chaos.ownersOf(keys), keys);
       const behind = keys.filter((_, i) => new Set(owners[i]!.map((node) => disks.get(node)?.[i] ?? "")).size > 1);
       if (behind.length === 0) return true;
-      // A read by all owners repairs outdated copies, which is faster than waiting for their next comparison
-      // of trees.
+      // Read repair on all owners updates outdated copies sooner than the next round of anti-entropy would.
       await readIn(this.tabs[0]!, behind, OWNERS);
       return `${behind.length} keys differ, ${behind[0]} among them`;
     });
@@ -224,7 +223,7 @@ export class Stage {
 }
 
 const until = (what: string, condition: () => Promise<true | string>): Promise<void> =>
-  waitUntil(condition, { what, timeoutMs: PATIENCE_MS });
+  waitUntil(condition, { what, timeoutMs: TIMEOUT_MS });
 
 function readIn({ page }: Tab, keys: readonly string[], r: number): Promise<Read[]> {
   return page.evaluate(([keys, r]) => window.chaos.readAll(keys, r), [keys, r] as const);

@@ -1,4 +1,4 @@
-/** Three pages share a cart on real nodes in memory, through random cuts, reloads and late sends. */
+/** Three pages share a cart on real in-memory nodes, under random network partitions, reloads and delayed sends. */
 
 import * as fake from "fake-indexeddb";
 import fc from "fast-check";

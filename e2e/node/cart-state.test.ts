@@ -68,7 +68,7 @@ async function found(id?: string): Promise<Record<string, number>[]> {
   return (await page(crypto.randomUUID(), first, id)).readable.map(({ items }) => Object.fromEntries(items));
 }
 
-/** A cart that the node owns, or one that it does not. With three copies among four nodes, one node has none. */
+/** Finds a cart that the node does or does not own. With three copies on four nodes, one node is not an owner. */
 function cartThatIs(owned: boolean, store: TabringStore): string {
   const ids = Array.from({ length: 200 }, (_, i) => `c${i}`);
   return ids.find((id) => {
@@ -97,7 +97,7 @@ test("a cart that only closed nodes keep is unread, not empty; books can be adde
   expect(new Set(await found(theirs))).toEqual(new Set([{ emma: 1 }, { walden: 1 }]));
 });
 
-test("each Add counts once, whether its page ends offline, before the answer, or after it", async () => {
+test("each Add counts once, whether its page closes offline, before the response, or after it", async () => {
   const device = new MemoryDevice();
   for (let i = 0; i < 9; i++) {
     const store = await phoneStore(device);
@@ -188,7 +188,7 @@ test("changes replace each other in the store while reads fail or lag", async ()
   }
 });
 
-test("a change that all disks refuse is not called saved, and is written when there is room", async () => {
+test("a change that all disks refuse is not reported as saved, and is written when there is room", async () => {
   vi.stubGlobal("indexedDB", undefined);
   const cart = await page("laptop");
   for (const { faults } of cluster.stores) faults.fillDisk(true);

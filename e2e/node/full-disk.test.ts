@@ -1,6 +1,6 @@
 /**
- * The server's disk fills up while it runs. Its seed node refuses what it cannot store and says so, and
- * everything else continues.
+ * The server's disk fills up while the server runs. Its node refuses the writes that it cannot store and reports the
+ * problem, while everything else keeps working.
  */
 
 import { randomBytes } from "node:crypto";
@@ -57,7 +57,7 @@ test.each([
   async (state, code) => {
     const folder = await mkdtemp(join(tmpdir(), "tabring-full-disk-"));
     const fault = join(folder, "fault");
-    // All writes to open files pass through this.
+    // Intercepts all writes to open files.
     const preload = `
     import { existsSync } from "node:fs";
     import { open } from "node:fs/promises";

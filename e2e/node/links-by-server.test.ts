@@ -43,7 +43,9 @@ function tab(server: RunningServer, self: NodeId, options: Partial<WebRtcTranspo
   });
 }
 
-/** The contract opens all three and continues at once. Real tabs have met the server before they call `connect`. */
+/**
+ * Makes `open` wait until the nodes have met, because the contract test calls `connect` immediately afterwards.
+ */
 function openWhenMet(transport: WebRtcTransport, nodes: readonly NodeId[]): WebRtcTransport {
   const open = transport.open.bind(transport);
   transport.open = async (handlers) => {
@@ -126,7 +128,7 @@ describe("the seed", () => {
     await server.close();
   });
 
-  test("is lost with its server, and is linked again by the next server", async () => {
+  test("loses its links when the server stops, and gets new links after a restart", async () => {
     const first = await startServer({ port: 0 });
     const [seedId, tabId] = [newId(), newId()];
     const attach = async (server: RunningServer) => {
@@ -168,7 +170,7 @@ describe("two tabs that cannot reach each other", () => {
     const [aId, bId, strangerId] = [newId(), newId(), newId()];
     const all = [aId, bId, strangerId];
     const others = (self: NodeId) => all.filter((id) => id !== self);
-    // The last one to open sees all others; by then the first two see them, too.
+    // The last transport to open sees all others, and by then the first two also see each other and the third.
     return {
       a: tab(server, aId),
       aId,

@@ -1,4 +1,4 @@
-/** The rare book as the page uses it, on real nodes in memory, while answers are lost and pages reload. */
+/** The rare book as the page uses it, on real in-memory nodes, while responses are lost and pages reload. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Copy, RareBookState } from "../../app/state/rare-book.svelte.ts";
@@ -41,7 +41,7 @@ async function opened(...all: RareBookState[]): Promise<void> {
   await until(() => expect(all.map(({ canBuy }) => canBuy)).not.toContain(false));
 }
 
-/** Its writes happen, or do not, but no answer comes. */
+/** Wraps a store so that its writes are applied or dropped, but never get a response. */
 function unanswered(store: Store, fate: "written" | "dropped"): Store {
   const table = store.table<Copy>("rare-books");
   const put: typeof table.put = async (...given) => {
@@ -90,10 +90,10 @@ test.each([
   expect([after.copy?.number, after.copy?.buyer]).toEqual([2, undefined]);
 });
 
-/** The pages' timers run only when the test says so. The nodes have the cluster's clock. */
+/** The pages' timers run only when the test advances them. The nodes use the cluster's clock. */
 const holdPageTimers = (): unknown => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
 
-/** A light client buys, and its page ends before the news has left. Members do not see such a node come or go. */
+/** A light client buys, and its page closes before announcing the sale. Members do not notice it join or leave. */
 async function buyInSilence(ada: RareBookState): Promise<Store> {
   const store = await cluster.add({ light: true });
   const channel = store.channel("rare-books");
@@ -107,7 +107,7 @@ async function buyInSilence(ada: RareBookState): Promise<Store> {
   return store;
 }
 
-test("a page that reloads tells the others what it may not have told", async () => {
+test("a page that reloads repeats the announcement that it may not have sent", async () => {
   holdPageTimers();
   const ada = page("ada", cluster.stores[0]!);
   page("phone", await buyInSilence(ada));
@@ -115,7 +115,7 @@ test("a page that reloads tells the others what it may not have told", async () 
   expect(ada.copy?.buyer).toBe("phone");
 });
 
-test("a tab sees a sale within half a minute although nobody tells it", async () => {
+test("a tab sees a sale within half a minute even without an announcement", async () => {
   holdPageTimers();
   const ada = page("ada", cluster.stores[0]!);
   await buyInSilence(ada);
@@ -124,7 +124,7 @@ test("a tab sees a sale within half a minute although nobody tells it", async ()
   expect(ada.copy?.buyer).toBe("phone");
 });
 
-test("a buyer is told when a recovery on the other side of a cut has taken the sale back", async () => {
+test("a buyer is notified when a recovery across a network partition has undone the sale", async () => {
   const [ada, bela] = [page("ada", cluster.stores[0]!), page("bela", cluster.stores[1]!)];
   await opened(ada, bela);
   await cluster.pass(30_000);

@@ -1,4 +1,4 @@
-/** Today's server on a data folder that the server of protocol version 3 wrote (`tool/record/record-server.mjs`). */
+/** Runs the current server on a data folder written by protocol version 3 (`tool/record/record-server.mjs`). */
 
 import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** A server whose disk is damaged or full, and the options that it must share with its tabs. */
+/** Tests a server whose disk is corrupt or full, and the options that it must share with its tabs. */
 
 import { readFile, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ const PATIENT = { timeoutMs: 60_000 };
 const SOON = { timeout: 90_000, interval: 50 };
 const QUORUM = { partitions: 4 };
 
-/** As the log stores keys. */
+/** Encodes a key in the same way as the log. */
 const utf16 = (key: string) => Buffer.from(key, "utf16le");
 const portOf = ({ address }: TabringServer) => Number(address.port);
 const recordAt = async (store: Store, key: string) => (await store.inspector.recordsOf(key)).record?.set;
@@ -62,7 +62,7 @@ test.concurrent.for(["its last sale", "all rows of tables"])(
       return item !== undefined && report.by === ada.status.node;
     };
     await vi.waitUntil(hasCopy, SOON);
-    // A crash, so that the server hands nothing over.
+    // Simulate a crash by partitioning the server first, so that it hands nothing over.
     first.store.faults.cut([ada.status.node]);
     await first.close();
     const bytes = await readFile(log);
@@ -104,7 +104,7 @@ test.concurrent("a full server restarts, deletes keys and items, and says on /he
   const { store } = again;
   expect(await healthOf(again)).toMatch(/^503 full/);
   expect((await store.table("seats").delete({ seat: "A1" }, PATIENT)).written).toBe(true);
-  // These share a group commit. The tombstones make the data grow: one stands beside a value, one replaces nothing.
+  // These share a group commit. Both tombstones add bytes: one is concurrent with a value, and one replaces nothing.
   const together = [store.put("notes/more", Buffer.from(value)), store.delete("notes/empty"), store.delete("notes/no")];
   expect((await Promise.allSettled(together)).map(({ status }) => status)).toEqual([
     "rejected",
@@ -116,7 +116,7 @@ test.concurrent("a full server restarts, deletes keys and items, and says on /he
   await notes(store).put("more", value);
 });
 
-test.concurrent("beside a full server, tabs store new values and their deletes free its room", async ({
+test.concurrent("with a full server, tabs still store new values, and their deletes free its space", async ({
   expect,
   onTestFinished,
 }) => {

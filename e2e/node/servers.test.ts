@@ -1,4 +1,4 @@
-/** Real servers with stores that run in Node like tabs without WebRTC, each as a browser of its own. */
+/** Real servers, with stores that run in Node and act as tabs without WebRTC, each in a separate browser. */
 
 import { test } from "vitest";
 import { WebSocket } from "ws";
@@ -18,7 +18,7 @@ const reaching = (...addresses: readonly string[]) => ({
   },
 });
 
-test("tabs that know one server each meet, and go on when one stops and comes back", async ({
+test("tabs that know different servers meet, and keep working while a server restarts", async ({
   expect,
   onTestFinished,
 }) => {
@@ -38,7 +38,7 @@ test("tabs that know one server each meet, and go on when one stops and comes ba
   expect((await notes(bob).get("a")).value).toBe("before");
   expect(ada.status.seed).toBe("connected");
 
-  // It has another port now, and finds the second server by what its folder remembers.
+  // The first server has a new port now, and finds the second at the address saved in its data folder.
   const again = await server("first");
   await Promise.all([linked(again.store, second.store), linked(ada, again.store)]);
   await expect.poll(async () => (await notes(again.store).get("b")).value, { timeout: 90_000 }).toBe("meanwhile");
@@ -73,7 +73,7 @@ test("a server that has left its cluster joins as a new member at its next start
   expect(again.store.status.node).not.toBe(second.store.status.node);
 });
 
-test("the server's iceServers reach members, and never travel in the open", async ({ expect, onTestFinished }) => {
+test("the server's iceServers reach members, and are never sent in plaintext", async ({ expect, onTestFinished }) => {
   const { server, tab } = await world(onTestFinished);
   const iceServers = [{ urls: "turn:one.test", username: "ada", credential: "a password" }];
   const { invite, store } = await server("first", { iceServers: () => iceServers });
@@ -99,7 +99,7 @@ test("the server's iceServers reach members, and never travel in the open", asyn
   expect(traffic).not.toContain("a password");
 });
 
-test("a server that kept nothing copies all when it gets a capacity, and the reverse", async ({
+test("a server copies all data when it gets a capacity, and keeps it while no tab can take over", async ({
   expect,
   onTestFinished,
 }) => {
@@ -145,11 +145,11 @@ test("a server keeps more light clients than a tab does, and has what each of th
   }
   for (const [i, phone] of phones.entries()) await notes(phone).put(`${i}`, "here");
   expect(await notes(store).list()).toHaveLength(phones.length);
-  // A client too many would be turned away again and again, at most three seconds apart.
+  // A client beyond the limit would be rejected repeatedly, at intervals of at most three seconds.
   await until(() => performance.now() - linksChangedMs > 3_500);
 });
 
-test("a tab without links is told when its server comes and goes", async ({ expect, onTestFinished }) => {
+test("a tab without links is notified when its server starts and stops", async ({ expect, onTestFinished }) => {
   const { server, tab } = await world(onTestFinished);
   const first = await server("first");
   const ada = await tab({ ...first.invite, cluster: "another" });

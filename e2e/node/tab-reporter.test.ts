@@ -19,7 +19,7 @@ import type { TabringStore } from "../../src/store.ts";
 
 const CART = "carts/ada" as Key;
 
-/** A lab and the tabs that it hears. */
+/** A lab and the tabs that report to it. */
 class Lab {
   readonly cluster: MemoryCluster;
   readonly recording: TabRecording;
@@ -70,7 +70,7 @@ class Lab {
     return this.recording.worldAt(this.recording.now);
   }
 
-  /** Lets time pass while the lab says regularly that it listens. */
+  /** Advances time while the lab regularly announces that it is listening. */
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 500) {
       this.#tell({ kind: "listening", lab: "lab" });
@@ -126,7 +126,7 @@ test("the lab shows the owners that the stores see, and a store reads what the l
   expect(after.values.map((value) => new TextDecoder().decode(value)).sort()).toEqual(["beside", "replaced"]);
 });
 
-test("the lab tells the requests of different nodes apart", async () => {
+test("the lab distinguishes the requests of different nodes", async () => {
   const lab = await labOf(3);
   for (const node of ["a", "b", "c", "a", "b", "c"]) await lab.act({ do: "get", node, key: CART });
   const { trace } = lab.world;
@@ -153,7 +153,7 @@ test("the lab closes and opens a tab, and shows a node that has left as gone", a
   lab.recording.act({ do: "leave", node: "d" });
   await lab.pass(60_000);
   expect(lab.world.nodes.at(-1)?.state).toBe("gone");
-  // The store alone writes its canary key, whoever asks.
+  // Only the store itself may write its canary key, so the lab's put is refused.
   await lab.act({ do: "put", node: "a", key: "$canary/x", value: "x", context: "none" });
   expect(lab.refusals.join()).toContain("$canary");
 });
@@ -226,7 +226,7 @@ test("the lab drops, delays or duplicates the next message of a kind, and the re
   );
 });
 
-/** Write, cut c off, write on both sides, heal. */
+/** Write, partition c from the others, write on both sides, and heal the partition. */
 const SCENARIO: readonly (LabAction | { readonly do: "wait"; readonly forMs: number })[] = [
   { do: "put", node: "a", key: CART, value: "before", context: "none", w: 3 },
   { do: "wait", forMs: 2_000 },
@@ -270,7 +270,7 @@ test("the same scenario leaves the same siblings and records in real stores and 
     if (act.do === "wait") await lab.pass(act.forMs);
     else await lab.act(act);
   }
-  // During the cut each side had its own version.
+  // During the network partition, each side had its own version.
   expect(apart[1]).toEqual(apart[0]);
   expect(apart[0]).toMatchObject([{ values: ["left"] }, { values: ["left"] }, { values: ["right"] }]);
   expect(held(lab.world)).toEqual(held(simulated));

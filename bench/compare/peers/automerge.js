@@ -8,7 +8,7 @@ export async function open({ address, document }, show) {
   const repo = new Repo({ network: [new WebSocketClientAdapter(address)], storage: new IndexedDBStorageAdapter() });
   const items = await repo.find(document);
   items.on("change", ({ doc, patches }) => patches.forEach(({ path: [group, key] }) => show(doc[group][key])));
-  // A change copies the map that it touches, so the keys are spread over small ones, which the server has made.
+  // A change copies the map that it touches, so keys are spread over 64 small maps, which the server creates.
   const groupOf = (key) => `group${Number(key.replace(/\D/g, "")) % 64}`;
   return {
     isLinked: () => true,

@@ -7,7 +7,7 @@ import "gun/lib/rindexed.js";
 export function open(server, show) {
   const gun = Gun({ peers: [server], localStorage: false });
   const items = gun.get("items");
-  // An application keeps what `on` tells it, because `once` waits for a timer.
+  // Cache the values from `on`, as an application would, because `once` waits for a timer.
   const shown = new Map();
   items.map().on((text, key) => {
     shown.set(key, text);

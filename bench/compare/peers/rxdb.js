@@ -10,7 +10,8 @@ export async function open(server, show) {
   const database = await createRxDatabase({ name: "items", storage: getRxStorageDexie(), multiInstance: false });
   const properties = { id: { type: "string", maxLength: 16 }, text: { type: "string" } };
   const schema = { version: 0, primaryKey: "id", type: "object", properties };
-  // The first 12 characters are the key's number and the version. By default a relayed older version could win.
+  // The first 12 characters encode the key and the version. With the default handler, a relayed older version could
+  // win.
   const conflictHandler = {
     isEqual: (a, b) => a.text === b.text,
     resolve: async ({ newDocumentState: own, realMasterState: other }) => (own.text > other.text ? own : other),
