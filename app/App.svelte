@@ -1,4 +1,4 @@
-<!-- Shows the page that the address names. The lab loads nothing about clusters, unless this browser is in a class. -->
+<!-- Routes to the page that the URL names. The lab loads no cluster code unless this browser is in a class. -->
 <script lang="ts">
   import { hasSeats } from "./class/seat-trace.ts";
   import { fragmentOfPlace, labPlaceIn } from "./lab/place.ts";

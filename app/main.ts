@@ -9,11 +9,11 @@ const openStore: OpenStore = async (options) => (await import("../src/index.ts")
 
 const target = document.getElementById("app");
 if (target === null) throw new Error("index.html has no element with the id app");
-// Opened as a file, the page keeps the explanation that index.html has.
+// When opened from a file: URL, keep the static explanation in index.html.
 if (location.protocol !== "file:") {
   target.replaceChildren();
   mount(App, { target, props: { openStore } });
-  // Browsers refuse it over plain http and with an untrusted certificate. A reload then needs the server.
+  // Browsers reject service workers over plain HTTP or with an untrusted certificate. A reload then needs the server.
   if (import.meta.env.PROD && "serviceWorker" in navigator)
     navigator.serviceWorker.register("service-worker.js").catch(() => undefined);
 }

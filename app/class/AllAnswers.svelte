@@ -1,4 +1,4 @@
-<!-- Every answer by name, for the teacher's eyes. It is closed at first, because the page is on the wall. -->
+<!-- Every answer with the pupil's name, for the teacher only. Collapsed by default, because the page is projected. -->
 <script lang="ts">
   import Table from "../components/Table.svelte";
   import type { Pupil } from "./pupil.ts";

@@ -1,4 +1,4 @@
-<!-- What a class link shows first. A pupil enters a name, or continues under one that this browser knows. -->
+<!-- The landing page of a class link. A pupil enters a name or picks one that this browser remembers. -->
 <script lang="ts">
   import Bookshelf from "../components/Bookshelf.svelte";
   import type { Invite } from "../shared/invite.ts";

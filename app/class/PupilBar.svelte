@@ -1,4 +1,4 @@
-<!-- The class above every page of a pupil: the name, the task, and whether the answer has arrived. -->
+<!-- The class bar above each of a pupil's pages: name, current task, and delivery status of the answer. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../src/api.ts";
@@ -47,7 +47,7 @@
     clearInterval(timer);
     stop.abort();
   });
-  // The next task then opens even if the server is gone. The lab reports a failure when it is opened.
+  // Preload, so that the next task opens even if the server is down. The lab reports load errors when it opens.
   void Promise.allSettled([import("../lab/Lab.svelte"), import("../lab/LearnPages.svelte")]);
 
   function keep(change: Partial<Seat>): void {
@@ -67,10 +67,10 @@
     showsMore = false;
   }
 
-  // A new task opens once, in the tab that the pupil looks at. Afterwards the pupil may go elsewhere.
+  // Open a new task once, in the visible tab. After that, the pupil is free to navigate elsewhere.
   $effect(() => {
     const place = task?.place ?? "";
-    // A teacher's page that has not read the class yet calls with the number 0.
+    // A teacher's page that has not loaded the class state yet sends roll calls with sequence number 0.
     if (me.now === undefined || (me.now.n === 0 && seat.followed !== undefined)) return;
     if (visibility !== "visible" || place === seat.followed) return;
     const leads = seat.followed !== undefined;
@@ -80,7 +80,7 @@
     scrollTo(0, 0);
   });
 
-  // A tab that is frozen or closed by now may have left an answer unsent.
+  // Another tab that has since been frozen or closed may have left an answer unsent.
   $effect(() => {
     if (visibility !== "visible") return;
     void knownSeats().then((all) => {
@@ -116,7 +116,7 @@
       {me.name}
     </button>
   </div>
-  <!-- The shop has this notice itself. -->
+  <!-- The shop shows its own copy of this notice. -->
   <div hidden={hash.startsWith("#/shop")}><NewerVersion {store} /></div>
   {#if showsMore}
     <div class="more snug">

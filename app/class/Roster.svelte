@@ -1,4 +1,4 @@
-<!-- Who is here and who has answered. The class sees it, so it does not say who was right. -->
+<!-- Who is present and who has answered. The whole class can see this, so it does not show who was right. -->
 <script lang="ts">
   import type { Pupil } from "./pupil.ts";
   import { markingOf } from "./tasks.ts";

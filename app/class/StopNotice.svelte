@@ -1,6 +1,6 @@
 <!--
-  Covers a pupil's page while the teacher has stopped the class. It closes nothing and loses no typed text, and the
-  keyboard focus returns to where it was. It is a courtesy, not a lock.
+  Covers a pupil's page while the teacher has paused the class. It closes nothing, preserves typed text, and restores
+  the keyboard focus afterwards. It is advisory and does not enforce anything.
 -->
 <script lang="ts">
   let { stopped, isTeacherAway }: { stopped: boolean; isTeacherAway: boolean } = $props();
@@ -8,7 +8,7 @@
   let notice: HTMLDialogElement | undefined = $state();
   let dismissed = $state(false);
 
-  /** Some browsers close the dialog at a second Escape, whatever the page does, so this also runs then. */
+  /** Also runs when the dialog closes, because some browsers force it closed on a second Escape. */
   function show(): void {
     if (!isTeacherAway) dismissed = false;
     if (!stopped || dismissed) notice?.close();

@@ -1,4 +1,4 @@
-<!-- The current task, and the teacher's buttons. Answers stay covered until asked for, and are shown without names. -->
+<!-- The current task and the teacher's controls. Answers stay hidden until revealed, and are shown without names. -->
 <script lang="ts">
   import { fragmentBig } from "../lab/place.ts";
   import type { Pupil } from "./pupil.ts";

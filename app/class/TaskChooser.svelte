@@ -1,4 +1,4 @@
-<!-- Sets a task that is not the next one of the plan. -->
+<!-- Lets the teacher pick a task other than the next one in the lesson plan. -->
 <script lang="ts">
   import { assignmentNamed } from "../lab/assignments/index.ts";
   import { fragmentOfPlace } from "../lab/place.ts";

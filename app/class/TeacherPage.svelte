@@ -1,4 +1,4 @@
-<!-- The teacher's page, made for a projector. It runs a node of its own, so the class goes on without the server. -->
+<!-- The teacher's page, designed for a projector. It runs its own node, so the class continues without the server. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import LocalAddress from "../components/LocalAddress.svelte";
@@ -197,7 +197,7 @@
 
 <style>
   main {
-    /* Type grows with the wall. */
+    /* Scale the text with the screen width. */
     --text: clamp(1rem, 1.4vw, 2rem);
     --title: calc(1.5 * var(--text));
     --code: 100%;

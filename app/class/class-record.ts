@@ -1,11 +1,11 @@
 /**
- * The records of a class in the store.
- * - `class/now`: whether the teacher has stopped the class, and its task. Of concurrent states, the one with the
- *   highest number wins.
+ * The records that a class keeps in the store.
+ * - `class/now`: the current task, and whether the teacher has paused the class. Among concurrent states, the highest
+ *   sequence number wins.
  * - `pupils/ID`: one pupil's name and answers (`pupil.ts`).
- * - `class/answers`: the answers that pages of the first release write, all in one list. It is only read.
+ * - `class/answers`: a single list of all answers, written by pages from the first release. Current code only reads it.
  *
- * Whoever has the link may write all of them; this is a courtesy among people in a room, not a lock.
+ * There is no access control: anyone with the link can write all of these records.
  */
 
 import * as v from "valibot";
@@ -21,12 +21,12 @@ const ANSWERS_MAX = 400;
 const number = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 export const nowSchema = v.strictObject({
-  /** One more than the number of the state that this one replaces. */
+  /** A sequence number, higher than that of the state that this one replaces. */
   n: number,
   frozen: v.boolean(),
   on: v.optional(
     v.strictObject({
-      /** The fragment of an address in the lab, so that a page can link to it. */
+      /** The URL fragment of a page in the lab, so that other pages can link to it. */
       place: v.pipe(
         v.string(),
         v.maxLength(200),
@@ -67,7 +67,7 @@ const pupilCodec = jsonOf<Pupil>(
   }),
 );
 
-/** The one with the higher number. If both have the same, every node picks the same one. */
+/** Returns the value with the higher sequence number. Ties are broken the same way on every node. */
 function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
   if (a.n !== b.n) return a.n > b.n ? a : b;
   return JSON.stringify(a) >= JSON.stringify(b) ? a : b;
@@ -86,7 +86,7 @@ export const allAnswers: Reconcile<readonly Answer[]> = (lists) => {
   return [...latest.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)).slice(0, ANSWERS_MAX);
 };
 
-/** The list of the first release knows pupils by name only. Each answer becomes a version of its pupil. */
+/** Converts the first release's list, which identifies pupils by name only. Each answer becomes a pupil version. */
 export function pupilsInList(answers: readonly Answer[]): Pupil[] {
   return answers.map(({ pupil, assignment, seed, answer, n }) => {
     const task = fragmentOfPlace({ page: "assignment", id: assignment, seed, answers: false });
@@ -100,7 +100,7 @@ export interface ClassBuckets {
   readonly list: Bucket<readonly Answer[]>;
 }
 
-/** One node that answers is enough for a class. */
+/** Opens the class's buckets. A reply from a single node is enough for their requests. */
 export function classBuckets(store: Store): ClassBuckets {
   return {
     now: store.bucket("class", { codec: nowCodec, reconcile: latestNow, offline: "keep" }),

@@ -1,4 +1,4 @@
-/** Where lessons and assignments hand in answers. Outside a class nobody takes them, and nothing more is loaded. */
+/** Receives answers from lessons and assignments. Outside a class there is no recipient and no class code is loaded. */
 
 import type { Delivery, PupilState } from "./pupil-state.svelte.ts";
 
@@ -10,7 +10,7 @@ export const DELIVERY_WORDS: Readonly<Record<Delivery, string>> = {
 
 class Desk {
   pupil: PupilState | undefined = $state.raw();
-  /** The last answer that nobody took. After a reload, the lab may be faster than the code of the class. */
+  /** The last answer submitted without a recipient. After a reload, the lab may load before the class code does. */
   #early: Parameters<Desk["handIn"]> | undefined;
 
   handIn(task: string, answer: readonly string[]): void {

@@ -1,6 +1,6 @@
 /**
- * Connects a pupil's page to the class by a light client, which the shop in this page shares. A pupil may cut that
- * client off in the shop, as an exercise. A second one then carries the class.
+ * Connects a pupil's page to the class through a light client, which is shared with the shop on the same page. As an
+ * exercise, a pupil may disconnect that client in the shop. A second client then keeps the class connected.
  */
 
 import type { Store } from "../../src/api.ts";
@@ -31,7 +31,7 @@ export async function connectPupil(
     if (isNeeded === (second !== undefined)) return;
     second?.abort();
     second = isNeeded ? new AbortController() : undefined;
-    // If this fails, the bar says that the teacher does not answer.
+    // If this fails, the class bar reports that the teacher is not responding.
     if (second !== undefined) open(false, second.signal).catch(() => undefined);
   };
   store.on("status", check, { signal });

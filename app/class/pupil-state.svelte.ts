@@ -1,6 +1,6 @@
 /**
- * A pupil's side of a class. An answer is kept on the device first, and written to the store until the teacher's page
- * confirms that it has read it there.
+ * A pupil's side of a class. An answer is first saved on the device, then written to the store repeatedly until the
+ * teacher's page confirms that it has read the answer.
  *
  * States of an answer: waiting (only this device has it), stored (a node has it), arrived (the teacher's page has it).
  */
@@ -16,7 +16,7 @@ const TIMEOUT_MS = 8_000;
 
 export type Delivery = "waiting" | "stored" | "arrived";
 
-/** What the device keeps. `confirmed` are the stamps in the teacher's last receipt. */
+/** The state saved on the device. `confirmed` holds the stamps from the teacher's last receipt. */
 export interface PupilWork {
   readonly pupil: Pupil;
   readonly confirmed: readonly number[];
@@ -24,14 +24,14 @@ export interface PupilWork {
 
 export class PupilState {
   readonly #keep: (work: PupilWork) => void;
-  /** One for each store. */
+  /** One send function for each attached store. */
   #senders: readonly (() => Promise<void>)[] = [];
   #work: PupilWork;
   #stored: readonly number[] = $state.raw([]);
   #nameInList: string | undefined = $state();
   #silentCalls = $state(0);
 
-  /** Undefined until it is known. */
+  /** The current state of the class; undefined until it has been received. */
   now: ClassNow | undefined = $state.raw();
 
   constructor({ pupil, confirmed }: PupilWork, keep: (work: PupilWork) => void) {
@@ -43,7 +43,7 @@ export class PupilState {
     return this.#work.pupil;
   }
 
-  /** As the teacher's list shows it. */
+  /** The pupil's name as it appears in the teacher's list. */
   get name(): string {
     return this.#nameInList ?? this.pupil.name;
   }
@@ -52,7 +52,7 @@ export class PupilState {
     return this.#silentCalls >= SILENT_CALLS_MAX;
   }
 
-  /** The state of the answer that is furthest behind; undefined if all have arrived. */
+  /** The delivery state of the least advanced answer; undefined if all answers have arrived. */
   get backlog(): Delivery | undefined {
     const all = this.pupil.answers.map(({ task }) => this.deliveryOf(task));
     return all.find((each) => each === "waiting") ?? all.find((each) => each === "stored");
@@ -78,17 +78,17 @@ export class PupilState {
     this.take({ ...this.pupil, name, stamp: nextStamp(this.pupil) });
   }
 
-  /** Merges another version of this pupil, and sends what is new in it. */
+  /** Merges in another version of this pupil's record, and sends the record if it changed. */
   take(version: Pupil): void {
     if (this.#change({ pupil: mergePupil([this.pupil, version]) })) for (const send of this.#senders) void send();
   }
 
-  /** Call it every CALL_MS. */
+  /** Must be called every CALL_MS. */
   tick(): void {
     if (!this.isTeacherAway) this.#silentCalls++;
   }
 
-  /** Takes part through this store until the signal aborts. Several stores can serve at once. */
+  /** Joins the class through this store until the signal aborts. Several stores can be attached at the same time. */
   attend(store: Store, signal: AbortSignal): void {
     const { now, pupils } = classBuckets(store);
     const { id } = this.pupil;
@@ -116,7 +116,7 @@ export class PupilState {
         this.#see(message.now);
         const isConfirmed = this.#isAllIn(this.#work.confirmed);
         say({ kind: "here", id, wantsReceipt: !isConfirmed || this.#nameInList === undefined }, from);
-        // The only node that has stored it may have gone home.
+        // Write again, because the only node that stored the record may have left.
         if (!isConfirmed) void send();
       } else if (message.kind === "receipt" && message.id === id) {
         this.#change({ confirmed: message.stamps });
@@ -137,7 +137,7 @@ export class PupilState {
     return stampsOf(this.pupil).every((stamp) => stamps.includes(stamp));
   }
 
-  /** False if nothing is new. */
+  /** Applies and saves the change. Returns false if nothing changed. */
   #change(change: Partial<PupilWork>): boolean {
     const next = { ...this.#work, ...change };
     if (JSON.stringify(next) === JSON.stringify(this.#work)) return false;
@@ -146,7 +146,7 @@ export class PupilState {
     return true;
   }
 
-  /** An older copy never replaces a newer state. */
+  /** Updates the class state, ignoring stale copies. */
   #see(seen: ClassNow | undefined): void {
     if (seen !== undefined) this.now = latestNow([this.now ?? seen, seen]);
   }

@@ -1,6 +1,6 @@
 /**
- * A pupil's name and answers. Each change has a stamp, and merging keeps the later one. So the record can be sent any
- * number of times, in any order and from any tab, and each answer still counts once.
+ * A pupil's name and answers. Each change has a timestamp (its stamp), and merging keeps the later change. The record
+ * can therefore be sent any number of times, in any order and from any tab, and each answer still counts once.
  */
 
 export const NAME_LENGTH_MAX = 40;
@@ -12,16 +12,16 @@ export interface PupilAnswer {
   readonly task: string;
   /** The choices in an assignment, or the predictions in a lesson. */
   readonly answer: readonly string[];
-  /** How many different answers to this task there were, this one included. */
+  /** The number of different answers given to this task, including this one. */
   readonly tries: number;
   readonly stamp: number;
 }
 
 export interface Pupil {
-  /** Drawn at random, so that two pupils with one name stay two. */
+  /** Randomly generated, so that two pupils with the same name remain distinct. */
   readonly id: string;
   readonly name: string;
-  /** The stamp of the name. */
+  /** When the name was last changed. */
   readonly stamp: number;
   /** The oldest first. */
   readonly answers: readonly PupilAnswer[];
@@ -41,7 +41,7 @@ export function stampsOf({ stamp, answers }: Pupil): number[] {
   return [stamp, ...answers.map((answer) => answer.stamp)];
 }
 
-/** The time, or more if the clock was set back. */
+/** The current time, or a later stamp if the clock was set back. */
 export function nextStamp(pupil: Pupil): number {
   return Math.max(Date.now(), ...stampsOf(pupil).map((stamp) => stamp + 1));
 }
@@ -58,7 +58,7 @@ export function mergePupil(versions: readonly Pupil[]): Pupil {
   return { ...named.at(-1)!, answers: [...latest.values()].sort(inOrder).slice(-TASKS_MAX) };
 }
 
-/** The same answer again, as by a double tap, changes nothing. */
+/** Records an answer. Repeating the same answer, for example with a double tap, changes nothing. */
 export function answered(pupil: Pupil, task: string, answer: readonly string[]): Pupil {
   const before = pupil.answers.find((each) => each.task === task);
   if (before?.answer.join() === answer.join()) return pupil;
@@ -66,7 +66,7 @@ export function answered(pupil: Pupil, task: string, answer: readonly string[]):
   return mergePupil([pupil, { ...pupil, answers: [next] }]);
 }
 
-/** Sorts pupils by name. The second one with a name becomes "Ada (2)". */
+/** Sorts pupils by name and numbers duplicates: the second "Ada" becomes "Ada (2)". */
 export function toldApart(pupils: readonly Pupil[]): Pupil[] {
   const taken = new Set<string>();
   return [...pupils]

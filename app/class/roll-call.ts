@@ -1,7 +1,8 @@
 /**
- * What a teacher's page and pupils' pages say to each other. The teacher calls every few seconds, each pupil replies,
- * and the teacher sends a receipt for what it has read from the store. Any message may be lost: the next call makes up
- * for it. `tabring/presence` would tell every phone of every other, which a lecture hall cannot afford.
+ * The roll call protocol between the teacher's page and the pupils' pages. The teacher calls every few seconds, each
+ * pupil replies, and the teacher sends a receipt for what it has read from the store. Any message may be lost, because
+ * the next call repeats the exchange. `tabring/presence` is not used because it would notify every phone about every
+ * other, which is too expensive in a lecture hall.
  */
 
 import * as v from "valibot";
@@ -10,7 +11,7 @@ import { TabringError } from "../../src/base/errors.ts";
 import { nowSchema } from "./class-record.ts";
 
 export const CALL_MS = 3_000;
-/** A page that is silent for so many calls is away. */
+/** A page counts as absent after missing this many calls. */
 export const SILENT_CALLS_MAX = 4;
 
 const messageSchema = v.variant("kind", [

@@ -1,4 +1,4 @@
-/** Tells whether this browser was ever in a class, so that other browsers need not load the code of one. */
+/** Detects whether this browser has ever joined a class, so that other browsers need not load the class code. */
 
 /** The name of the database and of the tab's entry in `seats.ts`. */
 export const SEATS = "tabring-pupil";

@@ -1,7 +1,7 @@
 /**
- * A pupil's place in a class, as the device keeps it. The tab has a copy that is written at once, and so survives an
- * immediate reload. The browser has one for other tabs and for tomorrow, with an entry for each answer, so that no tab
- * overwrites what another has not sent yet.
+ * A pupil's seat: the class membership and answers saved on this device. Each tab has a copy in sessionStorage, which
+ * is written synchronously and so survives an immediate reload. A second copy in IndexedDB serves other tabs and later
+ * visits. It has one entry per answer, so that no tab overwrites an answer that another tab has not sent yet.
  */
 
 import { type Invite, generateLetters } from "../shared/invite.ts";
@@ -12,7 +12,7 @@ import { mergePupil } from "./pupil.ts";
 import { SEATS, hasSeats } from "./seat-trace.ts";
 import { taughtClasses } from "./taught.ts";
 
-/** For so long after a pupil was last seen, a new tab of the browser belongs to the class too. */
+/** For this long after a pupil was last seen, new tabs in the same browser also join the class. */
 const LESSON_MS = 2 * 3_600_000;
 
 export interface Seat extends PupilWork {
@@ -20,7 +20,7 @@ export interface Seat extends PupilWork {
   readonly cart: string;
   /** When the pupil was last in class; 0 after leaving it. */
   readonly seenAtMs: number;
-  /** The task that this tab was last led to; empty for the shop. Undefined in a tab that the pupil opened beside it. */
+  /** The task that this tab was last sent to; empty for the shop. Undefined in extra tabs that the pupil opened. */
   readonly followed: string | undefined;
 }
 
@@ -31,7 +31,7 @@ export function newSeat(invite: Invite, name: string): Seat {
   return { invite, pupil, confirmed: [], cart: `cart-${generateLetters(8)}`, seenAtMs: Date.now(), followed: "" };
 }
 
-/** Makes this tab the pupil's, also in the shop. */
+/** Assigns this tab to the pupil, including the shopper name and cart in the shop. */
 export function sitDown(known: Seat, invite: Invite): Seat {
   const seat = { ...known, invite, seenAtMs: Date.now(), followed: "" };
   const { name, id } = seat.pupil;
@@ -58,7 +58,7 @@ export function keepTabSeat(seat: Seat | undefined): void {
   }
 }
 
-/** `before` is what the browser has already. */
+/** Saves the seat. `before` is the previously saved state, whose answers are not written again. */
 export function keepSeat(seat: Seat, before?: Seat): void {
   keepTabSeat(seat.seenAtMs === 0 ? undefined : seat);
   const { pupil } = seat;
@@ -70,7 +70,7 @@ export function keepSeat(seat: Seat, before?: Seat): void {
   void kept.keep(pupil.id, { ...seat, pupil: { ...pupil, answers: [] } });
 }
 
-/** One for each pupil who has used this browser, the last one first. */
+/** One seat for each pupil who has used this browser, most recent first. */
 export async function knownSeats(): Promise<Seat[]> {
   const entries = (await hasSeats()) ? await kept.all() : [];
   const versions = entries.map(([, { pupil }]) => pupil);

@@ -37,7 +37,7 @@ export const TASK_GROUPS = { Lessons: lessons, Assignments: assignments } as con
 
 export interface Question {
   readonly words: string;
-  /** What an answer to the task says to this question; undefined if nothing yet. */
+  /** Extracts this question's part of an answer to the task; undefined if it has not been answered yet. */
   said(answer: readonly string[]): string | undefined;
 }
 
@@ -48,7 +48,7 @@ export interface Marking {
   readonly right?: { readonly words: string; readonly why: string; is(answer: readonly string[]): boolean };
 }
 
-/** Marking an assignment simulates a cluster, which takes a moment. */
+/** Cached, because marking an assignment runs a cluster simulation. */
 const markings = new Map<string, Marking>();
 
 export function markingOf(task: string): Marking {
@@ -89,7 +89,7 @@ function assignmentMarking(assignment: Assignment, seed: number): Marking {
   };
 }
 
-/** How often each thing was said, the most frequent first. */
+/** Counts how often each answer was given, most frequent first. */
 export function tally(question: Question, answers: readonly (readonly string[])[]): [said: string, times: number][] {
   const times = new Map<string, number>();
   for (const said of answers.flatMap((answer) => question.said(answer) ?? []))

@@ -1,4 +1,4 @@
-/** The classes that this browser has taught, with the teacher's own choices. Tasks and answers are in the cluster. */
+/** The classes taught from this browser, with the teacher's settings. Tasks and answers are stored in the cluster. */
 
 import type { Invite } from "../shared/invite.ts";
 import { KeptMap } from "../shared/kept-map.ts";
@@ -6,11 +6,11 @@ import { KeptMap } from "../shared/kept-map.ts";
 export interface Taught {
   readonly invite: Invite;
   readonly atMs: number;
-  /** The lesson plan, by its length. */
+  /** Identifies the lesson plan by its length in minutes. */
   readonly minutes: number;
-  /** The places of the tasks that the class has had. */
+  /** The lab addresses of the tasks that have already been set. */
   readonly had: readonly string[];
-  /** The ids of pupils who are listed only while they are here. */
+  /** The ids of pupils who are listed only while they are present. */
   readonly unlisted: readonly string[];
   /** Whether pupils join as light clients. */
   readonly light: boolean;
@@ -18,7 +18,7 @@ export interface Taught {
 
 export const taught = new KeptMap<Taught>("tabring-teacher", "classes");
 
-/** The last one first. */
+/** Returns the classes, most recent first. */
 export async function taughtClasses(): Promise<Taught[]> {
   return (await taught.all()).map(([, one]) => one).sort((a, b) => b.atMs - a.atMs);
 }

@@ -1,4 +1,4 @@
-/** The teacher's side of a class: its task, its pupils with their answers as the store has them, and who is here. */
+/** The teacher's side of a class: the current task, the pupils and their stored answers, and who is present. */
 
 import type { Store } from "../../src/api.ts";
 import { type ClassBuckets, type ClassNow, NOTHING_ON, classBuckets, latestNow, pupilsInList } from "./class-record.ts";
@@ -8,23 +8,23 @@ import { type RollMessage, SILENT_CALLS_MAX, type Say, joinRollCall } from "./ro
 interface PupilPage {
   readonly id: string;
   readonly lastCall: number;
-  /** The last receipt that it was sent, as text. */
+  /** The last receipt sent to this page, as JSON. */
   receipt: string | undefined;
 }
 
 export class TeacherState {
   readonly #buckets: ClassBuckets;
   readonly #say: Say;
-  /** By id. An older copy never takes an answer away. */
+  /** Keyed by pupil id. Versions are merged, so a stale copy never removes an answer. */
   readonly #read = new Map<string, Pupil>();
   /** By node. */
   readonly #pages = new Map<string, PupilPage>();
   #calls = 0;
 
   now: ClassNow = $state.raw(NOTHING_ON);
-  /** Two pages of teachers have changed `now` at the same time. */
+  /** True if two teacher pages changed `now` concurrently. */
   conflict = $state(false);
-  /** Sorted by name; no two have the same. */
+  /** Sorted by name, with duplicate names numbered. */
   pupils: readonly Pupil[] = $state.raw([]);
   /** The ids of the pupils whose pages answer. */
   present: readonly string[] = $state.raw([]);
@@ -51,7 +51,10 @@ export class TeacherState {
     for (const stop of stops) signal.addEventListener("abort", stop);
   }
 
-  /** Call it every CALL_MS. Silence is counted in calls, so a page that has slept takes nobody for gone. */
+  /**
+   * Must be called every CALL_MS. Absence is counted in missed calls, not elapsed time, so a teacher's page that was
+   * suspended does not mark everyone absent.
+   */
   call(): void {
     this.#calls++;
     for (const [node, { lastCall }] of this.#pages)
@@ -61,7 +64,7 @@ export class TeacherState {
     this.#say({ kind: "call", now: this.now });
   }
 
-  /** Nobody is here until their page replies again. */
+  /** Restarts attendance: every pupil counts as absent until their page replies again. */
   recount(): void {
     this.#pages.clear();
     this.call();
@@ -72,7 +75,7 @@ export class TeacherState {
     const next = (known: ClassNow | undefined): ClassNow => {
       const before = latestNow([this.now, known ?? NOTHING_ON]);
       const { on, frozen } = { ...before, ...change };
-      // The time puts it after a state that pupils have seen, even if the nodes with that state are away.
+      // Using the time orders this state after any that pupils have seen, even if its replicas are unreachable.
       return { n: Math.max(before.n + 1, Date.now()), frozen, ...(on !== undefined && { on }) };
     };
     try {
@@ -101,7 +104,7 @@ export class TeacherState {
     for (const [node, page] of this.#pages) this.#confirm(node, page);
   }
 
-  /** An empty receipt makes a pupil whom the store has lost write everything again. */
+  /** Sends a receipt. If the store has lost a pupil's record, the empty receipt makes the pupil write it again. */
   #confirm(node: string, page: PupilPage): void {
     if (this.list === "loading") return;
     const pupil = this.pupils.find(({ id }) => id === page.id);

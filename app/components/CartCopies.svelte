@@ -1,4 +1,4 @@
-<!-- How far the last change of the cart has come, and which copies wait for tabs that are away. -->
+<!-- The replication progress of the cart's last change, and the hints waiting for offline tabs. -->
 <script lang="ts">
   import { followHints, type KeptHint } from "../../src/bindings/hint-news.ts";
   import type { CartState } from "../state/cart.svelte.ts";

@@ -31,7 +31,7 @@
   const isOwn = $derived(cart === undefined || cart.id === own);
   const unreadable = $derived((cart?.versions.length ?? 0) - (cart?.readable.length ?? 0));
   const priced = $derived(priceOfCart(cart?.items ?? new Map(), (id) => catalogue?.listed(id)));
-  /** Why checkout has to wait; empty if it need not. */
+  /** Why checkout is currently unavailable; empty if it is available. */
   const waitsFor = $derived.by(() => {
     if (cart === undefined) return "";
     if (cart.conflicted) return "Choose a version first, so that it is clear what you buy.";

@@ -33,7 +33,7 @@
     }),
   );
 
-  /** As in a shop window: the first book of each shelf, then the second of each. */
+  /** Interleaves the shelves: the first book of each shelf, then the second of each, and so on. */
   function inWindow(lists: readonly (readonly Book[])[]): readonly Book[] {
     const longest = Math.max(0, ...lists.map((list) => list.length));
     return Array.from({ length: longest }, (_, i) => lists.flatMap((list) => list[i] ?? [])).flat();

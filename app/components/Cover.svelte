@@ -1,4 +1,4 @@
-<!-- A cloth cover whose colour shows the shelf. Screen readers skip it, because title and author stand beside it. -->
+<!-- A book cover, coloured by shelf. Hidden from screen readers, because the title and author appear next to it. -->
 <script lang="ts">
   let { title, author, cloth }: { title: string; author: string; cloth: number } = $props();
 

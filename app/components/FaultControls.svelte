@@ -1,4 +1,4 @@
-<!-- Buttons that cut the links between real tabs, inside this page's own transport. -->
+<!-- Buttons that simulate network partitions between real tabs, inside this page's own transport. -->
 <script lang="ts">
   import type { NodeInfo } from "../../src/api.ts";
   import type { NodeId } from "../../src/core/protocol/identifiers.ts";
@@ -19,7 +19,7 @@
   const isOpen = $derived(cluster.phase === "open" && cluster.status?.state !== "closed");
   const usable = $derived(isOpen && cluster.ready);
 
-  // The versions appear at the top of the page. Whoever still waits at "Heal" is taken there.
+  // Conflicting versions appear at the top of the page. Take the user there if they are still at "Heal".
   $effect(() => {
     if (conflicted && document.activeElement === heal) goTo("siblings");
   });

@@ -1,4 +1,4 @@
-<!-- The invite link: to the cluster, and on request to this cart in it. -->
+<!-- The invite link to the cluster, optionally including this cart. -->
 <script lang="ts">
   import { fragmentOf, type Invite, linkOf } from "../shared/invite.ts";
   import { isOwnAddress } from "../shared/server.ts";
@@ -18,12 +18,12 @@
 
   const { cluster, secret } = $derived(invite);
   const offered = $derived({ cluster, secret, sameBrowser: isNear, light, cart: withCart ? cartId : undefined });
-  /** A link that a pupil passes on leads to the class too. */
+  /** A link that a pupil shares also joins the class. */
   const passed = $derived(
     invite.class === undefined ? offered : { ...offered, light: light || invite.light === true, class: invite.class },
   );
   const address = new PhoneAddress();
-  /** A tab of this computer needs this page's own address: by plain http it could not store data. */
+  /** A tab on this computer must use this page's own address, because it could not store data over plain HTTP. */
   const link = $derived(light ? address.linkOf(passed) : linkOf(passed));
   const isLocal = $derived(!isNear && isOwnAddress(new URL(link).hostname));
 

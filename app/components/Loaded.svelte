@@ -1,4 +1,4 @@
-<!-- Shows a part of the page whose code is loaded on demand, with a text while it loads and one if it fails to. -->
+<!-- Renders a lazily loaded part of the page, with messages for the loading and failed states. -->
 <script lang="ts" generics="Given extends Record<string, unknown>">
   import type { Component } from "svelte";
 

@@ -1,4 +1,7 @@
-<!-- Beside a link for phones: says if they cannot reach this computer, and offers a choice if it has two addresses. -->
+<!--
+  Shown next to a link for phones. Warns if phones cannot reach this computer, and offers a choice if the computer has
+  several addresses.
+-->
 <script lang="ts">
   import type { PhoneAddress } from "../state/phone-address.svelte.ts";
 

@@ -8,7 +8,7 @@
 
   let { cluster, isUnread }: { cluster: ClusterState; isUnread: boolean } = $props();
 
-  /** After a reload all tabs count as away until they have answered. */
+  /** A grace period, because after a reload all tabs count as offline until they reply. */
   const PATIENCE_MS = 3_000;
 
   let isShown = $state(false);
@@ -24,7 +24,7 @@
     cluster.ready && missing.length > 0 && status?.faults.length === 0 && (isUnread || isAlone),
   );
   const lacksServer = $derived(status?.seed === "connecting" || missing.some(isServer));
-  /** A tab that misses the server may itself be the one that is away, so it removes no member. */
+  /** A tab that cannot reach the server may itself be the disconnected one, so it must not remove members. */
   const removes = $derived(status?.role === "member" && !lacksServer);
 
   $effect(() => {

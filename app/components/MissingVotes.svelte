@@ -1,4 +1,7 @@
-<!-- Says whose votes the rare book lacks. If they are gone for good, it offers the recovery and names its price. -->
+<!--
+  Lists the unreachable voters that the rare book's table needs. If they are permanently gone, offers a recovery and
+  explains what it may lose.
+-->
 <script lang="ts">
   import type { RecoveryPlan } from "../../src/api.ts";
   import type { NoMajorityError } from "../../src/base/errors.ts";
@@ -19,7 +22,7 @@
   const missing = $derived(votes.missing.map(({ node }) => node));
   const isShort = $derived(sum(votes.reached) < votes.needed && missing.length > 0);
   const lacksServer = $derived(cluster.nodes.some((info) => isServer(info) && missing.includes(info.node)));
-  /** Whoever has cut the network on purpose knows that the others are still there, and may be selling. */
+  /** After a deliberate network partition, the other tabs are still running and may be selling the book. */
   const isOnPurpose = $derived((cluster.status?.faults.length ?? 0) > 0);
 
   function priceOf({ mayLose, lastWallMs }: RecoveryPlan): string {

@@ -1,4 +1,4 @@
-<!-- Says so when the server or another tab has a newer version of this page. -->
+<!-- A notice shown when the server or another tab has a newer version of this page. -->
 <script lang="ts">
   import type { Store } from "../../src/api.ts";
   import { watchBuilds } from "../state/newer-build.ts";

@@ -1,4 +1,4 @@
-<!-- The eight marks of nodes: their definitions, once for each drawing, or a sample of one mark. -->
+<!-- The eight node marks (colour and pattern): either their definitions, once per drawing, or one sample. -->
 <script lang="ts">
   import { NODE_COLOURS } from "./node-marks.ts";
 

@@ -11,7 +11,7 @@
 
 <figure class="snug">
   <svg viewBox="0 0 {side} {side}" role="img" aria-label="{label}, as a QR code" data-testid="qr" data-size={code.size}>
-    <!-- Dark on light in both themes, because many cameras read nothing else. -->
+    <!-- Dark on light in both themes, because many cameras cannot read inverted codes. -->
     <rect width={side} height={side} fill="#fff" />
     <path d={qrPath({ size: code.size, get: (x, y) => code.get(x, y) })} fill="#000" shape-rendering="crispEdges" />
   </svg>

@@ -1,4 +1,4 @@
-<!-- Sells the last copy of a rare book once, and says why a tab cannot sell it. -->
+<!-- Sells the last copy of a rare book at most once, and explains why a tab cannot sell it. -->
 <script lang="ts">
   import { tick } from "svelte";
   import { NoMajorityError } from "../../src/base/errors.ts";
@@ -25,7 +25,7 @@
     shelf?.focus({ preventScroll: true });
   }
 
-  /** A double click that has opened the case must not buy. */
+  /** Ignores the second click of a double click that opened the glass case. */
   function buy({ detail: clicks }: MouseEvent): void {
     if (clicks < 2 && name !== undefined) void rare?.buy(name);
   }
@@ -66,7 +66,7 @@
     </p>
   </div>
 
-  <!-- The buttons keep their places and the focus, so that the second click of a double click hits no other. -->
+  <!-- The buttons keep their positions and focus, so that a double click cannot land on a different button. -->
   <div class="snug">
     {#if rare?.isOpen}
       <button class="primary" data-testid="rare-buy" aria-disabled={!canBuy} onclick={buy}> Buy the last copy </button>

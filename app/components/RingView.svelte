@@ -1,6 +1,6 @@
 <!--
-  The ring: which node owns which tokens, and where the key of this cart falls. The table beside it has the
-  same in numbers.
+  The ring: which node owns which tokens, and where this cart's key falls. The adjacent table shows the same data as
+  numbers.
 -->
 <script lang="ts">
   import type { NodeId } from "../../src/core/protocol/identifiers.ts";

@@ -1,4 +1,4 @@
-<!-- Who shops here, and which book they looked at last. -->
+<!-- The current shopper and the book they last viewed. -->
 <script lang="ts">
   import { desk } from "../class/desk.svelte.ts";
   import type { SessionState } from "../state/session.svelte.ts";

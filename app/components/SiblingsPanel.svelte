@@ -36,7 +36,7 @@
     return [...new Set(version.dots.map((dot) => dot.actor.slice(0, 32)))];
   }
 
-  /** For example k·9c1e: the node, and the start of the part that tells its actors apart. */
+  /** Formats an actor, for example k·9c1e: the node, then a prefix of the part that distinguishes its actors. */
   function actorText(actor: string): string {
     return `${tabName(actor)}·${actor.slice(32, 36)}`;
   }

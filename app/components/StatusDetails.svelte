@@ -1,4 +1,4 @@
-<!-- For the curious: all nodes, the ring, and the latest events at this node. -->
+<!-- Detailed status: all nodes, the ring, and the latest events at this node. -->
 <script lang="ts">
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { timeOfDay } from "../shared/words.ts";

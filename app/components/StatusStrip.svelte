@@ -1,4 +1,4 @@
-<!-- This tab's state in short: connection, copies of this cart, hints, server. -->
+<!-- A summary of this tab's status: connection, copies of this cart, hints and server. -->
 <script lang="ts">
   import type { PreferenceEntry } from "../../src/api.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
@@ -13,10 +13,10 @@
   const status = $derived(cluster.status);
   const tabs = $derived(cluster.nodes.filter((node) => !isServer(node)));
   const answering = $derived(tabs.filter((tab) => tab.reachability === "up").length);
-  /** A stopped node hears no other node, so it shows nothing about them. */
+  /** A stopped node has no current information about other nodes, so none is shown. */
   const isStopped = $derived(status?.state === "closed");
   const cut = $derived(cluster.cuts === "all" ? "all" : cluster.cuts === "none" ? "none" : String(cluster.cuts.length));
-  /** Cuts have their own text. */
+  /** Network partitions have a separate label. */
   const faults = $derived((status?.faults ?? []).filter((fault) => fault !== "cut"));
   const tone = $derived.by(() => {
     if (status === undefined || isStopped || status.state === "alone") return "bad";
@@ -56,7 +56,7 @@
       <span aria-hidden="true">{MARKS[tone]}</span>
       {status === undefined ? "Opening" : cut === "all" && !isStopped ? "Offline" : statusWord(status)}
     </span>
-    <!-- A phone on plain http is a new node after each reload, and appears in no list. It takes no letter. -->
+    <!-- A phone on plain HTTP becomes a new node on each reload and appears in no list, so it gets no letter. -->
     {#if status !== undefined && isSecureContext}
       <span data-testid="node-id" data-node={status.node}>This is tab <NodeName {...tabMark(status.node)} /></span>
     {/if}

@@ -5,8 +5,8 @@ export const NODE_COLOURS = ["#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e
 export const NODE_MARKS = NODE_COLOURS.length;
 
 /**
- * The mark of each node, 0 to {@link NODE_MARKS} - 1, by its place among the sorted ids. This is for simulated
- * nodes; real tabs have `tabMark`.
+ * Assigns each node a mark from 0 to {@link NODE_MARKS} - 1 by its index among the sorted ids. This is for simulated
+ * nodes; real tabs use `tabMark`.
  */
 export function nodeMarks(nodes: readonly string[]): ReadonlyMap<string, number> {
   return new Map([...nodes].sort().map((node, i) => [node, i % NODE_MARKS]));

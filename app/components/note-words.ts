@@ -1,10 +1,10 @@
-/** Says in a sentence what a node has noted, for the shop's list of events. */
+/** Describes a node's trace events as sentences, for the shop's event list. */
 
 import type { AdmissionReason, Note } from "../../src/core/protocol/effect.ts";
 import type { Message } from "../../src/core/protocol/message.ts";
 import { count } from "../shared/words.ts";
 
-/** Stands around a node's id, so that the page can draw its letter and colour there. No valid key contains it. */
+/** Delimits a node id, so that the page can render the node's letter and colour there. No valid key contains it. */
 const AROUND_NODE = "\udfff\udfff";
 const tab = (node: string): string => AROUND_NODE + node + AROUND_NODE;
 

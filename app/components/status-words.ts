@@ -1,24 +1,24 @@
-/** Words for the state of this tab and of its links. */
+/** Status labels for this tab and its connections. */
 
 import type { FaultName, StoreStatus } from "../../src/api.ts";
 import { QuorumError, TabringError } from "../../src/base/errors.ts";
 import type { Progress } from "../state/cart-progress.ts";
 import { errorCode, errorWords } from "../shared/words.ts";
 
-/** Names a fault that somebody has set in this tab on purpose. */
+/** Labels for the faults that can be injected into this tab. */
 export const FAULT_WORDS: Readonly<Record<FaultName, string>> = {
   cut: "links cut",
-  server: "away from the server",
-  muted: "not heard by some",
+  server: "disconnected from the server",
+  muted: "muted towards some tabs",
   loss: "loses messages",
   latency: "slow messages",
-  message: "waits for a message to disturb",
+  message: "message fault pending",
   frozen: "frozen",
   "disk-full": "full disk",
   clock: "wrong clock",
 };
 
-/** The state in a word or two. A disk that refuses data is more important than tabs that are away. */
+/** A short status label. A disk that rejects writes takes priority over offline tabs. */
 export function statusWord({ state, diskRefusal }: Pick<StoreStatus, "state" | "diskRefusal">): string {
   return diskRefusal !== undefined && state !== "closed" ? "Disk refuses data" : STATE_WORDS[state];
 }
@@ -29,12 +29,12 @@ const STATE_WORDS: Readonly<Record<StoreStatus["state"], string>> = {
   joining: "Joining",
   leaving: "Leaving",
   online: "Online",
-  degraded: "Some are away",
+  degraded: "Some tabs are away",
   alone: "Alone",
   closed: "Stopped",
 };
 
-/** How far a change has come, in a few words. */
+/** A short label for the replication progress of a change. */
 export function keptWord({ kept, nodes }: Progress, self: string | undefined): string {
   if (kept === "saving") return "saving…";
   if (kept === "page") return "not saved yet";
@@ -43,12 +43,13 @@ export function keptWord({ kept, nodes }: Progress, self: string | undefined): s
 
 /** Why something cannot be read right now, as the end of a sentence. */
 export function unreadWords(error: unknown): string {
-  if (error instanceof QuorumError && error.refused.length > 0) return "the disks of the tabs that have this data fail";
-  if (error instanceof TabringError && error.code === "storage") return "the disk of this tab does not answer";
+  if (error instanceof QuorumError && error.refused.length > 0)
+    return "the tabs that have this data report disk errors";
+  if (error instanceof TabringError && error.code === "storage") return "this tab’s storage is not responding";
   return "no tab that has this data answers";
 }
 
-/** Why another node was turned away, or what else the event `refused` reports. This node continues. */
+/** Describes a `refused` event, usually the rejection of another node. This node keeps running. */
 export function refusalWords(error: unknown): string {
   switch (errorCode(error)) {
     case "wrong-secret":

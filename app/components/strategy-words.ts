@@ -29,7 +29,7 @@ export function outcomeWords(
 ): readonly string[] {
   const faithful = comparison.outcomes.find((one) => one.strategy === "observed-remove")?.quantities;
   const who = (difference: Difference): string => listed(difference.versions.map(nameOf));
-  /** Names only the book if all its copies come or go, otherwise their number, too. */
+  /** Names just the book if all its copies are added or removed, and otherwise includes the quantity. */
   const told = ({ item, copies }: Difference, rest: Quantities | undefined): string =>
     rest?.has(item) === true ? `${count(copies, "copy", "copies")} of ${titleOf(item)}` : titleOf(item);
   const sentences = [

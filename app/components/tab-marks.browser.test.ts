@@ -3,7 +3,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { markTabsOf, tabMark, tabName } from "./tab-marks.ts";
 
-/** All of them prefer the same letter and the same colour. */
+/** All of these ids map to the same preferred letter and colour. */
 const RIVALS = Array.from({ length: 8 }, (_, i) => (i * 23 * 8).toString(16).padStart(12, "0").padEnd(32, "f"));
 
 const openBrowser = (): Promise<void> => markTabsOf(crypto.randomUUID());

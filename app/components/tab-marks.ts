@@ -1,9 +1,10 @@
 /**
- * The letter and the colour of a real tab, for the shop, its log and the lab. They do not change when others join.
+ * The letter and colour of a real tab, used by the shop, its log and the lab. They do not change when other tabs join.
  *
- * The letter comes from the node's id, so every device shows the same one. A second tab with that letter gets a
- * number ("k2"), and a tab whose colour is taken gets the next free one. These two depend on the order in which this
- * browser met the tabs, which its pages share in IndexedDB. Tabs after the first TABS_MAX are named by their id.
+ * The letter is derived from the node id, so every device shows the same one. A second tab with that letter gets a
+ * number ("k2"), and a tab whose colour is taken gets the next free colour. Numbers and colours depend on the order in
+ * which this browser first saw the tabs, which its pages share through IndexedDB. Tabs after the first TABS_MAX are
+ * named by their id.
  */
 
 import { openDB } from "idb";
@@ -22,7 +23,7 @@ const TABS_MAX = 1_000;
 const ID_DIGITS = 12;
 
 let cluster: string | undefined;
-/** In the order of meeting. */
+/** In the order in which the tabs were first seen. */
 let marks = new Map<string, TabMark>();
 let redraw: (() => void) | undefined;
 const subscribe = createSubscriber((update) => void (redraw = update));
@@ -34,7 +35,7 @@ export function markTabsOf(name: string): Promise<void> {
   return share();
 }
 
-/** `node` is the id of a node, or an actor, which begins with it. */
+/** `node` is a node id, or an actor id, which starts with its node's id. */
 export function tabMark(node: string): TabMark {
   const id = node.slice(0, ID_DIGITS);
   if (!/^[0-9a-f]+$/.test(id)) return { name: "", mark: 0 };
@@ -72,18 +73,18 @@ function adopt(order: readonly string[]): void {
   }
 }
 
-/** Appends the tabs that this page has met to the browser's order, and takes that order. */
+/** Appends the tabs that this page has seen to the browser's shared order, then adopts that order. */
 async function share(): Promise<void> {
   const [of, met] = [cluster, [...marks.keys()]];
   if (of === undefined) return;
   const order = await append(of, met).catch(() => undefined);
-  // If storage is blocked or full, this page goes on with its own order.
+  // If storage is blocked or full, this page keeps its own order.
   if (order === undefined || of !== cluster) return;
   adopt([...order, ...marks.keys()]);
   redraw?.();
 }
 
-/** One transaction, so that pages which meet tabs at the same time agree on the order. */
+/** Uses one transaction, so that pages that discover tabs concurrently agree on the order. */
 async function append(of: string, met: readonly string[]): Promise<readonly string[]> {
   const database = await openDB("tabring-marks", 1, { upgrade: (fresh) => fresh.createObjectStore("met") });
   const { store, done } = database.transaction("met", "readwrite");

@@ -1,4 +1,4 @@
-<!-- Shows the page of the lab that the address names. All but the tour are loaded on demand. -->
+<!-- Routes to the lab page that the URL names. All pages except the tour are loaded lazily. -->
 <script lang="ts">
   import Tour from "./tour/Tour.svelte";
   import type { LabPlace } from "./place.ts";

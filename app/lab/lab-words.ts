@@ -1,4 +1,4 @@
-/** The words that the lab shows for states, for fates of messages and for their roles. */
+/** The lab's labels for node states, message outcomes and message roles. */
 
 import type { Millis } from "../../src/core/protocol/identifiers.ts";
 import type { Fate, NodeState, Role } from "../../src/lab/worlds/world.ts";
@@ -32,12 +32,12 @@ export const ROLE_WORDS: Readonly<Record<Role, string>> = {
   reply: "answer",
 };
 
-/** A moment in seconds, with three decimals: the clock of the lab. */
+/** Formats a time as the lab's clock shows it: seconds with three decimals. */
 export function momentWords(at: Millis): string {
   return `${(at / 1_000).toFixed(3)} s`;
 }
 
-/** The time between two moments. */
+/** Formats a duration. */
 export function spanWords(ms: Millis): string {
   if (ms < 10) return `${ms.toFixed(1)} ms`;
   if (ms < 10_000) return `${Math.round(ms)} ms`;

@@ -1,6 +1,6 @@
 /**
- * Places in the lab and their addresses: the tour, the free lab (with or without a run), the real tabs of a cluster
- * (or the choice of one), the list of lessons, a lesson, an assignment, a seed, and the paper's results.
+ * The lab's routes ("places") and their URL fragments: the tour, the free lab (with or without a run), the real tabs of
+ * a cluster (or the cluster chooser), the lesson list, a lesson, an assignment, a seed, and the paper's results.
  */
 
 import { type SeedPlace, linkOfSeed, seedOfLink } from "../../src/sim/seed-link.ts";
@@ -49,12 +49,12 @@ export function labPlaceIn(fragment: string): LabPlace | undefined {
   return id === undefined ? undefined : { page: "lesson", id };
 }
 
-/** Whether the page uses big type and shows little beside the ring, for a class that looks at a wall. */
+/** Whether the page is in presentation mode: large type and little besides the ring, for a projector. */
 export function isBig(fragment: string): boolean {
   return new URLSearchParams(fragment.split("?")[1] ?? "").has("big");
 }
 
-/** The address of the same place, with or without big type. */
+/** The URL fragment of the same place with presentation mode on or off. */
 export function fragmentBig(fragment: string, big: boolean): string {
   const [path = "", query] = fragment.split("?");
   const fields = (query ?? "").split("&").filter((field) => field !== "" && field !== "big");

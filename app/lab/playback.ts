@@ -1,8 +1,8 @@
 /**
- * Decides how simulated time passes while somebody watches, and performs the moves of a lesson.
+ * Controls the playback speed of simulated time, and performs the moves of a lesson.
  *
- * At the automatic speed, time is slow only while a watched message is on its way. Otherwise it is real time, or
- * HURRY times that while a lesson waits. The speed never changes what happens, only how long it takes to watch.
+ * At the automatic speed, time slows down only while a message of interest is in flight. Otherwise it runs in real
+ * time, or HURRY times faster while a lesson is waiting. The speed never affects the simulation's results.
  */
 
 import type { Millis } from "../../src/core/protocol/identifiers.ts";
@@ -11,14 +11,14 @@ import type { LabAction } from "../../src/lab/worlds/actions.ts";
 import type { Flight } from "../../src/lab/worlds/world.ts";
 import type { Move, Stop, Wait } from "./lessons/lesson.ts";
 
-/** The speed that follows what there is to see. */
+/** The speed setting that adapts to the messages in flight. */
 export const AUTOMATIC = 0;
 const HURRY = 30;
-/** The real time in which a message about the chosen key crosses the ring, and news or data for a new owner. */
+/** Real time to cross the ring: for messages about the selected key, and for gossip updates and data transfers. */
 const [KEY_HOP_MS, NEWS_HOP_MS] = [700, 130];
-/** The same for a message of the tables, whose requests need more hops. */
+/** The same for table messages, whose requests need more hops. */
 const TABLE_HOP_MS = 350;
-/** Shorter than any message takes in a lesson, so that none is missed. */
+/** The playback step. It is shorter than any message latency in a lesson, so that no message is skipped. */
 const SLICE_MS: Millis = 5;
 
 interface Viewer {
@@ -28,7 +28,7 @@ interface Viewer {
 }
 
 export class Playback {
-  /** What the event says at which the moves have stopped. */
+  /** The explanation of the stop at which playback is paused. */
   stoppedAt: string | undefined;
   readonly #viewer: Viewer;
   readonly #act: (act: LabAction) => void;
@@ -50,7 +50,7 @@ export class Playback {
     this.#goOn();
   }
 
-  /** Performs all remaining moves at once, without stops. */
+  /** Performs all remaining moves immediately, without pausing at stops. */
   finish(): void {
     while (this.#wait !== undefined) {
       this.#viewer.time.playTo(this.#wait.until);
@@ -67,7 +67,7 @@ export class Playback {
     return this.#wait?.hopMs ?? (isOfKey ? KEY_HOP_MS : NEWS_HOP_MS);
   }
 
-  /** Lets real time pass, but not beyond a stop or the last move. `realMs` may be Infinity during moves. */
+  /** Advances by `realMs` of real time, but not past a stop or the last move. `realMs` may be Infinity during moves. */
   pass(realMs: number, speed: number): void {
     const { time } = this.#viewer;
     const { performing } = this;

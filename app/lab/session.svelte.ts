@@ -1,12 +1,12 @@
 /**
- * One visit to the lab. It shows a simulated run, a seed of the simulator, or a recording of real tabs. It
- * knows the current moment, what is selected, and whether time passes.
+ * The state of one lab session, which shows a simulated run, a simulator seed, or a recording of real tabs. It tracks
+ * the current time, the selection, and whether playback is running.
  *
- * `frame` has what moves, and is new for every frame drawn. `scene` has the rest. It is new SCENES_PER_SECOND
- * times a second while time passes, and after each step and action. Code that draws from a world must depend
- * on one of the two.
+ * `frame` holds the animated state and is replaced on every rendered frame. `scene` holds the rest. It is replaced
+ * SCENES_PER_SECOND times a second during playback, and after each step and action. Code that renders from a world must
+ * depend on one of the two.
  *
- * If an action is refused, `refusal` says why, and nothing has changed.
+ * If an action is rejected, nothing changes and `refusal` gives the reason.
  */
 
 import type { Millis, NodeId, RequestId } from "../../src/core/protocol/identifiers.ts";
@@ -27,13 +27,13 @@ import type { Drawing } from "./bench/node-tags.ts";
 import { AUTOMATIC, Playback } from "./playback.ts";
 
 export const SCENES_PER_SECOND = 5;
-/** Simulated milliseconds for each real one. */
+/** Playback speeds, in simulated milliseconds per real millisecond. */
 export const SPEEDS = [AUTOMATIC, 0.005, 0.02, 0.05, 0.2, 1, 5] as const;
 /** The most real time that one frame covers. A page that was in the background does not catch up. */
 const FRAME_MS_MAX: Millis = 250;
 /** The time between two frames while nothing moves. */
 const IDLE_FRAME_MS: Millis = 100;
-/** How often a paused recording shows that it has grown. */
+/** How often the scene refreshes while a paused recording keeps growing. */
 const HELD_SCENES_MS: Millis = 1_000;
 
 export interface Frame {
@@ -69,9 +69,9 @@ export class LabSession {
   #awaited: { readonly node: string; readonly key: string; readonly after: RequestId } | undefined;
   readonly playback: Playback = new Playback(this, (act) => this.#do(act));
   readonly reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
-  /** Whether time was stopped on purpose, by the visitor or by a link to a moment. */
+  /** Whether playback was paused deliberately, by the user or by a link to a specific time. */
   #held = true;
-  /** Whether time goes on after the moves, because it was passing before them. */
+  /** Whether to keep playing after the moves, because playback was running before them. */
   #playsOn = false;
   #animation: number | undefined;
   #drawnAt = 0;
@@ -92,15 +92,15 @@ export class LabSession {
   refusal = $state("");
   /** Whether moves are being performed. */
   performing = $state(false);
-  /** What the event says at which the moves have stopped. */
+  /** The explanation of the stop at which playback is paused. */
   stoppedAt = $state<string>();
-  /** Whether the visitor has acted in this run or moved its time, beside the moves of a lesson. */
+  /** Whether the user has acted in this run or changed its time, apart from a lesson's own moves. */
   touched = $state(false);
   drawing = $state.raw<Drawing>({});
-  /** The node whose view of the ring is shown: the chosen one if it runs, otherwise the first that does. */
+  /** The node whose view of the ring is shown: the selected node if it is running, otherwise the first running node. */
   readonly seenBy = $derived.by(() => {
     const { nodes, world } = this.scene;
-    // A real tab has to report what it sees.
+    // A real tab only has a view if it reports to the lab.
     const seeing = nodes.filter((node) => isServing(node) && (!this.live || world.viewOf(node.id) !== undefined));
     return seeing.find(({ name }) => name === this.node) ?? seeing[0];
   });
@@ -113,7 +113,7 @@ export class LabSession {
     this.#Calls = WithCalls;
     if ("run" in of) {
       this.#run = new Timeline(of.run, WithCalls);
-      // The key is not part of a link, and calls are shown for one key.
+      // Links do not include the selected key, and calls are shown per key, so take the key from the run's calls.
       this.key = of.run.acts.map(({ act }) => act).findLast((act) => act.do === "call")?.key ?? this.key;
       this.#run.seek(of.position);
     } else if ("seedTime" in of) {
@@ -149,12 +149,12 @@ export class LabSession {
     this.#held = this.touched = false;
   }
 
-  /** For real tabs, what can be said in these terms; their parameters matter most. */
+  /** The run's options. For real tabs this is an approximation, in which the cluster parameters matter most. */
   get options(): LabOptions {
     return this.#run?.run.options ?? this.live?.options ?? this.seeded?.options ?? defaultLabOptions;
   }
 
-  /** This run at this moment, if the visit shows one. */
+  /** The current run and position, if the session shows a run. */
   get link(): RunLink | undefined {
     return this.#run && { run: this.#run.run, position: this.#run.now };
   }
@@ -222,7 +222,7 @@ export class LabSession {
     this.refresh();
   }
 
-  /** Lets this many simulated milliseconds pass at once. */
+  /** Advances simulated time immediately by this many milliseconds. */
   skip(byMs: Millis): void {
     this.touched = true;
     if (this.live !== undefined) this.pause();
@@ -238,9 +238,9 @@ export class LabSession {
   }
 
   /**
-   * Returns true if the action was done, or sent to a tab. In the past of a run, it discards everything that
-   * came after. Real tabs have only the present, so the view returns to it. Time starts, so that the effect is
-   * seen, unless the visitor has stopped it.
+   * Returns true if the action was performed or sent to a tab. Acting in the past of a run discards everything after
+   * that point. Real tabs can only act in the present, so the view jumps there. Playback starts so that the effect is
+   * visible, unless the user has paused it.
    */
   act(act: LabAction): boolean {
     this.touched = true;
@@ -263,7 +263,7 @@ export class LabSession {
     return true;
   }
 
-  /** Replaces this run with a new one; true if it could be made. */
+  /** Replaces this run with a new one. Returns true on success. */
   begin(options: LabOptions): boolean {
     if (this.#run === undefined) return false;
     if (!this.#attempt(() => (this.#run = new Timeline({ options, acts: [] }, this.#Calls)))) return false;
@@ -289,7 +289,7 @@ export class LabSession {
     return this.refusal === "";
   }
 
-  /** Performs the moves one after the other. Time passes where they wait, and pauses at their stops. */
+  /** Performs the moves in order, playing through their waits and pausing at their stops. */
   show(moves: readonly Move[]): void {
     this.#begin(moves);
     this.start();
@@ -297,14 +297,14 @@ export class LabSession {
     this.#follow();
   }
 
-  /** Performs the moves at once. */
+  /** Performs the moves immediately. */
   perform(moves: readonly Move[]): void {
     this.touched = true;
     this.#begin(moves);
     this.finish();
   }
 
-  /** Lets the time of all remaining waits pass at once. */
+  /** Skips through all remaining waits immediately. */
   finish(): void {
     this.playback.finish();
     this.#follow();
@@ -342,7 +342,7 @@ export class LabSession {
     this.frame = { now, flights: this.live?.flightsShown ?? world.flightsUnderWay };
   }
 
-  /** The tabs have reported more. A paused recording stays where it is, and only its end moves. */
+  /** Handles new reports from the tabs. A paused recording keeps its position; only its end time grows. */
   #heard(): void {
     if (this.playing) return;
     const at = performance.now();
@@ -370,10 +370,10 @@ export class LabSession {
     }
   }
 
-  /** At a slow pace the recording plays on from its current moment. At the usual pace the present is shown. */
+  /** At a slow speed, the recording plays on from its current position. At normal speed, it shows the present. */
   #pass(realMs: Millis): void {
     const { live, playback, speed } = this;
-    // Without motion, moves jump from stop to stop.
+    // With reduced motion, playback jumps from stop to stop.
     if (live === undefined) playback.pass(playback.performing && this.reducedMotion.matches ? Infinity : realMs, speed);
     else if (speed < 1) live.time.playTo(live.time.now + realMs * speed);
     else live.time.follow();

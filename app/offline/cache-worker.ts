@@ -1,10 +1,10 @@
 /**
- * The service worker opens the demo while its server is down. It caches every file of its build, or none.
+ * A service worker that lets the demo open while its server is down. It caches all files of its build, or none.
  *
- * The page comes from the server whenever that answers, so a reload gets the newest version. Other files have their
- * hash in their name and come from the cache. All other requests are left to the browser.
+ * The page is fetched network-first, so a reload gets the newest version. Other files have a content hash in their name
+ * and are served from the cache. All other requests are left to the browser.
  *
- * Limit: the files of {@link BUILDS_MAX} builds, because open tabs of an earlier one still load parts on demand.
+ * Limit: keeps the files of {@link BUILDS_MAX} builds, because open tabs from an earlier build still load lazy chunks.
  */
 
 export interface WorkerEvent {
@@ -36,7 +36,7 @@ async function install(): Promise<void> {
   if (!text.includes(BUILD.hash)) throw new Error("The server has another build by now. Nothing was cached.");
   const cache = await caches.open(CACHE);
   await cache.addAll(BUILD.files);
-  // A new response, because some hosts redirect index.html, and a page must not be answered with such a one.
+  // Cache a fresh response, because some hosts redirect index.html and a navigation cannot use a redirected one.
   await cache.put(PAGE, new Response(text, { headers: page.headers }));
   await self.skipWaiting();
 }
@@ -53,7 +53,7 @@ async function pageFor(request: Request): Promise<Response> {
   const served = await Promise.race([fetching.catch(() => undefined), late]);
   // A proxy answers with 5xx for a server that is down.
   if (served === undefined || served.status >= 500) return (await caches.match(PAGE, { cacheName: CACHE })) ?? fetching;
-  // Another application has this address now, as often on localhost.
+  // A different application is now served at this address, which is common on localhost.
   if (served.ok && !(await served.clone().text()).includes("tabring-build")) void self.registration.unregister();
   return served;
 }

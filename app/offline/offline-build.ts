@@ -1,4 +1,4 @@
-/** A Vite plugin that names the build in its page, and writes the service worker with the list of its files. */
+/** A Vite plugin that embeds the build id in the page and emits the service worker with the build's file list. */
 
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";

@@ -1,13 +1,13 @@
 /**
- * The invite link is `/#/shop?cluster=<id>&secret=<base64url>`, with these optional fields before the
- * secret, so that a link that was cut off is noticed. They are also read after it.
+ * The invite link is `/#/shop?cluster=<id>&secret=<base64url>`, plus the optional fields below. They are written before
+ * the secret so that a truncated link can be detected, but are also accepted after it.
  * - `&cart=<id>`: opens a shared cart
  * - `&light`: the tab joins as a light client
  * - `&same-browser`: the cluster has no server
  * - `&class` or `&teach`: the tab belongs to a pupil or to the teacher of a class
  *
- * Everything is in the fragment. A browser never sends it, so only the page learns the secret. It stays in
- * the address bar, so a reload opens the same cluster.
+ * Everything is in the URL fragment, which browsers never send to the server, so only the page sees the secret. The
+ * fragment stays in the address bar, so a reload opens the same cluster.
  */
 
 import { CUT_OFF, type LinkFault, findLink } from "../../src/open/invite-text.ts";
@@ -44,7 +44,7 @@ export function fragmentOf(invite: Invite): string {
   return `#/shop?cluster=${invite.cluster}${cart}${light}${place}${role}&secret=${invite.secret}`;
 }
 
-/** The whole link, to this page. */
+/** The full invite URL for this page. */
 export function linkOf(invite: Invite): string {
   return `${location.origin}${location.pathname}${fragmentOf(invite)}`;
 }
@@ -52,7 +52,7 @@ export function linkOf(invite: Invite): string {
 /** `page` is the address before the "#", if the text has one. */
 export type Reading = { readonly invite: Invite; readonly page: string } | LinkFault;
 
-/** Finds and repairs the invite in a link, a fragment or a text around one; undefined if it has no trace of one. */
+/** Extracts and repairs an invite from a link, a fragment or surrounding text. Undefined if nothing resembles one. */
 export function readInvite(text: string): Reading | undefined {
   const found = findLink(text, FIELDS);
   if (found === undefined) return /#\/s(h(op?)?)?\b/.test(text) ? CUT_OFF : undefined;
@@ -61,7 +61,7 @@ export function readInvite(text: string): Reading | undefined {
   const [cluster, secret, cart] = [fields.get("cluster") ?? "", fields.get("secret"), fields.get("cart")];
   if (!CLUSTER.test(cluster) || secret === null) return { fault: "the cluster’s name is missing or was changed" };
   if (cart !== null && !isCartId(cart)) return { fault: "the cart’s name is cut off or was changed" };
-  // It may have been `class`. Fields with a value are what trackers add.
+  // Reject unknown flags, which may be a garbled `class`. Unknown fields with a value are tracking parameters.
   if ([...fields].some(([name, value]) => value === "" && !FIELDS.includes(name)))
     return { fault: "a word in it was changed" };
   const invite: Invite = {
@@ -76,7 +76,7 @@ export function readInvite(text: string): Reading | undefined {
   return { invite, page };
 }
 
-/** Undefined unless the text has a whole invite. */
+/** Returns undefined unless the string contains a complete invite. */
 export function parseInvite(text: string): Invite | undefined {
   const reading = readInvite(text);
   return reading !== undefined && "invite" in reading ? reading.invite : undefined;

@@ -1,8 +1,8 @@
 /**
- * A few named values that this browser keeps between visits, in their own IndexedDB. They are a convenience
- * of the pages, never data of a cluster: if storage is blocked or full, nothing is kept and nothing fails.
+ * A small key-value map that persists between visits in its own IndexedDB database. It holds page conveniences only,
+ * never cluster data. If storage is blocked or full, nothing is saved and no error is thrown.
  *
- * Each call opens the database and closes it again, so that no tab blocks another.
+ * Each call opens and closes the database, so that no tab blocks another.
  */
 
 import { openDB, type IDBPDatabase } from "idb";

@@ -1,9 +1,9 @@
 /**
- * What a browser remembers: between visits, the invites that it has opened, so that a cluster can be opened
- * again without its link; and for the life of a tab, who shops in it.
+ * State that the browser remembers. Across visits: the invites it has opened, so that a cluster can be reopened without
+ * its link. For the lifetime of a tab: the shopper's identity.
  *
- * Invites are in IndexedDB, beside the data of the clusters, so that the browser evicts both or neither. If
- * storage is blocked or full, nothing is remembered and nothing fails.
+ * Invites are stored in IndexedDB, like the clusters' data, so that the browser evicts both or neither. If storage is
+ * blocked or full, nothing is saved and no error is thrown.
  */
 
 import { fragmentOf, parseInvite, type Invite } from "./invite.ts";
@@ -31,9 +31,9 @@ export async function forgetInvite(cluster: string): Promise<void> {
 }
 
 /**
- * What a tab remembers in one cluster: `shopper`, their own `cart`, a `shared-cart` that is open, or `founding`.
- * `founding` means that this tab is creating the cluster, and must continue after a reload. `rare-book` means that the
- * glass case is open, and holds the tab's last purchase.
+ * What a tab remembers per cluster: the `shopper`, their own `cart`, and any open `shared-cart`. `founding` means that
+ * this tab is bootstrapping the cluster and must resume after a reload. `rare-book` means that the glass case is open,
+ * and holds the tab's last purchase.
  */
 type TabFact = "shopper" | "cart" | "shared-cart" | "founding" | "rare-book";
 

@@ -1,6 +1,6 @@
 /**
- * The server that serves the page and connects tabs: its addresses, and whether it answers. Its paths lie beside the
- * page, so that both work in a subfolder. The page may also come from a server for plain files.
+ * The addresses and health check of the server that serves the page and connects tabs. Its paths are relative to the
+ * page, so both work in a subdirectory. The page may also come from a static file server.
  */
 
 const ANSWER_MS = 3_000;
@@ -9,7 +9,7 @@ export function seedAddress(): string {
   return new URL("signal", location.origin + location.pathname).href.replace(/^http/, "ws");
 }
 
-/** Empty if the server does not answer. A server for plain files has no such path, or returns a page there. */
+/** Returns an empty string if the server does not respond. A static file server lacks this path or returns a page. */
 async function ask(path: string): Promise<string> {
   // Safari before 16 has no `AbortSignal.timeout`.
   const waiting = new AbortController();
@@ -24,7 +24,7 @@ async function ask(path: string): Promise<string> {
   }
 }
 
-/** A server whose own node is in trouble still connects tabs. */
+/** Whether the server responds. It can still connect tabs even if its own node is unhealthy. */
 export async function serverAnswers(): Promise<boolean> {
   return /^(ok$|(starting|waiting|full|failing|closed): the server)/.test(await ask("health"));
 }
@@ -39,7 +39,7 @@ export async function addressesForPhones(): Promise<string[]> {
   return lines.every((line) => /^https?:\/\/[^\s#?]+\/$/.test(line)) ? lines : [];
 }
 
-/** Whether this name or address leads every device to itself. */
+/** Whether this is a loopback name or address, which on any device refers to that device itself. */
 export function isOwnAddress(hostname: string): boolean {
   return /^(localhost|.+\.localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(hostname);
 }

@@ -13,7 +13,7 @@ test("counts and lists read as people write them", () => {
 });
 
 test("an error text says what is safe, and an unknown error keeps its own text", () => {
-  expect(errorWords(new StorageError("quota"))).toContain("What was kept before is safe");
+  expect(errorWords(new StorageError("quota"))).toContain("Your saved data is safe");
   expect(openingWords(new StorageError("Another tab holds it."))).toBe("Another tab holds it.");
   expect(errorWords(new QuorumError("put", 2, ["a"], ["b"]))).toContain("Only 1 node of 2 confirmed");
   expect(errorWords(new QuorumError("get", 2, [], ["b"]))).toContain("Nothing was changed");
@@ -24,11 +24,11 @@ test("an error text says what is safe, and an unknown error keeps its own text",
     refused: ["a", "b"],
   });
   expect(errorWords(full)).toBe(
-    "The disks of 2 nodes refused it: full or failing. The change may still arrive; what was kept before is safe. " +
-      "Free some space there.",
+    "The disk is full or failing on 2 nodes. " +
+      "The change may still take effect; your saved data is safe. Free some space there.",
   );
   expect(errorWords(new QuorumError("get", 1, ["c"], ["a"]))).toBe(
-    "No node that keeps it answered. Nothing was changed.",
+    "No node that stores this data answered. Nothing was changed.",
   );
   expect(errorWords(new TypeError("odd"))).toContain("odd");
   expect(errorCode(new TypeError("odd"))).toBe("unexpected");

@@ -1,4 +1,4 @@
-/** Says what happened in words for somebody who has never heard of a preference list. */
+/** User-facing messages and formatting, written for readers who do not know Dynamo's terminology. */
 
 import { QuorumError, TabringError } from "../../src/base/errors.ts";
 import type { NodeInfo } from "../../src/api.ts";
@@ -6,7 +6,7 @@ import type { NodeInfo } from "../../src/api.ts";
 const EUROS = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
 const CLOCK_TIME = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
 
-/** A server either keeps no data, or says by its zone that it keeps all. */
+/** A server either has no capacity, or has a "keeper:" zone, which marks a server that keeps data. */
 export function isServer({ capacity, zone }: NodeInfo): boolean {
   return capacity === 0 || zone.startsWith("keeper:");
 }
@@ -38,16 +38,15 @@ const BY_CODE: Readonly<Record<string, string>> = {
     "This link does not belong to the cluster: the secret in it is wrong. Nothing was exchanged. " +
     "Ask for the link again.",
   "not-ready":
-    "This node cannot do that now: it is starting, stopped, or handing data over. What was kept before is safe. " +
+    "This node cannot do that now: it is starting, stopped, or handing data over. Your saved data is safe. " +
     "The line at the top of the page says more.",
-  overloaded: "There is too much to do right now. What was kept before is safe. Try again in a moment.",
+  overloaded: "The cluster is too busy right now. Your saved data is safe. Try again in a moment.",
   storage:
-    "The browser’s storage did not answer, or has no room. What was kept before is safe. " +
+    "The browser’s storage is full or not responding. Your saved data is safe. " +
     "Free some space or reload the page, then try again.",
-  "value-too-large": "That is too large to keep. Nothing was written.",
+  "value-too-large": "That is too large to store. Nothing was written.",
   "invalid-key": "That name cannot be used as a key. Nothing was written.",
-  "too-many-siblings":
-    "This cart has too many versions side by side. Nothing is lost: choose one below, then continue.",
+  "too-many-siblings": "This cart has too many conflicting versions. Nothing is lost: choose one below, then continue.",
   "newer-format":
     "A newer version of this page has written this data. It is safe and was not touched. Reload to get that version.",
   "protocol-version": "The other tabs run another version of this page. Reload all of them.",
@@ -55,7 +54,7 @@ const BY_CODE: Readonly<Record<string, string>> = {
     "This cart has been changed so often that it is full. What is in it is safe. Continue with a new cart.",
 };
 
-/** An error as a sentence: what happened, what is safe, what to do. */
+/** A user-facing error message: what happened, whether data is safe, and what to do. */
 export function errorWords(error: unknown): string {
   if (error instanceof QuorumError) return quorumWords(error);
   if (error instanceof TabringError) return BY_CODE[error.code] ?? error.message;
@@ -66,10 +65,10 @@ export function errorWords(error: unknown): string {
 function quorumWords(error: QuorumError): string {
   const { operation, needed, answered, refused, ownersNeeded, ownersAnswered, strictNeeded, strictAnswered } = error;
   const safe = error.mayTakeEffect
-    ? "The change may still arrive; what was kept before is safe."
+    ? "The change may still take effect; your saved data is safe."
     : "Nothing was changed.";
   if (operation === "put" && refused.length > 0)
-    return `The disks of ${count(refused.length, "node")} refused it: full or failing. ${safe} Free some space there.`;
+    return `The disk is full or failing on ${count(refused.length, "node")}. ${safe} Free some space there.`;
   const few =
     ownersAnswered < ownersNeeded
       ? `${count(ownersAnswered, "owner")} of ${ownersNeeded}`
@@ -78,7 +77,7 @@ function quorumWords(error: QuorumError): string {
         : answered.length < needed
           ? `${count(answered.length, "node")} of ${needed}`
           : undefined;
-  if (few === undefined) return `No node that keeps it answered. ${safe}`;
+  if (few === undefined) return `No node that stores this data answered. ${safe}`;
   return operation === "put" ? `Only ${few} confirmed it. ${safe}` : `Only ${few} answered. ${safe}`;
 }
 

@@ -36,7 +36,7 @@
 
   let { openStore, invite }: { openStore: OpenStore; invite: Invite } = $props();
 
-  // Another cluster gets a new Shop component, so the first invite is the only one.
+  // A different cluster gets a new Shop component, so the invite never changes.
   const cluster = untrack(() => new ClusterState(openStore, invite));
   const name = cluster.invite.cluster;
   const disk = new DeviceDisk(name);

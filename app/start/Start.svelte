@@ -16,13 +16,13 @@
   let link = $state("");
   let refusal = $state("");
   const refused = $derived(refusal !== "");
-  /** A pasted link that leads to another address than this page's. */
+  /** A pasted link that points to a different address than this page. */
   let foreign = $state.raw<{ readonly invite: Invite; readonly page: string }>();
   let classes = $state.raw<readonly Taught[]>([]);
   let seats = $state.raw<readonly Seat[]>([]);
   let known = $state.raw<readonly { readonly cluster: string; readonly invite: Invite | undefined }[]>([]);
   let forgotten = $state("");
-  /** Assumed until the server has answered or failed to, because most people open this page through it. */
+  /** Assume a server until the check completes, because most people load this page from one. */
   let hasServer = $state(true);
 
   void listKnown();
@@ -56,7 +56,7 @@
     else open(reading.invite);
   }
 
-  /** On a phone, a link to localhost was copied at the server, and means this page. */
+  /** On a phone, a localhost link was copied on the server's computer, so it refers to this page. */
   function isElsewhere(page: string): boolean {
     try {
       const folder = new URL(".", page);

@@ -25,7 +25,7 @@
   const fault = $derived(reading !== undefined && "fault" in reading ? reading.fault : undefined);
   const seat = $derived(held !== undefined && fits(held) ? held : undefined);
   const joins = $derived(invite?.class === "pupil" && seat === undefined);
-  /** A pupil's node that stores data for others must run on during a task, so its shop is only hidden. */
+  /** A pupil's node that stores data for others must keep running during a task, so its shop is only hidden. */
   const member = $derived(seat?.invite.light !== true && isSecureContext ? seat?.invite : undefined);
   const shopInvite = $derived(joins || invite?.class === "teacher" ? undefined : (invite ?? member));
   /** The cart in the link only decides how a visit starts. It does not reopen a shop that is open. */
@@ -58,12 +58,12 @@
     else if (seat === undefined) keepTabSeat((held = undefined));
   });
 
-  // People pass on what the address bar shows.
+  // Normalize the URL in the address bar, because people share it.
   $effect(() => {
     if (invite !== undefined && !/^#\/shop\?[\w&=-]+$/.test(hash)) history.replaceState(null, "", fragmentOf(invite));
   });
 
-  /** A dialog of the hidden shop would block the page. */
+  /** An open dialog in the hidden shop would block the page. */
   function closeDialogs(part: HTMLElement): void {
     if (invite === undefined) for (const dialog of part.querySelectorAll("dialog")) dialog.close();
   }

@@ -1,6 +1,6 @@
 /**
- * Who shops in a tab, and with which cart. The tab's own memory comes first, then its link, then the browser's memory.
- * A shopper's own cart has a random id, so others find it only when it is shared.
+ * Chooses a tab's shopper and cart. The tab's saved state takes priority, then its link, then the browser's saved
+ * state. A shopper's own cart has a random id, so others can find it only if it is shared.
  */
 
 import { isCartId } from "../shared/invite.ts";

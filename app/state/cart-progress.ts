@@ -1,18 +1,18 @@
-/** How far a change of a cart has come, by what the store says of its write and of later reads. */
+/** Tracks the replication progress of a cart change, from the result of its write and from later reads. */
 
 import type { BucketGetResult, BucketPutResult, Store } from "../../src/api.ts";
 
 /**
- * saving: the store is writing it. page: nothing could save it. device: only this device has it. one: fewer than W
- * nodes have it. confirmed: W nodes have it, or all that there are.
+ * saving: the write is in flight. page: the change could not be saved anywhere. device: only this device has it. one:
+ * fewer than W nodes have it. confirmed: W nodes have it, or all nodes if there are fewer.
  */
 export type KeptAs = "saving" | "page" | "device" | "one" | "confirmed";
 
 export interface Progress {
   readonly kept: KeptAs;
-  /** The nodes that have it. */
+  /** The nodes that have the change. */
   readonly nodes: readonly string[];
-  /** Why the store refuses it. */
+  /** The error with which the store rejected the change. */
   readonly error?: unknown;
 }
 
@@ -25,7 +25,7 @@ export function afterPut(store: Store, { local, reached, report }: BucketPutResu
   return { kept: isConfirmed ? "confirmed" : "one", nodes: report.answered };
 }
 
-/** `read` has the change. The store counts a write in `unspread` until W nodes have it. */
+/** The progress after a read that contains the change. The store counts a write in `unspread` until W nodes have it. */
 export function afterReread(store: Store, read: BucketGetResult<unknown>, before: Progress): Progress {
   if (read.local) return before;
   const { answered } = read.report;

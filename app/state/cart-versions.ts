@@ -1,7 +1,7 @@
 /**
- * The versions of a cart that a page knows. A cart records every copy that was ever added to it, so two versions show
- * whether one contains all changes of the other. The page keeps only those that no other contains. So an old replica
- * cannot undo a change, and a change that was sent twice is no conflict.
+ * The versions of a cart that a page knows about. A cart records every copy ever added to it, so comparing two versions
+ * shows whether one contains all changes of the other. The page keeps only versions that no other version contains. A
+ * stale replica therefore cannot undo a change, and a change that was sent twice does not cause a conflict.
  */
 
 import type { GetResult } from "../../src/api.ts";
@@ -11,7 +11,7 @@ import { observedRemoveCart, type ObservedCart } from "../../src/reconcile/obser
 
 export interface StoredVersion {
   readonly operation: string;
-  /** The writes that made it; none until it was read back. The first 32 digits of an actor are its node. */
+  /** The version's dots; empty until it has been read back. The first 32 digits of an actor are its node id. */
   readonly dots: readonly Dot[];
   readonly atMs: number;
   readonly bytes: Uint8Array;
@@ -36,7 +36,7 @@ export function decoded(version: StoredVersion): Version {
   }
 }
 
-/** A version that is `known` stays the same object. */
+/** Decodes the siblings. Reuses the object of any version that is already in `known`. */
 export function versionsOf({ siblings }: Pick<GetResult, "siblings">, known: readonly Version[] = []): Version[] {
   return siblings.flatMap(({ operation, dots, at: atMs, value: bytes }) => {
     if (bytes === null) return [];
@@ -53,7 +53,7 @@ export function contains(later: Version, earlier: Version): boolean {
   return text(observedRemoveCart([later.cart.observed, earlier.cart.observed])) === text(later.cart.observed);
 }
 
-/** The versions that no other contains, oldest first. Of equal ones, the first stays. */
+/** The versions that no other version contains, oldest first. Among equal versions, the first is kept. */
 export function latest(versions: readonly Version[]): Version[] {
   let kept: Version[] = [];
   for (const version of versions)
@@ -62,7 +62,7 @@ export function latest(versions: readonly Version[]): Version[] {
   return kept.sort((a, b) => a.atMs - b.atMs || (a.operation < b.operation ? -1 : 1));
 }
 
-/** What a page knows after a read. The clock tells what was overwritten or deleted. */
+/** Merges a read into the known versions. The read's clock shows which ones were overwritten or deleted. */
 export function afterRead(known: readonly Version[], read: Pick<GetResult, "siblings" | "clock">): Version[] {
   const isSeen = (dot: Dot): boolean =>
     read.clock.some((seen) => seen.actor === dot.actor && seen.counter >= dot.counter);

@@ -1,12 +1,13 @@
 /**
- * One cart on this page: read, shown, changed, merged and checked out (bucket `carts`; paper, sections 4.4 and 6).
+ * The page's state for one cart: reading, changing, merging and checking out (bucket `carts`; paper, sections 4.4 and
+ * 6).
  *
- * A change never waits for the network. It applies to the cart that the shopper sees, and the store's outbox keeps it
- * until W nodes have it. It is a whole version of the cart, so sending it again changes nothing.
+ * A change never waits for the network. It is applied to the visible cart immediately, and the store's outbox keeps it
+ * until W nodes have it. Each change is a complete version of the cart, so resending it is idempotent.
  *
- * Several versions are a conflict. The shopper picks a strategy, or shops on and gets the default.
+ * Multiple versions are a conflict. The shopper either picks a merge strategy or keeps shopping and gets the default.
  *
- * Loaded after the shop is open, because it needs Yjs.
+ * This module is loaded after the shop opens, because it needs Yjs.
  */
 
 import type { Bucket, BucketGetResult, Context, GetResult, Live, Store } from "../../src/api.ts";
@@ -47,13 +48,13 @@ const CARTS = {
 } as const;
 const NO_ANSWER = new NotReadyError("No node has answered. The cart is as this device knows it.");
 
-/** What this page did last, for as long as the cart is the result of it. */
+/** The last merge or checkout on this page. It is shown until the cart changes again. */
 export type Notice =
   | {
       readonly kind: "reconciled";
       readonly strategy: CartStrategy;
       readonly versions: number;
-      /** False if the default did it, because the shopper shopped on. */
+      /** False if the default strategy was applied because the shopper kept shopping. */
       readonly chosen: boolean;
       /** Books that one version had removed. */
       readonly broughtBack: readonly string[];
@@ -67,19 +68,19 @@ export class CartState {
   readonly #signal: AbortSignal;
   readonly #carts: Bucket<Versions>;
   readonly #sales: SalesRecords;
-  /** The operations that this page has given to the store, unless the store has refused them. */
+  /** The ids of the operations that this page has submitted to the store, except rejected ones. */
   readonly #given = new Set<string>();
-  /** Writes of sales and of released changes that the store has not taken yet. */
+  /** Pending writes that the store has not accepted yet: sales, and unsent changes left by earlier releases. */
   readonly #owed = new Set<() => Promise<void>>();
   #released: Promise<readonly ReleasedChange[]> | undefined;
-  /** The last change from this device, which `progress` is about. */
+  /** The last change made on this device. `progress` refers to this change. */
   #last: Version | undefined;
   readonly #rereader = new Rereader();
   #writer = new CartWriter(() => randomHex(8));
-  /** Covers only what `versions` contain. */
+  /** The causal context for the next put. It covers only what `versions` contain. */
   #context: Context | undefined;
   #discards: readonly string[] = [];
-  /** The cart's values as the members tell of them, without a context. */
+  /** A live subscription to the cart's values. It provides no context. */
   #told: Live<Versions | undefined> | undefined;
   #unsubscribe: (() => void) | undefined;
 
@@ -87,8 +88,8 @@ export class CartState {
   /** False until the first read has ended, successful or not. */
   opened = $state(false);
   /**
-   * False until a node that keeps the cart has answered. The page then shows only what this device remembers.
-   * An unread cart is not an empty one: it can be changed, but not checked out.
+   * False until a replica of the cart has replied. Until then, the page shows only this device's saved copy. An unread
+   * cart is not the same as an empty cart: it can be changed, but not checked out.
    */
   known = $state(false);
   /** Why the last read failed; undefined if it succeeded. */
@@ -96,7 +97,7 @@ export class CartState {
   versions: readonly Version[] = $state.raw([]);
   /** The version vector of the record that was read last. */
   clock: GetResult["clock"] = $state.raw([]);
-  /** How far the last change from this device has come. */
+  /** The replication progress of the last change made on this device. */
   progress: Progress | undefined = $state.raw(undefined);
   notice: Notice | undefined = $state.raw(undefined);
   /** Why the last change could not be made. */
@@ -124,7 +125,7 @@ export class CartState {
     signal.addEventListener("abort", () => this.#unsubscribe?.());
   }
 
-  /** Shows this cart. Waiting changes of other carts are still sent. */
+  /** Switches to this cart. Pending changes to other carts are still sent. */
   async open(id: string): Promise<void> {
     if (id === this.id) return;
     this.id = id;
@@ -152,7 +153,7 @@ export class CartState {
     this.#rereader.wake();
   }
 
-  /** Shows the changes of others, and how far the own ones have come, until the signal is aborted. Never rejects. */
+  /** Tracks remote changes and the progress of local ones until the signal is aborted. Never rejects. */
   async follow(): Promise<void> {
     const signal = this.#signal;
     const stop = this.#store.unspread.subscribe(this.#rereader.wake);
@@ -165,7 +166,7 @@ export class CartState {
     stop();
   }
 
-  /** Reads the cart, and writes what the store lacks. Returns false if that should be repeated soon. */
+  /** Reads the cart and writes any versions that the store lacks. Returns false if it should be retried soon. */
   async exchange(): Promise<boolean> {
     await Promise.all([...this.#owed].map((write) => this.#pay(write)));
     const { id } = this;
@@ -177,7 +178,7 @@ export class CartState {
     return this.#told?.state === "live" && (this.#told.current ?? []).every(isRead);
   }
 
-  /** Changes the number of copies. Like the next three, it resolves when the store has taken or refused the change. */
+  /** Changes a book's quantity. Like the next three methods, resolves once the store accepts or rejects the change. */
   step(book: string, by: number): Promise<void> {
     const copies = this.items.get(book) ?? 0;
     if (by > 0 && copies >= QUANTITY_MAX) return Promise.resolve();
@@ -258,7 +259,7 @@ export class CartState {
       progress = afterPut(this.#store, result);
       this.#rereader.wake();
     } catch (error) {
-      // The disks of the nodes are full, or this device's. The page remembers the cart, and `#mend` tries again.
+      // The nodes' disks or this device's disk are full. The page keeps the cart, and `#mend` retries the write.
       this.#given.delete(operation);
       const isRemembered = id === this.id && (await this.#remember());
       progress = { kept: isRemembered ? "device" : "page", nodes: [], error };
@@ -266,10 +267,10 @@ export class CartState {
     if (this.#last?.operation === operation) this.#advance(progress);
   }
 
-  /** Writes what the page shows and the store lacks. Returns whether there was something. */
+  /** Repairs the store by writing the visible versions that it lacks. Returns whether there was anything to write. */
   async #mend(read: Read | undefined): Promise<boolean> {
     const found = read === undefined ? [] : versionsOf(read);
-    // The cluster has continued without the nodes that had this cart. This device puts it back.
+    // The cluster has continued without the nodes that held this cart, so this device restores it.
     const isLost =
       read?.reached === true && this.#store.status.state === "online" && (read.local ?? found.length === 0);
     const refused = this.progress?.error === undefined ? undefined : this.#last?.operation;
@@ -283,7 +284,7 @@ export class CartState {
     };
     await Promise.all(missing.map((version) => this.#put(version, contextOf(version))));
     if (missing.length > 0) return true;
-    // Changes that were on their way together stand side by side, although the last one contains the others.
+    // Changes that were in flight together become siblings, even though the last one contains the others.
     const [shown] = this.versions;
     const isOwn = !this.conflicted && shown?.cart !== undefined && shown.operation === this.#last?.operation;
     if (!isOwn || found.length < 2 || !found.some(({ operation }) => operation === shown.operation)) return false;
@@ -291,7 +292,7 @@ export class CartState {
     return true;
   }
 
-  /** Makes a write that may be repeated. If the store refuses it, `exchange` tries again. */
+  /** Performs an idempotent write. If the store rejects it, `exchange` retries it. */
   async #pay(write: () => Promise<void>): Promise<void> {
     this.#owed.delete(write);
     await write().catch(() => this.#owed.add(write));
@@ -337,10 +338,10 @@ export class CartState {
     if (read.clock.length === 0) return;
     this.clock = read.clock;
     const isShown = read.siblings.some(({ operation }) => this.versions.some((one) => one.operation === operation));
-    // A read that lags would take the context back. But during a burst of changes nothing else brings it forward.
+    // Ignore the context of a stale read, except during a burst of changes, when only reads can advance the context.
     if (isShown || this.#context === undefined || progress === SAVING) this.#context = read.context;
     if (last === undefined || progress === undefined || progress === SAVING || progress.kept === "confirmed") return;
-    // A replica may show a change that the store has refused, but nothing then spreads it.
+    // A replica may hold a change that the store rejected, but nothing will replicate that change.
     if (progress.error !== undefined && !this.#given.has(last.operation)) return;
     if (versionsOf(read).some((version) => contains(version, last)))
       this.#advance(afterReread(this.#store, read, progress));
@@ -368,7 +369,7 @@ export class CartState {
   }
 }
 
-/** The name in the characters that a stored cart allows. */
+/** Reduces the name to the characters that a stored cart allows. */
 function signatureOf(name: string): string {
   const allowed = name
     .normalize()

@@ -1,11 +1,11 @@
 /**
- * The catalogue in the store: one key for each book, one index for each shelf so that browsing takes few reads, and a
- * marker that says that everything is there.
+ * The catalogue's records in the store: one key per book, one index per shelf so that browsing needs few reads, and a
+ * marker that shows that the catalogue is complete.
  *
- * Its bucket reads with R=1 and writes with W=N (`shop-buckets.ts`). The operation id of a put comes from its key, so
- * two tabs that write the same book write it once.
+ * The bucket reads with R=1 and writes with W=N (`shop-buckets.ts`). A put's operation id is derived from its key, so
+ * two tabs that write the same book produce a single write.
  *
- * What was read is kept, because a catalogue does not change. Limit: as many books in memory as the catalogue has.
+ * Reads are cached, because the catalogue never changes. Limit: the cache can grow to the size of the catalogue.
  */
 
 import type { Bucket, Codec, Store } from "../../src/api.ts";
@@ -65,8 +65,8 @@ export class CatalogueRecords {
   }
 
   /**
-   * One replica may lack the latest writes. So a record counts as missing only if the cluster's usual number
-   * of replicas lack it.
+   * A single replica may lack the latest writes, so a record counts as missing only after a read with the cluster's
+   * default R also fails to find it.
    */
   async #nearOrAll<Value>(bucket: Bucket<Value>, key: string): Promise<Value | undefined> {
     const near = (await bucket.get(key, { signal: this.#signal })).value;
@@ -75,7 +75,7 @@ export class CatalogueRecords {
     return (await bucket.get(key, { r, signal: this.#signal })).value;
   }
 
-  /** If some replicas are away, one is enough, and repair copies the record to the others. */
+  /** If some replicas are offline, one is enough; repair copies the record to the others later. */
   async #put(name: string, value: Uint8Array): Promise<void> {
     const key = `catalogue/${name}`;
     await keptPut(this.#store, key, value, {
@@ -91,7 +91,7 @@ function shelfKey(id: string): string {
   return `shelf-${id}`;
 }
 
-/** All versions of a catalogue record are equal. If two ever differ, any rule will do that is the same everywhere. */
+/** All versions of a catalogue record are equal. If two ever differ, any deterministic rule can pick one. */
 function bucketOf<Value>(store: Store, codec: Codec<Value>): Bucket<Value> {
   const reconcile = lastWriteWins<Value>(
     () => 0,
@@ -100,7 +100,7 @@ function bucketOf<Value>(store: Store, codec: Codec<Value>): Bucket<Value> {
   return store.bucket("catalogue", { codec, reconcile });
 }
 
-/** All books by id, each with the place of its shelf. */
+/** All books by id, each with the index of its shelf. */
 export function indexed(shelves: readonly StoredShelf[]): ReadonlyMap<string, { book: Book; shelf: number }> {
   return new Map(shelves.flatMap(({ books }, shelf) => books.map((book) => [book.id, { book, shelf }] as const)));
 }

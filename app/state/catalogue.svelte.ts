@@ -1,13 +1,13 @@
 /**
- * The catalogue as the page sees it.
+ * The page's state for the catalogue.
  *
- * States: looking (for the marker); then ready, or loading (this tab writes the catalogue) or waiting
- * (another tab of this browser does); then ready.
+ * It starts in "looking" (for the completion marker). If the marker is missing, it moves to "loading" (this tab writes
+ * the catalogue) or "waiting" (another tab in this browser does). It ends in "ready".
  *
- * Loading can stop at any point, and any tab can continue it: a shelf with an index is done. Whatever fails
- * is tried again, without end. Meanwhile the page shows the shelves as this device last read them.
+ * Loading can be interrupted at any point and resumed by any tab, because a shelf that has an index is complete.
+ * Failures are retried indefinitely. Meanwhile, the page shows the shelves as this device last read them.
  *
- * Limits: {@link AT_ONCE} requests at a time.
+ * Limits: {@link AT_ONCE} concurrent requests.
  */
 
 import type { Store } from "../../src/api.ts";
@@ -46,8 +46,8 @@ export class CatalogueState {
   }
 
   /**
-   * Reads the catalogue, and first writes it if no tab has. Continues until it is there or the signal is
-   * aborted; never rejects.
+   * Reads the catalogue, writing it first if no tab has done so. Retries until it succeeds or the signal is aborted.
+   * Never rejects.
    */
   async open(): Promise<void> {
     this.shelves = (await this.#disk.read<StoredShelf[]>("shelves")) ?? [];
@@ -70,7 +70,7 @@ export class CatalogueState {
     return this.#index.get(id)?.book;
   }
 
-  /** The place of the book's shelf; 0 until it is known. */
+  /** The index of the book's shelf; 0 until it is known. */
   shelfOf(id: string): number {
     return this.#index.get(id)?.shelf ?? 0;
   }
@@ -79,7 +79,7 @@ export class CatalogueState {
     return this.listed(id)?.title ?? id.replaceAll("-", " ");
   }
 
-  /** Reads the book's own record; undefined if it cannot be read. One that the cluster has lost is written again. */
+  /** Reads the book's own record; undefined if it cannot be read. Rewrites the record if the cluster has lost it. */
   async book(id: string): Promise<Book | undefined> {
     try {
       const [book, listed] = [await this.#records.book(id), this.listed(id)];
@@ -92,7 +92,7 @@ export class CatalogueState {
     }
   }
 
-  /** Undefined if something has to be written: in a new cluster, or in one that has continued without some tabs. */
+  /** Returns undefined if records must be written: in a new cluster, or one that has continued without some tabs. */
   async #read(): Promise<readonly StoredShelf[] | undefined> {
     const marker = await this.#records.marker();
     if (marker === undefined) return undefined;
@@ -118,8 +118,8 @@ export class CatalogueState {
   }
 
   /**
-   * One tab of a browser loads the catalogue. It holds a lock, which is freed when the tab ends. The others
-   * look for the marker meanwhile.
+   * Only one tab per browser loads the catalogue. It holds a lock, which is released if the tab closes. Meanwhile, the
+   * other tabs poll for the marker.
    */
   async #loadOrWait(): Promise<void> {
     await withLock(`tabring-catalogue-${this.#disk.cluster}`, async (isFree) => {
@@ -165,13 +165,13 @@ export class CatalogueState {
   }
 }
 
-/** A page from plain http has no locks. Loading twice does no harm. */
+/** Web Locks are unavailable over plain HTTP. Loading the catalogue twice is harmless. */
 async function withLock(name: string, work: (isFree: boolean) => Promise<void>): Promise<void> {
   if (isSecureContext) await navigator.locks.request(name, { ifAvailable: true }, (lock) => work(lock !== null));
   else await work(true);
 }
 
-/** True for errors that may pass by waiting. */
+/** True for transient errors, which are worth retrying. */
 function passes(error: unknown): boolean {
   return error instanceof QuorumError || error instanceof NotReadyError || error instanceof OverloadedError;
 }

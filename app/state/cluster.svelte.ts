@@ -1,8 +1,8 @@
 /**
- * This tab's node as the page sees it: its phase and status, the other nodes, the trace, and the faults set on purpose.
+ * The page's view of this tab's node: its phase and status, the other nodes, the trace, and any injected faults.
  *
- * The page shows snapshots. It takes one at each event of the store, and every few seconds, because the number of hints
- * changes without an event. An equal snapshot draws nothing.
+ * The page renders snapshots. It takes one on each store event, and also every few seconds because the hint count
+ * changes without an event. An unchanged snapshot causes no re-render.
  */
 
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
@@ -20,16 +20,16 @@ import { setShopBuckets } from "./shop-buckets.ts";
 export type OpenStore = (options: OpenStoreOptions) => Promise<Store>;
 
 const REFRESH_MS = 3_000;
-/** How long the shop waits for its cluster before it shows what this device remembers. */
+/** How long the shop waits for its cluster before showing the data saved on this device. */
 const PATIENCE_MS = 3_000;
-/** A refusal is shown until the refused node has stopped trying for so long. */
+/** A rejection is shown until the rejected node has stopped retrying for this long. */
 const REFUSAL_MS = 30_000;
 const TRACE_MAX = 60;
 const MEMBER_STATES: ReadonlySet<StoreStatus["state"]> = new Set(["joining", "leaving", "online", "degraded", "alone"]);
 
 export interface TraceLine {
   readonly number: number;
-  /** Wall-clock time. The trace itself counts from the start of the node. */
+  /** Wall-clock time. The trace's own timestamps are relative to the start of the node. */
   readonly atMs: number;
   readonly note: Note;
 }
@@ -52,18 +52,18 @@ export class ClusterState {
 
   phase: ClusterPhase = $state("opening");
   error: unknown = $state.raw(undefined);
-  /** The last node that this one refused while it was open. */
+  /** The last peer that this node rejected while it was open. */
   refusal: { readonly error: Error; readonly peer: NodeId | undefined } | undefined = $state.raw(undefined);
   store: Store | undefined = $state.raw(undefined);
   status: StoreStatus | undefined = $state.raw(undefined);
   nodes: readonly NodeInfo[] = $state.raw([]);
   trace: readonly TraceLine[] = $state.raw([]);
   cuts: "none" | "all" | readonly NodeId[] = $state.raw("none");
-  /** Grows with each snapshot. Everything that depends on the ring or on preference lists is derived from it. */
+  /** Incremented on each snapshot. Everything that depends on the ring or on preference lists is derived from it. */
   snapshot = $state(0);
   /** True when the store answers requests for the cluster. */
   ready = $state(false);
-  /** True when the store is ready, or has been waited for long enough. */
+  /** True when the store is ready, or when PATIENCE_MS has passed without it becoming ready. */
   usable = $state(false);
   /** The user stopped the node, or it left, had its data deleted, or lost its database to a newer page. */
   readonly stopped = $derived.by(
@@ -80,7 +80,7 @@ export class ClusterState {
     this.#labDoor = new LabDoor(invite.cluster, this);
   }
 
-  /** Opens the store, also after `close`. */
+  /** Opens the store, or reopens it after `close`. */
   async open(): Promise<void> {
     const stop = new AbortController();
     this.#stop.abort();
@@ -92,7 +92,7 @@ export class ClusterState {
     // A store that failed still holds this tab's identity.
     await this.store?.close();
     const { cluster, secret, sameBrowser = false } = this.invite;
-    // Browsers give a member's keys and locks only to secure pages.
+    // A member needs Web Crypto and Web Locks, which browsers provide only in secure contexts.
     const light = this.invite.light === true || !isSecureContext;
     const found = !light && tabFact(cluster, "founding") !== undefined;
     try {
@@ -141,13 +141,13 @@ export class ClusterState {
     this.#refresh();
   }
 
-  /** Cuts all links between the two sides. Every tab of this browser cuts its own. */
+  /** Partitions the network into two sides. Each tab in this browser blocks its own links. */
   split(sides: Sides): void {
     this.#faultChannel.split(sides);
     this.#applySplit(sides);
   }
 
-  /** Ends the cuts of every tab of this browser. */
+  /** Heals the network partitions in every tab of this browser. */
   heal(): void {
     this.#faultChannel.heal();
     this.#applyHeal();
@@ -173,7 +173,7 @@ export class ClusterState {
     store.on("membership", () => this.#take(store), { signal });
     store.on("trace", ({ note }) => this.#note(note), { signal });
     store.on("refused", (refusal) => this.#refused(refusal), { signal });
-    // The others have continued without this tab. It has handed its data to them, and joins again.
+    // The cluster removed this tab and continued without it. The tab has handed over its data, so it can rejoin.
     store.on("departed", ({ standing }) => standing === "removed" && queueMicrotask(() => void this.open()), {
       signal,
     });
@@ -208,11 +208,11 @@ export class ClusterState {
 
   #take(store: Store): void {
     const [status, cuts] = [store.status, store.faults.current];
-    // The status counts the dormant members. They have no place on the ring.
+    // Dormant members are not on the ring. The status reports them separately.
     const nodes = store.nodes().filter(({ state }) => state !== "dormant");
-    // One peer refused this tab, but another has accepted it: the first did not belong to the cluster.
+    // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.
     if (this.phase === "failed" && MEMBER_STATES.has(status.state)) this.#isReady();
-    // The age of a light client's view and the times of the last contacts change all the time.
+    // Exclude a light client's view age and the last contact times from the comparison; they change constantly.
     const taken = JSON.stringify([{ ...status, light: undefined }, nodes, cuts], (name, value: unknown) =>
       name === "lastContact" ? undefined : value,
     );
@@ -233,7 +233,7 @@ export class ClusterState {
   }
 }
 
-/** A shop may be opened before any other tab of its cluster. Its status says what it waits for. */
+/** Waits indefinitely, because a shop may open before any other tab in its cluster. The status shows the reason. */
 async function readyAtLast(store: Store, signal: AbortSignal): Promise<void> {
   for (;;)
     try {

@@ -1,8 +1,8 @@
 /**
- * What the shop keeps on this device beside its node, also as a light client: carts and shelves as they were last
- * shown, and which cart to open. All tabs of a browser share it.
+ * The shop's local storage, separate from the node's and also available to light clients: the carts and shelves as last
+ * shown, and which cart to open. All tabs in a browser share it.
  *
- * Nothing here rejects. If storage is blocked or full, reads find nothing and `write` returns false.
+ * No method rejects. If storage is blocked or full, reads return nothing and `write` returns false.
  */
 
 import { openDB, type IDBPDatabase } from "idb";
@@ -26,7 +26,7 @@ export class DeviceDisk {
     return this.#with((database) => database.getAll(STORE, this.#range(prefix)) as Promise<Value[]>, []);
   }
 
-  /** Writes all values or none; undefined deletes. */
+  /** Writes all values atomically. An undefined value deletes its entry. */
   write(values: Readonly<Record<string, unknown>>): Promise<boolean> {
     return this.#with(async (database) => {
       const transaction = database.transaction(STORE, "readwrite");
@@ -34,14 +34,14 @@ export class DeviceDisk {
       const requests = Object.entries(values).map(([name, value]) =>
         value === undefined ? store.delete([this.cluster, name]) : store.put(value, [this.cluster, name]),
       );
-      // Otherwise the browser waits for this page, which may be closing.
+      // Commit explicitly. Auto-commit would wait for this page, which may be closing.
       transaction.commit();
       await Promise.all([...requests, transaction.done]);
       return true;
     }, false);
   }
 
-  /** Stores the value unless there is one, and returns what is stored. Tabs that race get the same. */
+  /** Stores the value unless one exists, and returns the stored value. Racing tabs all get the same result. */
   async create<Value>(name: string, value: Value): Promise<Value> {
     const known = await this.read<Value>(name);
     if (known !== undefined) return known;
@@ -49,7 +49,7 @@ export class DeviceDisk {
     return (await this.read<Value>(name)) ?? value;
   }
 
-  /** Deletes everything of this cluster, and closes. */
+  /** Deletes all data for this cluster and closes the database. */
   async forget(): Promise<void> {
     await this.#with((database) => database.delete(STORE, this.#range("")), undefined);
     this.close();
@@ -66,7 +66,7 @@ export class DeviceDisk {
   }
 
   async #with<T>(work: (database: IDBPDatabase) => Promise<T>, otherwise: T): Promise<T> {
-    // Twice, because a phone may have closed the connection while it was locked.
+    // Try twice, because a phone may have closed the connection while it was locked.
     for (let attempt = 0; attempt < 2; attempt++)
       try {
         this.#database ??= openDB("tabring-device", 1, {

@@ -1,8 +1,8 @@
 /**
- * Tells the other tabs of this browser which links to cut. A cut is local to a tab, whose own transport drops
- * the messages, so a cut between two groups needs every tab.
+ * Tells the other tabs in this browser which links to block. Each tab's own transport drops the messages, so a network
+ * partition between two groups has to be announced to every tab.
  *
- * Each cluster has its own channel. It does not reach tabs of other browsers, but cutting one end of a link is enough.
+ * Each cluster has its own channel. It does not reach tabs in other browsers, but blocking one end of a link is enough.
  */
 
 import * as v from "valibot";
@@ -48,7 +48,7 @@ export class FaultChannel {
   }
 }
 
-/** Parses a message from another tab; undefined if this page does not know it. */
+/** Parses a message from another tab; undefined if this page does not recognize it. */
 export function parseFaultMessage(data: unknown): FaultMessage | undefined {
   return v.is(faultMessage, data) ? data : undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * A put that succeeds even when most of the network is away. It first waits for the cluster's W. If fewer
- * nodes answer, it puts the same operation again, and one durable copy is enough. Both attempts have one
- * operation id, so the store treats them as one write wherever they arrive.
+ * A put that succeeds even when most of the cluster is unreachable. It first waits for the cluster's W. If fewer nodes
+ * reply, it retries the same operation and accepts a single durable copy. Both attempts share an operation id, so every
+ * replica treats them as one write.
  */
 
 import type { Context, GetOptions, GetResult, PutResult, Store, StoreStatus } from "../../src/api.ts";
@@ -9,14 +9,14 @@ import { QuorumError } from "../../src/base/errors.ts";
 
 export interface Kept {
   readonly result: PutResult;
-  /** False if fewer than w nodes confirmed it. One copy is stored, and spreads when others are back. */
+  /** False if fewer than w nodes acknowledged the write. One copy is stored, and replicates when the others return. */
   readonly confirmed: boolean;
 }
 
 export interface KeptPutOptions {
   readonly context: Context | undefined;
   readonly operation: string;
-  /** How long to wait for w nodes, and again for the one. */
+  /** The timeout for each of the two attempts. */
   readonly timeoutMs: number;
   /** By default, the cluster's own w. */
   readonly w?: number | undefined;
@@ -40,7 +40,7 @@ export async function keptPut(
   return { result: await store.put(key, value, { ...common, w: 1 }), confirmed: false };
 }
 
-/** Reads with the cluster's R. If fewer nodes answer, one is enough. */
+/** Reads with the cluster's R, and falls back to R = 1 if fewer nodes reply. */
 export async function keptGet(
   store: Pick<Store, "get" | "status">,
   key: string,
@@ -56,14 +56,14 @@ export async function keptGet(
   return store.get(key, { ...options, r: 1 });
 }
 
-/** False if only stand-ins answered a read. They know recent writes, but not what was there before. */
+/** False if only fallback nodes replied to a read. They have recent writes, but not the earlier data. */
 export function isFromOwner({ report }: Pick<GetResult, "report">): boolean {
   return report.silent.length < report.counted;
 }
 
 /**
- * False if it is known beforehand that fewer than `replicas` nodes will answer, so that waiting for them is
- * useless. A cluster with fewer members needs only those.
+ * False if fewer than `replicas` nodes are reachable, in which case waiting for them is pointless. In a cluster with
+ * fewer members than that, all members are enough.
  */
 export function enoughAnswer(status: StoreStatus, replicas: number): boolean {
   return status.reachable >= Math.min(replicas, status.members);

@@ -1,6 +1,7 @@
 /**
- * Notices that this page is out of date: it may come from the cache, or have been open for days. It compares itself
- * with the server's page at each connection, with the other tabs' builds, and with the members' protocol versions.
+ * Detects that this page is out of date, for example because it came from the cache or has been open for days. It
+ * compares its build with the server's page on each connection, with the other tabs' builds, and with the members'
+ * protocol versions.
  */
 
 import type { Store } from "../../src/api.ts";
@@ -11,13 +12,13 @@ function buildOf(page: Document): string | undefined {
   return page.querySelector<HTMLMetaElement>("meta[name=tabring-build]")?.content;
 }
 
-/** Building the same files again makes nothing newer. */
+/** A rebuild of identical files does not count as newer. */
 function isNewer(build: string, than: string): boolean {
   const [[hash, atMs], [otherHash, otherMs]] = [build.split(" "), than.split(" ")];
   return hash !== otherHash && Number(atMs) > Number(otherMs);
 }
 
-/** Calls `found` with the place of a newer version, until the signal is aborted. */
+/** Calls `found` with the source of a newer version, until the signal is aborted. */
 export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "server" | "tab") => void): void {
   const own = buildOf(document);
   if (own === undefined) return; // Vite's server for development
@@ -27,7 +28,7 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
     try {
       channel.send(own, to);
     } catch {
-      // The store is closed, or the channel is at its limit. The next change tells again.
+      // The store is closed, or the channel is at its limit. The next change sends the build again.
     }
   };
   channel.on((build, from) => {

@@ -1,9 +1,9 @@
 /**
- * The last copy of a rare book. It is an item of a table, because two sales of one copy could not be merged.
+ * The last copy of a rare book. It is stored in a table, because two sales of the same copy could not be merged.
  *
- * The page leaves tables alone until somebody opens the glass case, here or in another tab. From then on it reads
- * seldom, so that the table's nodes can sleep: tabs tell each other of changes over a channel. That news can be lost,
- * so a tab also reads after CALM_MS without any.
+ * The page does not use tables until someone opens the glass case, in this tab or another. After that it reads rarely,
+ * so that the table's nodes can stay idle; tabs notify each other of changes over a channel instead. Notifications can
+ * be lost, so a tab also reads after CALM_MS without one.
  */
 
 import type { Channel, RecoveryPlan, RequestOptions, Store, Table } from "../../src/api.ts";
@@ -19,7 +19,7 @@ const KEY = { book: "alice" };
 const WRITE_TIMEOUT_MS = 10_000;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 15_000;
-/** Tabs that join together cause one question. */
+/** A debounce delay, so that several tabs joining together trigger only one query. */
 const GATHER_MS = 500;
 
 /** While the table has no item, copy 1 is on the shelf. */
@@ -27,7 +27,7 @@ export interface Copy {
   readonly book: string;
   readonly number: number;
   readonly buyer?: string;
-  /** The operation id of the sale. Two tabs can have one shopper's name. */
+  /** The operation id of the sale. The buyer's name is not enough, because two tabs can share it. */
   readonly sale?: string;
 }
 
@@ -37,7 +37,7 @@ export interface Purchase {
   /** The copy that the buyer saw, and the version of its item. A late retry must not buy the next copy. */
   readonly number: number;
   readonly version: number;
-  /** open: no answer yet. refused: it reached no leader. undone: it was won, and then lost in a recovery. */
+  /** open: no response yet. refused: no leader was reached. undone: the purchase won, but a recovery rolled it back. */
   readonly outcome: "open" | "won" | "lost" | "refused" | "undone";
 }
 
@@ -50,15 +50,15 @@ export class RareBookState {
   readonly #cluster: string;
   readonly #signal: AbortSignal;
   #woken = new AbortController();
-  /** The page before a reload may have written, and ended before its news had left. */
+  /** True after a reload, because the previous page may have written and closed before notifying other tabs. */
   #owesNews = false;
 
   isOpen = $state(false);
-  /** As it was last read. */
+  /** The item as it was last read. */
   copy: (Copy & { readonly version: number }) | undefined = $state.raw(undefined);
   /** Why the last request failed; undefined if it succeeded. */
   fault: unknown = $state.raw(undefined);
-  /** This tab's last one. It outlasts a reload. */
+  /** This tab's last purchase. It survives a reload. */
   purchase: Purchase | undefined = $state.raw(undefined);
   isWriting = $state(false);
 
@@ -77,7 +77,7 @@ export class RareBookState {
   get canBuy(): boolean {
     const { copy, purchase } = this;
     if (copy === undefined || copy.buyer !== undefined || this.isWriting) return false;
-    // An answer can arrive before the shelf is read again.
+    // The response to a purchase can arrive before the item is read again.
     const isDecided =
       (purchase?.outcome === "won" || purchase?.outcome === "lost") && purchase.version === copy.version;
     return !isDecided && purchase?.outcome !== "open";
@@ -109,7 +109,7 @@ export class RareBookState {
     this.#channel.close();
   }
 
-  /** News may have been missed. */
+  /** Triggers a refresh. Call this when a notification may have been missed. */
   readonly wake = (): void => this.#woken.abort();
 
   /** Opens the glass case in all tabs. */
@@ -118,7 +118,7 @@ export class RareBookState {
     this.#tell("look");
   }
 
-  /** Never rejects: `purchase` and `fault` say what came of it. */
+  /** Never rejects: `purchase` and `fault` report the outcome. */
   async buy(buyer: string): Promise<void> {
     if (!this.canBuy) return;
     const { number, version } = this.copy!;
@@ -128,7 +128,7 @@ export class RareBookState {
     this.wake();
   }
 
-  /** Tabs that do this at the same time put one copy on the shelf. Never rejects. */
+  /** Puts a new copy on the shelf. Concurrent calls from several tabs add only one. Never rejects. */
   async restock(): Promise<void> {
     if (!this.canRestock) return;
     const { number, version } = this.copy!;
@@ -164,7 +164,7 @@ export class RareBookState {
       if (this.#owesNews) this.#tell("look");
       this.#owesNews = false;
       if (before === undefined || before !== this.purchase) return;
-      // The read began after the answer, so only a recovery can have taken that answer back.
+      // The read started after the purchase completed, so only a recovery can have reversed its outcome.
       if (before.outcome === "won" && copy.number <= before.number && copy.sale !== before.operation)
         this.#keep({ ...before, outcome: "undone" });
       if (before.outcome === "lost" && version === before.version) this.#keep(undefined);
@@ -180,12 +180,12 @@ export class RareBookState {
     const answer = await this.#write((options) => this.#table.put(sold, { ...options, version, operation }));
     if (answer !== undefined)
       this.#keep({ ...purchase, outcome: answer.written || answer.item?.sale === operation ? "won" : "lost" });
-    // The refusal of a later attempt says nothing about the earlier ones.
+    // Only a rejected first attempt is conclusive. If a retry is rejected, an earlier attempt may have succeeded.
     else if (attempt === "first" && this.fault instanceof NoMajorityError && !this.fault.mayTakeEffect)
       this.#keep({ ...purchase, outcome: "refused" });
   }
 
-  /** Undefined if there was no answer. */
+  /** Returns undefined if the write failed; `fault` then holds the error. */
   async #write<Answer>(write: (options: RequestOptions) => Promise<Answer>): Promise<Answer | undefined> {
     this.isWriting = true;
     try {
@@ -201,7 +201,7 @@ export class RareBookState {
     }
   }
 
-  /** The table is missing in a new shop, and after a recovery that found no copy of it. */
+  /** Creates the table if it is missing: in a new shop, or after a recovery that found no copy of it. */
   async #withTable<Answer>(request: () => Promise<Answer>): Promise<Answer> {
     try {
       return await request();
@@ -213,7 +213,7 @@ export class RareBookState {
   }
 
   #keep(purchase: Purchase | undefined): void {
-    // After "Stop this tab", the state of the next store owns what the tab remembers.
+    // After "Stop this tab", the tab's saved state belongs to the instance for the next store.
     if (this.#signal.aborted) return;
     this.purchase = purchase;
     rememberTabFact(this.#cluster, "rare-book", JSON.stringify({ purchase }));
@@ -223,7 +223,7 @@ export class RareBookState {
     try {
       this.#channel.send(news, to);
     } catch {
-      // The store is closed, or the channel is at its limit. Other tabs also look when nodes come or go.
+      // The store is closed, or the channel is at its limit. Other tabs also refresh when nodes join or leave.
     }
   }
 }

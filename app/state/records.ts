@@ -1,4 +1,4 @@
-/** The records of the catalogue and sessions buckets as bytes: JSON, whose fields are checked on reading. */
+/** Codecs for the records in the catalogue and sessions buckets. Records are JSON and are validated on read. */
 
 import * as v from "valibot";
 import type { Codec } from "../../src/api.ts";
@@ -37,7 +37,7 @@ export type StoredShelf = v.InferOutput<typeof shelfSchema>;
 export type Marker = v.InferOutput<typeof markerSchema>;
 export type Session = v.InferOutput<typeof sessionSchema>;
 
-/** `name` tells in the error what could not be read. */
+/** `name` identifies the record in error messages. */
 export function jsonOf<T>(name: string, schema: v.GenericSchema<unknown, T>): Codec<T> {
   return {
     encode: (value) => new TextEncoder().encode(JSON.stringify(value)),

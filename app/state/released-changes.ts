@@ -1,6 +1,6 @@
 /**
- * Earlier releases of the shop kept unsent changes of carts in an outbox of their own: in the shop's database, and
- * again in the tab's sessionStorage. The page hands those to the store, and deletes them once the store has them.
+ * Earlier releases of the shop kept unsent cart changes in their own outbox, in the shop's database with a copy in the
+ * tab's sessionStorage. The page migrates those changes to the store and deletes them once the store has accepted them.
  */
 
 import { hexToBytes } from "@noble/hashes/utils.js";

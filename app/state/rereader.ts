@@ -1,11 +1,11 @@
-/** Reads something again when there is a reason to, and otherwise costs nothing. */
+/** Repeats a read when something may have changed, and otherwise stays almost idle. */
 
 import type { Store } from "../../src/api.ts";
 import { pause } from "./waiting.ts";
 
 const FIRST_MS = 250;
 const LONGEST_MS = 4_000;
-/** In case a reason was missed, such as a hint that reached a stand-in. */
+/** The polling interval, in case a change was missed, such as a hint that arrived at a fallback node. */
 export const CALM_MS = 30_000;
 
 export class Rereader {
@@ -14,8 +14,8 @@ export class Rereader {
   readonly wake = (): void => this.#woken.abort();
 
   /**
-   * Calls `look` now, after each `wake`, and when nodes come or go, until the signal is aborted. While it returns
-   * false, it is called again after growing pauses.
+   * Calls `look` immediately, after each `wake`, and when nodes join or leave, until the signal is aborted. While
+   * `look` returns false, it is retried with exponential backoff.
    */
   async run(store: Store, signal: AbortSignal, look: () => Promise<boolean>): Promise<void> {
     if (signal.aborted) return;

@@ -29,7 +29,7 @@ test("a stand-in's partial sales are not shown as the total, and counting contin
   cluster.cut([at]);
   await cluster.pass(4_000);
   await sales.add("emma", 1, "b");
-  await expect(sales.all()).rejects.toThrow(/No node that keeps/);
+  await expect(sales.all()).rejects.toThrow(/No replica of/);
   cluster.heal();
   await cluster.pass(40_000);
   expect((await sales.all()).get("emma")).toBe(3);

@@ -1,10 +1,10 @@
 /**
- * The sales in the store: a growing counter for each book (`sales/<book>`), and a set of all books ever sold
- * (`sales/index`, one counter per book that only ever says one), so that the bestseller list reads only those.
+ * Sales records in the store: a grow-only counter per book (`sales/<book>`), and the set of all books ever sold
+ * (`sales/index`, a counter with the value 1 for each book), so that the bestseller list reads only those books.
  *
- * Concurrent sales add up, and a repeated one counts once, because each purchase counts under its own id.
+ * Concurrent sales add up and a retried sale counts once, because each purchase is counted under its own id.
  *
- * Limits: {@link READS_AT_ONCE} reads at a time; about 2,800 purchases of one book.
+ * Limits: {@link READS_AT_ONCE} concurrent reads; about 2,800 purchases of one book.
  */
 
 import type { Bucket, Entry, Store } from "../../src/api.ts";
@@ -43,7 +43,7 @@ export class SalesRecords {
     this.#signal = signal;
   }
 
-  /** Copies sold, by book. Rejects if only stand-ins answer, because they do not know all sales. */
+  /** Copies sold, by book. Rejects if only fallback nodes reply, because they do not have all sales. */
   async all(): Promise<ReadonlyMap<string, number>> {
     const index = await this.#readWhole(INDEX);
     const sold = new Map<string, number>();
@@ -60,7 +60,7 @@ export class SalesRecords {
 
   async #count(name: string, counter: GrowCounter): Promise<void> {
     await this.#bucket.put(name, counter, { timeoutMs: TIMEOUT_MS });
-    // The put stands beside the counter. If merging them fails, readers still add them up, and the next sale merges.
+    // The put creates a sibling of the counter. If this merge fails, readers still sum them and the next sale merges.
     void this.#bucket.update(name, (all = counter) => all, { signal: this.#signal }).catch(() => undefined);
   }
 
@@ -68,7 +68,7 @@ export class SalesRecords {
     const result = await keptGet(this.#store, `sales/${name}`, { timeoutMs: TIMEOUT_MS, signal: this.#signal });
     if (isFromOwner(result)) return mergeGrowCounters([ZERO, ...result.values.map(decodeCounter)]);
     throw new NotReadyError(
-      `No node that keeps sales/${name} answers. Nothing was changed. Try again when one is back.`,
+      `No replica of sales/${name} can be reached. Nothing was changed. Try again when one is back.`,
     );
   }
 }

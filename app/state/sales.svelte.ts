@@ -36,7 +36,7 @@ export class SalesState {
     const stop = told.subscribe(rereader.wake);
     await rereader.run(this.#store, this.#signal, async () => {
       try {
-        // While many tabs are away, only reads can tell whether the list is whole.
+        // While many tabs are offline, only explicit reads can tell whether the list is complete.
         this.sold = told.state === "live" ? soldIn(told.current) : await this.#records.all();
         this.known = true;
         this.readFault = undefined;

@@ -1,7 +1,7 @@
 /**
- * Who shops in this tab. The session is the paper's example of timestamp-based reconciliation (section 6;
- * `shop-buckets.ts`): it is replaced as a whole, and the latest write wins. Two tabs with the same name share
- * a session. If it cannot be stored, the shop still works.
+ * The shopper's session in this tab. Sessions are the paper's example of timestamp-based reconciliation (section 6;
+ * `shop-buckets.ts`): a session is replaced as a whole, and the last write wins. Two tabs with the same shopper name
+ * share a session. The shop still works if the session cannot be stored.
  */
 
 import type { Bucket, Store } from "../../src/api.ts";
@@ -90,7 +90,7 @@ export class SessionState {
   }
 }
 
-/** The name that this tab had before, otherwise one of 671 million. */
+/** The tab's previous shopper name, or a random one out of 671 million. */
 export function shopperOf(cluster: string): string {
   const known = tabFact(cluster, "shopper");
   if (known !== undefined && isShopperName(known)) return known;

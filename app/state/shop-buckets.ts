@@ -1,9 +1,9 @@
 /**
- * The shop's three buckets are the paper's three usage patterns (section 6). Carts are merged by the shop (N,
- * R, W = 3, 2, 2). Of a session, the latest write wins. The catalogue is a read engine (R=1, W=N).
+ * The shop's three buckets match the paper's three usage patterns (section 6). Carts are merged by the application (N,
+ * R, W = 3, 2, 2). Sessions use last-write-wins. The catalogue is a read engine (R=1, W=N).
  *
- * The first tab that finds no settings makes them for all, because the cluster's first node may be the
- * server, which knows nothing about shops. Two tabs that do so at the same time set the same.
+ * The first tab that finds no settings creates them for the whole cluster, because the cluster's first node may be the
+ * server, which knows nothing about shops. Two tabs that do this concurrently write the same settings.
  */
 
 import type { BucketSettings, Store } from "../../src/api.ts";

@@ -1,4 +1,4 @@
-/** Ways to wait in the page that a signal can end early. */
+/** Abortable helpers for delays and bounded concurrency. */
 
 /** Resolves after `ms`, or as soon as the signal is aborted. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {

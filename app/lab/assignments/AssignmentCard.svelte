@@ -12,11 +12,11 @@
   const { task } = untrack(() => posed);
   const place = untrack(() => fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false }));
   const delivery = $derived(desk.pupil?.deliveryOf(place));
-  /** What the pupil has handed in, also before a reload. */
+  /** The answer that the pupil has submitted, including before a reload. */
   const handedIn = $derived(desk.pupil?.answerTo(place)?.answer);
 
   let chosen = $state.raw<readonly string[]>([]);
-  /** The last answer, and the right one. */
+  /** The last submitted answer and the correct answer. */
   let given = $state.raw<{ readonly answer: readonly string[]; readonly right: readonly string[] }>();
   let outcome: HTMLElement | undefined = $state();
   let shown = $state(false);
@@ -32,7 +32,7 @@
     const answer = task.by === "doing" ? (isDone ? ["done"] : []) : [...chosen].sort();
     desk.handIn(place, answer);
     given = { answer, right: task.by === "doing" ? ["done"] : (given?.right ?? answerTo(posed)) };
-    // On a phone it would appear below the edge of the screen.
+    // On a phone, the result would otherwise appear below the fold.
     void tick().then(() => outcome?.scrollIntoView({ block: "nearest" }));
   }
   function see(): void {

@@ -1,8 +1,8 @@
 /**
- * An assignment: a simulated cluster that comes from a seed, and a question about it.
+ * An assignment: a simulated cluster generated from a seed, and a question about it.
  *
- * No answer is stored. The answer is read from a second cluster of the same seed, in which the events of the
- * question have taken place.
+ * Answers are not stored. They are read from a second cluster with the same seed, in which the events described in the
+ * question have been played.
  */
 
 import type { LabOptions } from "../../../src/lab/worlds/options.ts";
@@ -23,18 +23,18 @@ export interface Posed {
   readonly why: string;
 }
 
-/** The pupil chooses. The choice is right if it matches the simulation exactly. */
+/** A multiple-choice task. The answer is correct if it matches the simulation exactly. */
 export interface Choosing {
   readonly by: "choosing";
   readonly choices: readonly { readonly id: string; readonly words: string }[];
   /** Whether several choices may be right. */
   readonly several: boolean;
-  /** The events in the question, and the time for their effects. */
+  /** The events described in the question, with enough time for them to take effect. */
   readonly moves: readonly Move[];
   read(world: LabWorld): readonly string[];
 }
 
-/** The pupil brings the cluster into the wanted state. */
+/** A hands-on task: the pupil must bring the cluster into a target state. */
 export interface Doing {
   readonly by: "doing";
   isDone(world: LabWorld): boolean;
@@ -51,7 +51,7 @@ export interface Assignment {
   pose(seed: number): Posed;
 }
 
-/** Random draws that depend only on the assignment and the seed. */
+/** A random generator whose output depends only on the assignment and the seed. */
 export class Draws {
   readonly #name: string;
   #drawn = 0;
@@ -69,7 +69,7 @@ export class Draws {
     return list[this.below(list.length)]!;
   }
 
-  /** Draws `count` items in random order. */
+  /** Picks `count` items in random order. */
   some<T>(list: readonly T[], count: number): T[] {
     const left = [...list];
     return Array.from({ length: count }, () => left.splice(this.below(left.length), 1)[0]!);

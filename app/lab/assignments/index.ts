@@ -21,7 +21,7 @@ const SHOPPERS = ["ada", "ben", "chidi", "dora", "emil", "fatma", "goran", "hana
 type Drawn = Pick<Posed, "options" | "key"> & { readonly draws: Draws; readonly names: readonly string[] };
 type Question = Omit<Posed, "options" | "before" | "key"> & Partial<Posed>;
 
-/** Draws a cluster and a key from the seed. By default the lab shows that key, and nothing has happened before. */
+/** Generates a cluster and a key from the seed. By default the lab shows that key and there are no setup moves. */
 function assignment(id: string, title: string, ask: (drawn: Drawn) => Question): Assignment {
   const pose = (seed: number): Posed => {
     const draws = new Draws(id, seed);
@@ -38,7 +38,7 @@ function asChoices(names: readonly string[]): readonly { readonly id: string; re
   return names.map((name) => ({ id: name, words: name }));
 }
 
-/** The names of the key's owners and fallbacks in a running cluster, in the order of the walk round the ring. */
+/** The names of the key's owners and fallbacks in a running cluster, in preference list order. */
 function walkOf(world: LabWorld, key: string): { readonly owners: string[]; readonly fallbacks: string[] } {
   const list = world.preferenceListAt(world.nodes[0]!.id, key as Key);
   const nameOf = (id: string): string => world.nodes.find((node) => node.id === id)?.name ?? id;
@@ -54,7 +54,7 @@ function hintKeepers(world: LabWorld, key: string, forName: string): string[] {
 }
 
 const owners = assignment("owners", "Whose key is it?", ({ names, key }) => ({
-  // Another key than in the question: the pupil looks that one up, or counts along the ring.
+  // Not the key in the question, which the pupil has to look up or find by counting along the ring.
   key: "carts/nobody",
   panel: "key",
   question: `Which nodes own ${key}?`,

@@ -1,6 +1,6 @@
 <!--
-  The bench: a cluster to take apart, with a panel for each mechanism; alone, or with a lesson or an
-  assignment beside it.
+  The bench: an interactive cluster with a panel for each mechanism. It is shown alone or next to a lesson or an
+  assignment.
 -->
 <script lang="ts">
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
@@ -75,7 +75,7 @@
   let sheet = $state<SheetHeight>("low");
   let sheetCovers = $state(0);
   let opener: HTMLElement | undefined = $state();
-  /** The same limits as in Sheet.svelte. */
+  /** Keep these breakpoints in sync with Sheet.svelte. */
   const phone = matchMedia("(max-width: 40rem) and (min-height: 30rem)");
   let isPhone = $state(phone.matches);
   let showsKeys = $state(false);
@@ -101,7 +101,7 @@
     }
   }
 
-  // A link names a moment, and a card asks about one.
+  // Links and cards refer to a specific moment in the run, so time must not start by itself for them.
   onMount(() => {
     if (readRun === undefined && seeded === undefined && card === undefined) session.start();
   });
@@ -118,7 +118,7 @@
     panel = next;
     if (sheet === "low") sheet = "half";
     void tick().then(() => {
-      // Big type hides the tabs, and then the focus stays on the panel.
+      // Presentation mode hides the panel tabs, so the focus then stays on the panel.
       document.getElementById("panel")?.focus({ preventScroll: true });
       document.getElementById(`tab-${next}`)?.focus();
     });

@@ -1,7 +1,7 @@
 <!--
-  What the tour and the bench share: the header, the ring with its legend and the menu of a node, big type, and the
-  layout. A guided page has a card. On a phone, ring and card then fill the screen exactly, and the card's row of class
-  `next` is always visible.
+  The layout shared by the tour and the bench: the header, the ring with its legend and node menu, and presentation mode
+  (large type). A guided page also has a card. On a phone, the ring and the card then fill the screen exactly, and the
+  card's `.next` row is always visible.
 -->
 <script lang="ts">
   import { type Snippet, onMount } from "svelte";
@@ -21,12 +21,12 @@
     below?: Snippet;
     card?: Snippet<[session: LabSession, big: boolean]> | undefined;
     children?: Snippet;
-    /** Whether the place for cut-off nodes is drawn while it is empty. */
+    /** Whether to draw the shelf for partitioned nodes even when it is empty. */
     shelf?: boolean;
-    /** The pixels that a sheet covers. */
+    /** The height in pixels that the bottom sheet covers. */
     covered?: number;
     more?: () => void;
-    /** More keys, and what they do. */
+    /** Additional keyboard shortcuts and their handlers. */
     keys?: Readonly<Record<string, () => void>>;
   }
   let {
@@ -63,7 +63,7 @@
     };
   });
 
-  /** Switches between large type, for a wall, and normal type. The address keeps the choice. */
+  /** Toggles presentation mode (large type for a projector). The choice is stored in the URL. */
   function present(): void {
     big = !big;
     history.replaceState(history.state, "", fragmentBig(location.hash, big));
@@ -187,7 +187,7 @@
     background: var(--card);
     box-shadow: 0 0 0 var(--gap-s) var(--card);
   }
-  /* For a wall: the ring and one panel, large enough for the last row. The number keys change the panel. */
+  /* Presentation mode: the ring and one panel, readable from the back of a room. Number keys switch panels. */
   .big {
     --small: 1.125rem;
     --text: 1.375rem;
@@ -221,7 +221,7 @@
       align-items: stretch;
       gap: var(--gap-s);
     }
-    /* These buttons are for a wall or a keyboard. Their keys work here, too. */
+    /* These buttons are only useful with a projector or a keyboard. Their shortcuts still work here. */
     .page :global(.desk) {
       display: none;
     }
@@ -229,17 +229,17 @@
       font-size: 0.875em;
     }
   }
-  /* The same limits as in Sheet.svelte. The ring takes the space that the sheet or the card leaves. */
+  /* Keep these breakpoints in sync with Sheet.svelte. The ring fills the space left by the sheet or card. */
   @media (max-width: 40rem) and (min-height: 30rem) {
     .page {
       --ring: max(7rem, 100dvh - var(--sheet) - 3.5rem);
       gap: 0.25rem;
     }
-    /* The header is still in sight, too. */
+    /* Leave room for the header, which is also visible. */
     .page:has(:global([data-height="low"])) {
       --ring: max(14rem, 100dvh - var(--sheet) - 9.5rem);
     }
-    /* A pupil has the bar of the class above the page. */
+    /* Pupils have the class bar above the page. */
     :global(#app:has(.lab.guided)) {
       display: flex;
       flex-direction: column;

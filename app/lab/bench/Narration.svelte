@@ -10,7 +10,7 @@
   const latest = $derived(latestEvent(session.scene.world, session.key));
   const words = $derived(latest && eventWords(world, latest, session.drawing.valueWords));
 
-  // Screen readers get it at a pace that people can follow.
+  // The text for screen readers, throttled to a pace that people can follow.
   let said = $state<string>();
   $effect(() => {
     const timer = setInterval(() => (said = words), 1_500);

@@ -1,6 +1,6 @@
 <!--
-  "Back" and the next button of the tour or a lesson. The next button stays in its place while moves play, so that it
-  keeps the focus. In big type, Page Up and Page Down press the two, as a presenter's remote does.
+  The Back and Next buttons of the tour or a lesson. Next stays in place while moves play, so that it keeps the focus.
+  In presentation mode, Page Up and Page Down trigger the two buttons, which supports presenter remotes.
 -->
 <script lang="ts">
   import type { LabSession } from "../session.svelte.ts";
@@ -9,7 +9,7 @@
     session: LabSession;
     big: boolean;
     words: string;
-    /** True if other buttons are the usual way on. */
+    /** True if other buttons are the primary way to continue. */
     quiet?: boolean;
     back: () => void;
     next: () => void;

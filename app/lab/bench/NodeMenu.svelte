@@ -1,4 +1,4 @@
-<!-- The usual actions of the chosen node, at the node itself. -->
+<!-- A context menu with the common actions for the selected node. -->
 <script lang="ts">
   import type { LabAction } from "../../../src/lab/worlds/actions.ts";
   import { isUp } from "../../../src/lab/worlds/world.ts";

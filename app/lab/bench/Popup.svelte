@@ -1,11 +1,11 @@
-<!-- A card beside the element that opened it. Escape, or a press or the focus elsewhere, closes it. -->
+<!-- A popup next to the element that opened it. It closes on Escape, an outside click or loss of focus. -->
 <script lang="ts">
   import { type Snippet, onMount, untrack } from "svelte";
 
   type Props = { anchor: HTMLElement | SVGElement; label: string; close: () => void; children: Snippet };
   let { anchor: opener, label, close, children }: Props = $props();
 
-  // Events may still come when the parent has already forgotten it.
+  // Keep a reference, because events can still arrive after the parent has cleared `opener`.
   const anchor = untrack(() => opener);
   const EDGE = 6;
   let card: HTMLElement;

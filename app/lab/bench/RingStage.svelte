@@ -1,11 +1,11 @@
 <!--
-  The ring as one node sees it: tokens around the edge, nodes inside, messages between them, and lines from
-  the chosen key to its owners.
+  The ring as one node sees it: tokens around the edge, nodes inside, messages between them, and lines from the selected
+  key to its owners.
 
-  Nodes that are cut off are on a shelf below the ring. Dragging a node there cuts it off, and dragging it
-  back heals it.
+  Nodes that are partitioned from the rest are drawn on a shelf below the ring. Dragging a node there disconnects it,
+  and dragging it back reconnects it.
 
-  The lists beside the ring have the same information as text.
+  The lists next to the ring show the same information as text.
 -->
 <script lang="ts">
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
@@ -55,9 +55,7 @@
   const heightFor = (tags: readonly Tag[] = []): number => TAG_STEP * (tags.length + 1) + 4;
   const tokenWords = (tokens: number): string => `${tokens} token${tokens === 1 ? "" : "s"}`;
 
-  /**
-   * A node under a finger or a mouse. It starts to move when the pointer has moved further than a trembling hand would.
-   */
+  /** A node being pressed or dragged. Dragging starts once the pointer has moved beyond a small jitter threshold. */
   interface Drag {
     readonly node: NodeId;
     readonly pointer: number;
@@ -67,18 +65,18 @@
   }
   const TREMBLE = 12;
   const STEPS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 };
-  /** With up to this many nodes, each has room for a finger on a phone. With more nodes, the list helps. */
+  /** Up to this many nodes, each has a full-size touch target on a phone. With more, users can use the list. */
   const TOUCHED_MAX = 12;
   /** With more nodes, their labels would cover each other. */
   const TAGGED_MAX = 16;
   let svg: SVGSVGElement | undefined = $state();
   let drag = $state.raw<Drag | undefined>();
-  /** True after a drag, because the click that ends it must not choose the node. */
+  /** True after a drag, so that the click that ends the drag does not select the node. */
   let justDragged = false;
 
   const { scene, seenBy, drawing } = $derived(session);
   const shown = $derived(scene.nodes.filter(({ state }) => state !== "gone" && state !== "wiped"));
-  /** Groups of nodes that hear each other. The first is drawn on the ring, the others on the shelf. */
+  /** Groups of nodes that can reach each other. The first is drawn on the ring, the others on the shelf. */
   const groups = $derived(groupsOf(shown, scene.cuts));
   const islands = $derived(islandsOf(groups.slice(1)));
   const groupOf = $derived(new Map(groups.flatMap((group, i) => group.map(({ id }) => [id, i] as const))));
@@ -89,7 +87,7 @@
       shown.length > TAGGED_MAX ? [] : shown.map((node) => [node.id, tagsOf(node, scene.world, session.key, drawing)]),
     ),
   );
-  /** It grows with the labels of its nodes, which would otherwise cover its heading. */
+  /** The shelf grows with its nodes' labels, which would otherwise cover its heading. */
   const shelfHeight = $derived(
     Math.max(SHELF_HEIGHT, ...groups.slice(1).flatMap((group) => group.map(({ id }) => heightFor(tags.get(id))))),
   );
@@ -129,7 +127,8 @@
     }),
   );
   /**
-   * Cuts between drawn nodes, each pair once. Cuts between two groups need no line, because the groups are drawn apart.
+   * Blocked links between visible nodes, one per pair. Links between groups need no line, because the groups are drawn
+   * apart.
    */
   const cuts = $derived(
     pairsOf(scene.cuts.filter(({ from, to }) => groupOf.get(from) === groupOf.get(to))).flatMap(
@@ -140,7 +139,7 @@
     ),
   );
 
-  /** How far the nodes of an island stand to the left, so that their labels fit beside them. */
+  /** How far to shift an island's nodes to the left so that their labels fit next to them. */
   function roomForTags({ nodes, width }: Island<LabNode>): number {
     return Math.max(0, Math.min(100, width / nodes.length / 2 - radius - 10));
   }
@@ -276,7 +275,7 @@
   {/each}
 
   {#if !session.playing}
-    <!-- Messages cross the middle, so the sign makes way for them. -->
+    <!-- Messages cross the centre, so this label gets out of their way. -->
     <g
       class="paused"
       transform="translate({MIDDLE} {isAlone ? 175 : drawn.length > 0 ? 33 : MIDDLE})"
@@ -442,8 +441,7 @@
     cursor: pointer;
     outline: none;
   }
-  /* A finger on a node moves the node, not the page. Parts of a node need the rule too, because they do not
-     inherit it. */
+  /* Touching a node drags the node instead of scrolling. Child elements need the rule too; it is not inherited. */
   .node.drags,
   .node.drags :global(*) {
     touch-action: none;

@@ -1,9 +1,9 @@
 <!--
-  Holds the panels, and on a phone the time bar.
+  The container for the panels and, on a phone, the time bar.
 
-  On a desk, its parts take their places in the grid of the page. On a phone, it is a sheet at the bottom, so
-  that the ring stays visible above it. The sheet is low (only what is always needed), half or full. Its
-  handle changes the height by pressing, dragging or arrow keys; Escape makes it low.
+  On a desktop, its children are laid out in the page grid. On a phone, it is a bottom sheet, so that the ring stays
+  visible above it. The sheet is low (essential controls only), half or full height. Clicking or dragging the handle, or
+  the arrow keys, change the height; Escape collapses it to low.
 -->
 <script lang="ts">
   import type { Snippet } from "svelte";
@@ -11,7 +11,7 @@
 
   interface Props {
     height: SheetHeight;
-    /** How many pixels of the page it covers; 0 on a desk. */
+    /** How many pixels of the page the sheet covers; 0 on a desktop. */
     covers: number;
     /** The label of the handle. */
     word: string;
@@ -26,7 +26,7 @@
   let handle: HTMLButtonElement;
   let drag = $state.raw<{ readonly pointer: number; readonly y: number; readonly from: number }>();
   let pulled = $state<number>();
-  /** True after a drag, because the click that ends it must not press the handle. */
+  /** True after a drag, so that the click that ends the drag does not activate the handle. */
   let justDragged = false;
 
   function press(): void {
@@ -34,7 +34,7 @@
     justDragged = false;
   }
   function onkeydown(event: KeyboardEvent): void {
-    // On a desk there is no handle, and nothing to close.
+    // On a desktop there is no handle and nothing to close.
     if (event.key !== "Escape" || event.defaultPrevented || height === "low" || handle.offsetParent === null) return;
     height = "low";
     handle.focus();
@@ -120,8 +120,10 @@
   .more {
     min-width: 0;
   }
-  /* The same limits as in Frame.svelte. If the window is lower or much enlarged, the page is one column and
-     scrolls as a whole. */
+  /*
+   * Keep these breakpoints in sync with Frame.svelte. In a shorter or heavily zoomed window, the page is a single
+   * column that scrolls as a whole.
+   */
   @media (max-width: 40rem) and (min-height: 30rem) {
     .sheet {
       display: flex;

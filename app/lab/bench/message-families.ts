@@ -63,7 +63,7 @@ export const FAMILIES: Readonly<Record<Family, FamilyLook>> = {
   ping: { word: "ping", meaning: "are you there?", outline: "M-1.8 0A1.8 1.8 0 1 1 1.8 0A1.8 1.8 0 1 1 -1.8 0Z" },
 };
 
-/** The first word of a kind of message. */
+/** The first word of a message kind. */
 type Topic<Kind = Flight["kind"]> = Kind extends `${infer First}-${string}` ? First : Kind;
 
 const BY_TOPIC: Readonly<Record<Topic, Family>> = {
@@ -95,7 +95,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   probe: "ping",
 };
 
-/** `role` is that of the message within its request, if it belongs to one. */
+/** `role` is the message's role in its request, if it belongs to one. */
 export function familyOf(kind: Flight["kind"], role: Flight["role"]): Family {
   if (kind === "replica-put")
     return role === "hint" || role === "handoff" ? "hint" : role === "repair" ? "repair" : "write";

@@ -1,11 +1,11 @@
-/** Says in everyday words what happened last: an action, a fault, or a request for the chosen key. */
+/** Describes the latest event in plain language: an action, a fault, or a request for the selected key. */
 
 import { LOAD_LABEL, type LabWorld, type TraceRecord } from "../../../src/lab/worlds/world.ts";
 import { count, listed } from "../../shared/words.ts";
 import { answerWords, callWords } from "../tables/call-words.ts";
 import { shortValue } from "./node-tags.ts";
 
-/** The labels of the trace are part of a run's hash, so the terse ones are reworded here. The first match counts. */
+/** Trace labels are part of a run's hash and cannot change, so terse ones are reworded here. The first match wins. */
 const PLAIN: readonly (readonly [label: RegExp, words: string])[] = [
   [/^crash (\w+)$/, "$1 is switched off (a crash)"],
   [/^close (\w+)$/, "$1 is closed"],

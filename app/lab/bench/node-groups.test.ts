@@ -20,7 +20,7 @@ describe("groups", () => {
     move(world, "b", 0);
     expect(names(groupsIn(world))).toEqual(["acde", "b"]);
     move(world, "d", 0);
-    // b and d hear each other.
+    // b and d can reach each other.
     expect(names(groupsIn(world))).toEqual(["ace", "bd"]);
     expect(world.cuts).toHaveLength(12);
     move(world, "b", "ring");

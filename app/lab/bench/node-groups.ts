@@ -1,8 +1,8 @@
 /**
- * Groups of nodes that cannot hear each other because of cuts, and the actions that move a node between
- * groups. The cut-off groups are drawn on a shelf below the ring.
+ * Groups nodes by network partition, and computes the actions that move a node between groups. Groups that are cut off
+ * from the main group are drawn on a shelf below the ring.
  *
- * A one-way cut does not split a group: two nodes belong together if at least one of them hears the other.
+ * A one-way partition does not split a group: two nodes belong together if at least one can reach the other.
  */
 
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
@@ -16,7 +16,7 @@ const EDGE = 12;
 type Node = Pick<LabNode, "id" | "name">;
 type Cut = { readonly from: string; readonly to: string };
 
-/** The groups, largest first (of equals, the one with the first node), each in the order of `nodes`. */
+/** The groups, largest first, with ties broken by their first node. Each group is in the order of `nodes`. */
 export function groupsOf<Each extends Node>(
   nodes: readonly Each[],
   cuts: readonly Cut[],

@@ -1,4 +1,4 @@
-/** The labels at a node of the ring: its copy of the chosen key, its hints, its seat, and what is wrong with it. */
+/** The labels shown at a node on the ring: its copy of the selected key, its hints, its voter role and its faults. */
 
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { textOf } from "../../../src/lab/trace/tracer.ts";
@@ -26,14 +26,14 @@ export function shortValue(value: string): string {
   return value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX - 1)}…` : value;
 }
 
-/** Two nodes can believe at once that they lead. */
+/** Two nodes can both believe that they are the leader. */
 function seatWords({ id }: LabNode, world: LabWorld): string | undefined {
   const tables = world.viewOf(id)?.tables;
   if (tables === undefined || tables.role === "away") return undefined;
   if (tables.role === "leading") return "leader";
   const votesIn = (view = tables) => [...view.reached, ...view.missing].find(({ node }) => node === id)?.votes ?? 0;
   if (votesIn() === 0) return undefined;
-  // Behind a cut, a node does not hear that its seat was given away.
+  // A partitioned node does not learn that it has been replaced as a voter.
   const views = world.nodes.map((each) => world.viewOf(each.id)?.tables);
   const votes = votesIn(views.find((view) => view?.role === "leading" && view.term >= tables.term));
   return votes === 0 ? "lost vote" : `${votes} vote${votes > 1 ? "s" : ""}`;

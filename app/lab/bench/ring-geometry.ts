@@ -47,7 +47,7 @@ export function sector(from: number, to: number, inner: number, outer: number): 
   return `M${text(a)}A${outer} ${outer} 0 ${large} 1 ${text(b)}L${text(c)}A${inner} ${inner} 0 ${large} 0 ${text(d)}Z`;
 }
 
-/** A point between two others. The way bends slightly, so that the ways there and back are apart. */
+/** A point on the path between two points. The path curves slightly, so that the two directions do not overlap. */
 export function onTheWay(from: Point, to: Point, share: number): Point {
   const bend = 0.12;
   const middle = {
@@ -62,7 +62,7 @@ export function text({ x, y }: Point): string {
   return `${x.toFixed(2)} ${y.toFixed(2)}`;
 }
 
-/** Each pair of ends once. `both` is true if both ways are in the list. */
+/** Deduplicates pairs of endpoints. `both` is true if the list contains both directions. */
 export function pairsOf<End extends string>(
   ways: readonly { readonly from: End; readonly to: End }[],
 ): readonly { readonly from: End; readonly to: End; readonly both: boolean }[] {

@@ -3,7 +3,7 @@
 export const SHEET_HEIGHTS = ["low", "half", "full"] as const;
 export type SheetHeight = (typeof SHEET_HEIGHTS)[number];
 
-/** Shares of the window. A sheet released below the first becomes low, from the second on full. */
+/** Fractions of the window height. A sheet released below the first snaps to low; at or above the second, to full. */
 const [LOW_BELOW, FULL_FROM] = [0.3, 0.6];
 
 /** The height that a sheet takes when it is released at this share of the window. */

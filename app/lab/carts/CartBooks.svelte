@@ -1,4 +1,4 @@
-<!-- The books of a cart. Those in which it differs from other carts are marked. -->
+<!-- The books in a cart. Books that differ from the other carts are highlighted. -->
 <script lang="ts">
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
   import { quantitiesWords, titleOf } from "./cart-text.ts";

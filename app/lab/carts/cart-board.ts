@@ -1,8 +1,8 @@
 /**
- * Merges the carts that a read found by each strategy, and compares what each strategy loses or brings back.
+ * Merges the carts returned by a read with each strategy, and compares what each strategy loses or resurrects.
  *
- * The measure is the observed-remove set. Only it knows for each single copy whether a version removed it or
- * never saw it, so it is closest to what the shoppers wanted.
+ * The reference is the observed-remove set. It is the only strategy that knows, for each copy of a book, whether a
+ * version removed it or never saw it, so it is closest to what the shoppers intended.
  *
  * This file imports Yjs, so it is loaded only with its panel.
  */
@@ -86,9 +86,7 @@ export function chosen(read: readonly ReadCart[], quantities: Quantities, writer
   return textOf(cart);
 }
 
-/**
- * The cart in hand with this number of copies of a book. Several versions in hand are first merged, as in the shop.
- */
+/** The shopper's current cart with this quantity of a book. Multiple versions are merged first, as in the shop. */
 export function edited(texts: readonly string[], item: string, copies: number, writer: CartWriter, by: string): string {
   return textOf(setCopies(inHand(texts, writer, by), item, copies, writer, by));
 }

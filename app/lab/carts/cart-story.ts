@@ -1,9 +1,9 @@
 /**
- * The story of a conflict. A cart has two books. While the network is cut, a laptop adds a third and a phone
- * removes one. Then the network heals and somebody reads.
+ * A scripted conflict. A cart has two books. During a network partition, a laptop adds a third and a phone removes one.
+ * Then the partition heals and a client reads the cart.
  *
- * The three values are carts as the shop writes them, stored as text so that a lesson can tell the story
- * without Yjs. The test beside this file creates them again and compares.
+ * The three values are carts in the shop's encoding, stored as strings so that a lesson can play the story without Yjs.
+ * `carts.test.ts` regenerates them and checks that they match.
  */
 
 import { type Move, get, put, wait } from "../lessons/lesson.ts";
@@ -24,7 +24,7 @@ export const PHONE_HAS =
   '[1,"phone",[["dune",1]],[["aaaaaaaaaaaaaaa0",2]],[["dune",[["aaaaaaaaaaaaaaa0",1,1]]]],' +
   '"0102aad5aad5aad52a002801056974656d730464756e65017d012101056974656d7304656d6d610101aad5aad5aad52a010101"]';
 
-/** The nodes of the reader, the phone and the laptop, and the two sides of the cut. */
+/** The nodes of the reader, the phone and the laptop, and the two sides of the network partition. */
 type Roles = Record<"reader" | "phone" | "laptop", string> & Record<"side" | "other", readonly string[]>;
 
 /** Undefined for fewer than three nodes. */
@@ -36,7 +36,7 @@ export function rolesAmong(names: readonly string[]): Roles | undefined {
   return { reader, phone, laptop, side, other: names.filter((name) => !side.includes(name)) };
 }
 
-/** The moves up to the cut. Both shoppers have read the cart by then. */
+/** The moves up to the network partition. Both shoppers have read the cart by then. */
 export function storyBegins(names: readonly string[], key: string): readonly Move[] {
   const roles = rolesAmong(names);
   if (roles === undefined) return [];

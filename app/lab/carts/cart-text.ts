@@ -1,9 +1,9 @@
 /**
- * Reads a cart of the bookshop from the text of a value, without Yjs: who saved it, the copies of each book,
- * and the observed-remove set.
+ * Parses a bookshop cart from a string value without using Yjs: who saved it, the quantity of each book, and the
+ * observed-remove set.
  *
- * The text is the shop's own encoding (`reconcile/cart.ts`), so the nodes of the lab hold real carts. Parts
- * that are not read here are not checked here.
+ * The string uses the shop's own encoding (`reconcile/cart.ts`), so the lab's nodes hold real carts. Only the parts
+ * that are parsed here are validated.
  */
 
 import { pairsOf, positiveOf, decodeJson } from "../../../src/reconcile/canonical-json.ts";

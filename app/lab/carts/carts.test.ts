@@ -30,7 +30,7 @@ import { inHandAt, latestOf, quorumAt, writesOf } from "./shoppers.ts";
 const KEY = "carts/ada";
 const NAMES = defaultLabOptions.nodes.map(({ name }) => name);
 
-/** Draws ids that no other writer draws. */
+/** Generates ids that are unique across writers. */
 function writerOf(letter: string): CartWriter {
   let drawn = 0;
   return new CartWriter(() => letter.repeat(15) + (drawn++ % 16).toString(16));

@@ -1,8 +1,8 @@
 /**
- * What a shopper at a node has in hand: the values last read or written there, according to the trace.
+ * A shopper's current cart (the "hand"): the values last read or written at the shopper's node, according to the trace.
  *
- * The world keeps the context of each caller's last get and put of a key (`PutContext`), so the next put
- * there replaces exactly what is in hand.
+ * The world keeps the context of each caller's last get and put of a key (`PutContext`), so the next put at that node
+ * replaces exactly these values.
  */
 
 import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/protocol/identifiers.ts";
@@ -81,7 +81,7 @@ export function latestOf(texts: readonly string[], writes: ReadonlyMap<string, W
   return stored.length === 0 ? undefined : latest(stored).text;
 }
 
-/** How many answers to wait for: the usual number, or fewer if this node reaches fewer nodes, itself included. */
+/** How many replies to wait for: the usual number, or fewer if this node reaches fewer nodes, including itself. */
 export function quorumAt(usual: number, node: NodeId, nodes: readonly LabNode[], cuts: LabWorld["cuts"]): number {
   const cutOff = new Set(cuts.flatMap(({ from, to }) => (from === node ? [to] : to === node ? [from] : [])));
   const reached = nodes.filter((each) => each.id === node || (isServing(each) && !cutOff.has(each.id)));

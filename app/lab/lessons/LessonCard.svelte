@@ -48,7 +48,7 @@
   });
 
   function run(prediction: string | undefined): void {
-    // The question is about the lesson's own run, so the learner's experiments are undone.
+    // The question is about the lesson's own run, so undo the learner's experiments first.
     if (session.touched) backTo(done.length);
     choice = prediction;
     desk.handIn(fragmentOfPlace({ page: "lesson", id: lesson.id }), [...done, prediction ?? ""]);
@@ -84,7 +84,7 @@
     else if (done.length > 0) backTo(done.length - 1);
     else step = "intro";
   }
-  /** Returns to the prediction of a round. A new simulation is played up to there. */
+  /** Returns to the prediction step of a round by replaying a new simulation up to that point. */
   function backTo(index: number): void {
     done = done.slice(0, index);
     step = "predict";
@@ -162,7 +162,7 @@
   :is(h2, legend):focus {
     outline: none;
   }
-  /* A small phone, or one on its side. */
+  /* A small phone, or a phone in landscape orientation. */
   @media (max-height: 36rem) {
     section {
       font-size: 0.875em;
@@ -173,7 +173,7 @@
     .known {
       display: none;
     }
-    /* A question and its choices are never cut short; the ring yields. */
+    /* Never clip a question or its choices; shrink the ring instead. */
     section[data-step="predict"] {
       flex: none;
       max-height: 80%;

@@ -1,4 +1,4 @@
-<!-- All lessons, and how far the learner is with each. -->
+<!-- All lessons, with the learner's progress in each. -->
 <script lang="ts">
   import { fragmentOfPlace } from "../place.ts";
   import { assignments } from "../assignments/index.ts";

@@ -24,7 +24,7 @@ import {
   put,
 } from "./lesson.ts";
 
-/** Its owners are c, a and d, in this order. */
+/** This key's owners are c, a and d, in that order. */
 const KEY = "carts/ada";
 const five = optionsWith({ nodes: nodesNamed(5) });
 const strict = optionsWith({ nodes: nodesNamed(3) });

@@ -20,14 +20,14 @@ export interface Wait {
   readonly forMs: Millis;
   /** In the order in which they happen. */
   readonly stops?: readonly Stop[];
-  /** The real time in which a message crosses the ring, if not the usual one. With 0, time does not slow down. */
+  /** How long a message takes to cross the ring in real time, overriding the default. 0 disables slow motion. */
   readonly hopMs?: number;
 }
 
 /** An event at which time pauses until the learner continues. */
 export interface Stop {
   readonly says: string;
-  /** By default, the end of the wait. If it never holds, there is no pause. */
+  /** When to pause; by default, at the end of the wait. If the condition is never true, there is no pause. */
   readonly when?: (world: LabWorld) => boolean;
 }
 
@@ -40,7 +40,7 @@ export type Figure =
 export interface Observation<Choice extends string = string> {
   /** The choice that was right. */
   readonly answer: Choice;
-  /** What happened, with figures. */
+  /** What happened, including the measured numbers. */
   readonly seen: string;
   readonly figure?: Figure;
 }
@@ -56,7 +56,7 @@ export interface Round<Choice extends string = string> {
   readonly why: string;
 }
 
-/** Its `note` at each node appears after the first prediction, because it may show the answer. */
+/** A lesson's per-node `note` appears only after the first prediction, because it may reveal the answer. */
 export interface Lesson extends Pick<Drawing, "note" | "valueWords" | "without"> {
   readonly id: string;
   readonly title: string;
@@ -69,7 +69,7 @@ export interface Lesson extends Pick<Drawing, "note" | "valueWords" | "without">
   readonly panel: string;
   readonly rounds: readonly Round[];
   readonly simplified: string;
-  /** The section of the Dynamo paper (2007), unless it names another. */
+  /** The relevant section of the Dynamo paper (2007), unless the text names another source. */
   readonly section: string;
   /** The file that implements the idea. */
   readonly file: string;
@@ -86,7 +86,7 @@ export function optionsWith(
   return { ...defaultLabOptions, ...changes, parameters: { ...defaultLabOptions.parameters, ...changes.parameters } };
 }
 
-/** Makes nodes a, b, c, …; `zoneOf` returns the zone of each by its place. */
+/** Creates nodes a, b, c, …; `zoneOf` returns each node's zone from its index. */
 export function nodesNamed(
   count: number,
   zoneOf: (place: number) => string = (place) => `z${place}`,
@@ -97,9 +97,9 @@ export function nodesNamed(
 export const wait = (forMs: Millis): Move => ({ do: "wait", forMs });
 /** Waits, then pauses. */
 export const pauseAfter = (forMs: Millis, says: string): Wait => ({ do: "wait", forMs, stops: [{ says }] });
-/** Waits, and pauses on the way. */
+/** Waits, pausing at each of the given stops. */
 export const watch = (forMs: Millis, ...stops: Stop[]): Wait => ({ do: "wait", forMs, stops });
-/** Holds when such a message has gone half of its way. */
+/** A condition that is true once a matching message is halfway to its receiver. */
 export const halfway =
   (is: (flight: Flight) => boolean) =>
   ({ flightsUnderWay, now }: LabWorld): boolean =>
@@ -131,7 +131,7 @@ export function lastFound(world: LabWorld, key: string): readonly string[] {
   return (answer?.event.values ?? []).map((value) => value ?? "a delete").sort();
 }
 
-/** Observes a round by what the latest get of this key found. */
+/** Determines a round's outcome from the result of the latest get of this key. */
 export function byRead<const Choice extends string>(key: string, answerOf: (found: readonly string[]) => Choice) {
   return (world: LabWorld): Observation<Choice> => {
     const found = lastFound(world, key);

@@ -21,7 +21,7 @@ import {
 
 const KEY = "carts/ada";
 
-/** The first owner of each partition, by its place among the nodes, and the one that has the most. */
+/** The first owner of each partition, as a node index, and the node that is first owner most often. */
 function ringOf(world: LabWorld): { marks: number[]; busiest: number } {
   const ids = world.nodes.map(({ id }) => id);
   const marks = world.listsAt(ids[0]!).map(({ owners }) => ids.indexOf(owners[0]!));
@@ -35,7 +35,7 @@ function unevenness(world: LabWorld): number {
   return (marks.filter((mark) => mark === busiest).length * world.nodes.length) / marks.length;
 }
 
-/** The number of partitions of which the node keeps a copy, as a sees the ring. */
+/** The number of partitions that the node replicates, in node a's view of the ring. */
 function partsOf({ id }: LabNode, world: LabWorld): number {
   return world.listsAt(node(world, "a").id).filter(({ owners }) => owners.includes(id)).length;
 }

@@ -1,4 +1,4 @@
-/** How far the learner is with each lesson: the predictions in the finished rounds, kept in this browser. */
+/** The learner's progress in each lesson: the predictions from finished rounds, saved in this browser. */
 
 import { KeptMap } from "../../shared/kept-map.ts";
 

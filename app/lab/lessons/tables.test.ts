@@ -1,4 +1,4 @@
-/** What the lessons about tables say in passing, checked on their nodes. `lessons.test.ts` checks their answers. */
+/** Checks the side claims of the table lessons against their nodes. `lessons.test.ts` checks their answers. */
 
 import { expect, test } from "vitest";
 import { Calls } from "../../../src/lab/tables/calls.ts";
@@ -14,7 +14,7 @@ function begin(id: string) {
   const lesson = lessonNamed(id)!;
   const time = new Timeline({ options: lesson.options, acts: [] }, Calls);
   const playback = new Playback({ time, key: lesson.key, request: undefined }, (act) => time.act(act));
-  /** Plays as a page without motion does, calls `atStop` at each stop, and expects all stops to come. */
+  /** Plays as a page with reduced motion does, calls `atStop` at each stop, and expects every stop to be reached. */
   const play = (moves: readonly Move[], atStop: (index: number) => void = () => undefined): void => {
     const said: string[] = [];
     for (playback.begin(moves); playback.performing;) {
@@ -52,7 +52,7 @@ test("the last ticket: Bob's side has one vote and is refused while the ticket i
   const bobAt = last().act.node;
   expect(last()).toMatchObject({ verdict: "old", answer: { outcome: "written", values: [] } });
   const [leader] = leaders();
-  // Bob's node knows the seats of the time of the cut.
+  // Bob's node still has the voter set from when the partition began.
   expect([seatsAt(bobAt), seatsAt(leader!)]).toEqual(["a b c", "a b d"]);
   play(rounds[1]!, () => {
     expect(last().answer).toMatchObject({ why: "no-majority", mayTakeEffect: false });
@@ -81,9 +81,9 @@ test("the leader fell asleep: it had the lease, two nodes believe that they lead
 test("the lease lasts two seconds: a leader that nobody hears answers alone before its end, and not after it", () => {
   const { play, last } = begin("sleeping-leader");
   const read = last().act;
-  // A cut would end its links, and with them its office, before the lease ends.
+  // A partition would close the leader's links and make it step down before its lease expires.
   play([{ do: "latency", nodes: [read.node], byMs: 60_000 }]);
-  // The lease is from the round of the last read, which began half a second ago.
+  // The lease was renewed by the last read's round, which began half a second ago.
   play([{ do: "wait", forMs: 1_400 }, read, { do: "wait", forMs: 200 }]);
   expect(last().answer?.report?.proof).toBe("lease");
   play([read, { do: "wait", forMs: 9_000 }]);

@@ -12,7 +12,7 @@
   }
   let { bytes, fields, label, nameOf }: Props = $props();
 
-  /** More fields would not help anybody. The page says how many are left out. */
+  /** The maximum number of fields to show. The page reports how many were omitted. */
   const FIELDS_SHOWN = 240;
   const BYTES_SHOWN = 32;
   const TINTS = 4;

@@ -1,4 +1,4 @@
-<!-- A row of a table: its heading, then figures. -->
+<!-- A table row: a heading followed by numeric cells. -->
 <script lang="ts">
   import type { HTMLAttributes } from "svelte/elements";
 

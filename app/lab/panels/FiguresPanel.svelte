@@ -1,11 +1,11 @@
-<!-- What the nodes have counted: latencies, versions, the speed of background work, and load against the mean. -->
+<!-- Node metrics: latencies, versions, the rate of background work, and load relative to the mean. -->
 <script lang="ts" module>
   import { ShareRecords } from "../../../src/lab/views/figures.ts";
   import { type LabWorld, isUp } from "../../../src/lab/worlds/world.ts";
 
   /**
-   * How the limit on a node's background work changed while this panel was open. Another world, or an earlier
-   * moment of this one, starts a new record.
+   * The history of each node's background work limit while this panel is open. Switching worlds or seeking backwards
+   * starts a new history.
    */
   const records = new WeakMap<LabWorld, ShareRecords>();
 </script>

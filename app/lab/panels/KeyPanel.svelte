@@ -1,4 +1,4 @@
-<!-- A key: read and write it at the chosen node, and see the walk to its owners and what each disk has of it. -->
+<!-- Reads and writes a key at the selected node, and shows the key's preference list and what each disk holds. -->
 <script lang="ts">
   import type { Key } from "../../../src/core/protocol/identifiers.ts";
   import type { PutContext } from "../../../src/lab/worlds/actions.ts";

@@ -1,4 +1,4 @@
-<!-- The log of messages, and what can be done to the chosen one. -->
+<!-- The message log, and the actions available for the selected message. -->
 <script lang="ts">
   import { CATCHABLE_KINDS, type Catch, type CatchableKind, CATCHES } from "../../../src/lab/worlds/actions.ts";
   import { type Letter, isUp } from "../../../src/lab/worlds/world.ts";
@@ -33,7 +33,7 @@
   const from = $derived(senders.find((name) => name === chosenFrom) ?? senders[0]);
   const receivers = $derived(up.map(({ name }) => name).filter((name) => name !== from));
   const to = $derived(receivers.find((name) => name === chosenTo) ?? receivers[0]);
-  /** The messages that have not come yet. */
+  /** The messages that have not arrived yet. */
   const waiting = $derived(
     (void scene.number,
     (session.live?.recording.tabs ?? []).flatMap(({ name, faults }) =>

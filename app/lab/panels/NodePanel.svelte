@@ -28,7 +28,7 @@
     ];
   });
 
-  /** What this world can do. Buttons for anything else are grey. */
+  /** The actions that this world supports. Buttons for other actions are disabled. */
   const can = $derived(scene.world.abilities);
   const isLimited = $derived(session.live !== undefined && !can.has("crash"));
   const server = $derived(scene.nodes.find(({ isServer }) => isServer));

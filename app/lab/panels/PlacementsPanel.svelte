@@ -1,6 +1,6 @@
 <!--
-  The three placements of the paper side by side, for the nodes of this world: who owns which part of the
-  ring, how even the shares are, what a new node would move, and how much every node has to know about it.
+  Compares the paper's three placement strategies for this world's nodes: who owns which part of the ring, how even the
+  shares are, what adding a node would move, and how much metadata each node stores.
 -->
 <script lang="ts">
   import type { LabOptions } from "../../../src/lab/worlds/options.ts";
@@ -197,7 +197,7 @@
 {/if}
 
 <style>
-  /* Keeps headings, rings, tokens and buttons of the three at the same height. */
+  /* Aligns the headings, rings, tokens and buttons across the three cards. */
   .three .card {
     grid-row: span 4;
     grid-template-rows: subgrid;

@@ -1,8 +1,8 @@
 <!--
-  N, R and W: what they guarantee and what not, and how often a read misses a write, by counting, by a model,
-  and measured with real nodes.
+  What N, R and W do and do not guarantee, and how often a read misses a write: calculated combinatorially, predicted by
+  a model, and measured with real nodes.
 
-  The measurement runs in its own worlds, between frames. It does not touch the world of the lab.
+  The measurement runs between frames in separate worlds, and does not affect the lab's world.
 -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
@@ -19,7 +19,7 @@
 
   const MOST = 7;
   const PREDICTED = 4_000;
-  /** How long a measurement runs before the page gets its turn. */
+  /** How long a measurement runs before yielding to the page. */
   const SLICE_MS = 25;
 
   const scene = $derived(session.scene);
@@ -36,7 +36,7 @@
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   const nodes = $derived(session.options.nodes);
-  // A text, so that a new scene with the same speeds changes nothing.
+  // Serialized to a string, so that a new scene with the same slowdowns does not trigger a recomputation.
   const slowText = $derived(
     JSON.stringify(nodes.map(({ name }) => scene.nodes.find((node) => node.name === name)?.networkSlowness ?? 1)),
   );

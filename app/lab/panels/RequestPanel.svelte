@@ -1,6 +1,6 @@
 <!--
-  One put or get as a waterfall: which nodes were asked, which answered, when there were enough answers, and
-  what came after.
+  One put or get as a waterfall: which nodes were contacted, which replied, when the quorum was reached, and what
+  happened afterwards.
 -->
 <script lang="ts">
   import type { Millis } from "../../../src/core/protocol/identifiers.ts";

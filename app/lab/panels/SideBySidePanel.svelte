@@ -1,6 +1,6 @@
 <!--
-  The same request to a bucket and to a table, in each half of a cut network: which of them answers, answers with
-  something old, or refuses. All of it is read from the trace and the nodes, so it goes back in time with them.
+  Sends the same request to a bucket and a table on each side of a network partition, and shows which of them succeeds,
+  returns stale data or refuses. Everything is derived from the trace and the nodes, so it follows time travel.
 -->
 <script lang="ts">
   import type { Key } from "../../../src/core/protocol/identifiers.ts";
@@ -31,7 +31,7 @@
   const scene = $derived(session.scene);
   const halves = $derived(groupsOf(scene.nodes.filter(isUp), scene.cuts));
   const calls = $derived(callsIn(scene.world.trace, session.key));
-  /** What was answered before the last cut says nothing about its halves. */
+  /** Responses from before the latest partition say nothing about its two sides. */
   const sinceCut = $derived.by(() => {
     const last = scene.world.trace.findLast(({ event, label }) => event.what === "world" && /^(cut|heal)/.test(label));
     return calls.filter(({ record }) => record > (last?.number ?? 0));

@@ -71,7 +71,7 @@
     return mine === undefined || theirs === undefined ? undefined : { mine, theirs };
   });
   const comparison = $derived(trees === undefined ? undefined : compareTrees(trees.mine, trees.theirs));
-  /** The last costs, because every rehearsal encodes every record. */
+  /** Caches the last computed costs, because each dry run encodes every record. */
   let known: { readonly about: string; readonly costs: ExchangeCosts } | undefined;
   const costs = $derived.by(() => {
     if (trees === undefined || comparison === undefined) return undefined;

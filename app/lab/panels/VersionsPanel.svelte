@@ -41,7 +41,7 @@
   const valueOf = ({ value }: Version): string =>
     value === undefined ? "deleted" : (session.drawing.valueWords?.(value) ?? value);
   const clockOf = ({ clock }: Version): string => clockWords(clock ?? []);
-  /** The words of a text and what stands between them. */
+  /** Splits a string into words and the separators between them. */
   const partsOf = (text: string): string[] => text.split(/(,? )/);
 </script>
 

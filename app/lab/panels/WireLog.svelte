@@ -1,6 +1,5 @@
 <!--
-  The log of messages: those on their way and those that ended lately, with filters. A message chosen here is
-  chosen in the whole lab.
+  A filterable log of in-flight and recently ended messages. Selecting a message here selects it in the whole lab.
 -->
 <script lang="ts">
   import type { NodeId } from "../../../src/core/protocol/identifiers.ts";

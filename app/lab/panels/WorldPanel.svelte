@@ -1,4 +1,4 @@
-<!-- The world as a whole: a link to this run, cuts between groups, loss, the server, load, and a new cluster. -->
+<!-- World-wide controls: a link to this run, network partitions, message loss, the server, load, and a new cluster. -->
 <script lang="ts">
   import { untrack } from "svelte";
   import { fragmentOfPlace } from "../place.ts";

@@ -35,7 +35,7 @@ export type Panel = (typeof ALL_PANELS)[number][0];
 /** These panels start worlds or skip time, so they need a simulated run. */
 export const OF_RUNS: ReadonlySet<Panel> = new Set<Panel>(["quorum", "placements", "carts"]);
 
-/** The few places among which a visitor chooses first. */
+/** The top-level groups in which the panels are listed. */
 export const PLACES: readonly (readonly [word: string, panels: readonly Panel[]])[] = [
   ["Data", ["key", "request", "versions", "carts", "tables"]],
   ["Faults", ["node", "world", "messages"]],

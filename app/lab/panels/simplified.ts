@@ -1,7 +1,7 @@
 /**
- * Says what each view of the lab leaves out or simplifies. Loaded when somebody opens the text.
+ * Explains what each lab view omits or simplifies. Loaded when the user opens the explanation.
  *
- * A new panel needs a text here; the compiler asks for it.
+ * Every panel needs an entry here, which the type checker enforces.
  */
 
 import type { Panel } from "./panels.ts";

@@ -1,7 +1,4 @@
-/**
- * Places the versions of a key on a drawing. Time runs downwards; versions that do not know each other are
- * side by side.
- */
+/** Lays out the version graph of a key. Time runs downwards, and concurrent versions are side by side. */
 
 import type { Actor, OperationId } from "../../../src/core/protocol/identifiers.ts";
 import type { VersionGraph } from "../../../src/lab/views/version-graph.ts";

@@ -10,7 +10,7 @@ import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
 import type { Fate, Flight } from "../../../src/lab/worlds/world.ts";
 import { type Family, familyOf } from "../bench/message-families.ts";
 
-/** "Under way" is everything that has not ended, including what is held back. */
+/** "under way" means in flight: every message that has not ended, including held messages. */
 export const WIRE_FATES = ["under way", "any", "arrived", "late", "lost", "dropped", "unseen"] as const;
 export type WireFate = (typeof WIRE_FATES)[number];
 
@@ -22,12 +22,12 @@ export interface WireFilter {
   readonly to: NodeId | undefined;
   /** Whether `from` and `to` may also be swapped. */
   readonly eitherWay: boolean;
-  /** A part of the key, in upper or lower case. If empty, all messages match, also those without a key. */
+  /** A case-insensitive substring of the key. If empty, all messages match, including those without a key. */
   readonly key: string;
   readonly fate: WireFate;
 }
 
-/** Shows what is on its way, like the ring. */
+/** The initial filter. Like the ring, it shows the messages in flight. */
 export const OPEN_FILTER: WireFilter = {
   families: new Set(),
   from: undefined,
@@ -51,7 +51,7 @@ export interface WireLog {
   readonly listed: readonly LoggedFlight[];
 }
 
-/** If `quietToo` is true, pings and gossip count like all others. */
+/** If `quietToo` is true, pings and gossip are included like any other message. */
 export function wireLog(flights: readonly Flight[], filter: WireFilter, quietToo: boolean, listedMax: number): WireLog {
   const fitting = flights
     .map((flight) => ({ flight, family: familyOf(flight.kind, flight.role) }))

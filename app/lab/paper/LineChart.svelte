@@ -24,7 +24,7 @@
   }
   let { label, places, series, axis, ticks }: Props = $props();
 
-  /** With more places than this, the dots are smaller. */
+  /** With more points than this on the x axis, the markers are drawn smaller. */
   const ROOMY = 12;
   const DASHES = ["", "8 4", "2 4", "10 3 2 3"];
   const scale = $derived(places.length > ROOMY ? " scale(0.7)" : "");
@@ -94,7 +94,7 @@
     fill: var(--soft);
     font-size: 13px;
   }
-  /* On a phone the drawing is less than half as large, but its text must not be. */
+  /* On a phone the chart shrinks to less than half its size, so enlarge the text to keep it readable. */
   @container (max-width: 24rem) {
     text {
       font-size: 22px;

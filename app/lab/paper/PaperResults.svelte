@@ -1,8 +1,8 @@
 <!--
-  The paper's figures beside ours, with the differences and their reasons.
+  The paper's results next to ours, with the differences and their causes.
 
-  Ours come from simulated runs with fixed seeds, and a command computes them again. The paper's come from
-  its text and tables. What the paper only draws is described in its words.
+  Our results come from simulated runs with fixed seeds, and `npm run paper:results` recomputes them. The paper's come
+  from its text and tables. Results that the paper only plots are described in the paper's own words.
 -->
 <script lang="ts">
   import type { PaperResults } from "../../../src/paper/figures/results.ts";

@@ -1,7 +1,4 @@
-/**
- * Computes the points of a small line chart: series of numbers over the same few places, on a linear or
- * logarithmic axis.
- */
+/** Computes the points of a small line chart: numeric series that share x positions, on a linear or log axis. */
 
 export const CHART_WIDTH = 560;
 export const CHART_HEIGHT = 260;
@@ -13,7 +10,7 @@ const TOP = 12;
 
 export interface Series {
   readonly name: string;
-  /** One value for each place; undefined if there is none. */
+  /** One value for each x position; undefined for a gap. */
   readonly values: readonly (number | undefined)[];
 }
 

@@ -10,7 +10,7 @@
 
   let { session, seeded }: { session: LabSession; seeded: SeedVisit } = $props();
 
-  /** How much simulated time passes between two frames: enough to make progress, too little to be felt. */
+  /** Simulated time per frame: enough to make progress, but little enough to keep the page responsive. */
   const SLICE_MS: Millis = 500;
 
   const scene = $derived(session.scene);

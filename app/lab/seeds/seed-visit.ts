@@ -5,7 +5,7 @@ import { defaultLabOptions, type LabOptions } from "../../../src/lab/worlds/opti
 import { SeedTime } from "../../../src/lab/time/seed-time.ts";
 import type { SeedPlace } from "../../../src/sim/seed-link.ts";
 
-/** The first look shows a world that has already started. */
+/** Start at this time, so that the first view shows a cluster that is already running. */
 const FIRST_LOOK_MS: Millis = 1_000;
 
 export class SeedVisit {
@@ -20,7 +20,7 @@ export class SeedVisit {
     this.seedTime.seek(Math.max(FIRST_LOOK_MS, place.at));
   }
 
-  /** Describes the seed in the terms of a run; its parameters matter most. */
+  /** Approximates the seed as run options. The cluster parameters are the part that matters most. */
   get options(): LabOptions {
     const { parameters, seed } = this.seedTime.world;
     return { ...defaultLabOptions, seed, parameters };

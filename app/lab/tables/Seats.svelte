@@ -1,4 +1,4 @@
-<!-- The seats of the tables, with their votes by the newest log. Each tells its own role, lease and log. -->
+<!-- The table voters, according to the newest log. Each node shows its own role, lease and log. -->
 <script lang="ts">
   import type { TablesView } from "../../../src/core/tables/table-request.ts";
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
@@ -27,7 +27,7 @@
   const rows = $derived(
     all.filter(({ node, view }) => (view !== undefined && view.role !== "away") || votesIn(newest, node) > 0),
   );
-  /** The same for all logs, so that equal entries stand under each other. */
+  /** All logs use the same indexes, so that matching entries line up. */
   const indexes = $derived.by(() => {
     const first = Math.max(1, ...copies.map(({ lastIndex }) => lastIndex - ENTRIES_SHOWN + 1));
     return Array.from({ length: ENTRIES_SHOWN }, (_, i) => first + i);
@@ -40,7 +40,7 @@
     if (view === undefined) return node.state === "running" ? "does not report to this page" : "is switched off";
     const { role, leader, term, hasLease, isDoubtful } = view;
     const does = role === "following" && leader !== undefined ? `follows ${session.nameOf(leader)}` : ROLES[role];
-    // A frozen node has not looked at its clock since it stopped, so it cannot know of its lease.
+    // A frozen node has not checked its clock since it froze, so it cannot know whether its lease has expired.
     if (node.state === "frozen") return `is frozen, and believes that it ${does} in term ${term}`;
     const lease = role !== "leading" ? "" : hasLease ? ", and has the lease" : ", without a lease";
     return `${does} in term ${term}${lease}${isDoubtful ? "; its disk is in doubt, so it has no say" : ""}`;

@@ -1,4 +1,4 @@
-/** Says in everyday words what a call asks, and what a bucket or a table has answered. */
+/** Describes a call, and the response from the bucket or table, in plain language. */
 
 import type { Seat, TableReport } from "../../../src/core/tables/table-request.ts";
 import { type CallAction, isWriteCall } from "../../../src/lab/worlds/actions.ts";
@@ -26,7 +26,7 @@ export function votesOf(seats: readonly Seat[]): number {
   return seats.reduce((sum, { votes }) => sum + votes, 0);
 }
 
-/** Continues "… asks the table to". */
+/** Completes the sentence "… asks the table to". */
 export function callWords(act: CallAction): string {
   if (!isWriteCall(act)) return act.how === "read" ? "read" : "read any copy";
   return `write ${valuesWords([act.value])}${act.how === "write" ? "" : " if the key is empty"}`;
@@ -49,7 +49,7 @@ export function answerWords(act: CallAction, answer: CallAnswer): string {
   return `Refused, because ${reason}.${mayStillCome ? " It may still take effect." : ""}`;
 }
 
-/** Continues "a answered". */
+/** Completes the sentence "a answered …", where "a" is a node name. */
 export function proofWords({ proof }: TableReport): string {
   return PROOFS[proof];
 }

@@ -1,4 +1,4 @@
-/** The moves of "side by side": the same call to a bucket and to a table, and a cut that shows their difference. */
+/** The moves of "side by side": the same call to a bucket and a table, and a partition that shows how they differ. */
 
 import { type CallAction, type LabAction, STORES } from "../../../src/lab/worlds/actions.ts";
 import { type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
@@ -10,8 +10,8 @@ export function callBoth(node: string, how: CallAction["how"], key: string, valu
 }
 
 /**
- * Cuts off fewer than half of the nodes, or just half: one seat that does not lead, and nodes without a seat. So that
- * half has a copy of the table, but too few votes. Undefined with fewer than three nodes.
+ * Partitions off at most half of the nodes: one voter that is not the leader, plus non-voters. That side has a copy of
+ * the table but no majority. Returns undefined with fewer than three nodes.
  */
 export function cutOf(world: LabWorld): Extract<LabAction, { do: "cut" }> | undefined {
   const nodes = world.nodes.filter((node) => isServing(node) && !node.isServer);
@@ -24,12 +24,12 @@ export function cutOf(world: LabWorld): Extract<LabAction, { do: "cut" }> | unde
   return { do: "cut", side, other: world.nodes.map(({ name }) => name).filter((name) => !side.includes(name)) };
 }
 
-/** Who gets the seats is known only after these moves. */
+/** The opening moves. The voters are known only after these have run. */
 export function storyBegins(node: string, key: string): readonly Move[] {
   return [{ do: "heal" }, ...callBoth(node, "write", key, "before"), wait(10_000)];
 }
 
-/** Each half writes and reads, `large` being in the one with the leader. */
+/** Each side writes and reads. `large` is a node on the leader's side. */
 export function storyGoesOn(cut: LabAction, large: string, small: string, key: string): readonly Move[] {
   return [
     cut,

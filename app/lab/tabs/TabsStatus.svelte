@@ -22,7 +22,7 @@
   );
   const missing = $derived((void scene.number, tabs.recording.missing));
 
-  /** The faults of the present, whatever moment is shown. */
+  /** The current faults, regardless of the time being shown. */
   const faulty = $derived(
     (void scene.number,
     tabs.recording.tabs.flatMap(({ id, name, faults }) => {

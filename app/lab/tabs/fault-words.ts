@@ -1,7 +1,4 @@
-/**
- * Describes the faults that were set in tabs on purpose, and returns the actions that end them, so that
- * nobody forgets one.
- */
+/** Describes the faults injected into tabs, and builds the actions that clear them all so that none is forgotten. */
 
 import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
@@ -39,7 +36,7 @@ export function catchWords({ to, kind, how, byMs }: CaughtMessage, nameOf: NameO
   return `${what} its next ${kind} to ${nameOf(to)}`;
 }
 
-/** Ends only the faults that are on. Tabs are identified by name. */
+/** Returns actions that clear only the active faults. Tabs are identified by name. */
 export function actsThatEnd(
   faulty: readonly { readonly name: string; readonly faults: TabFaults }[],
 ): readonly LabAction[] {

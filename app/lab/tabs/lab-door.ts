@@ -1,7 +1,4 @@
-/**
- * The shop's side of the lab while no lab listens. It waits until a lab says that it does, and loads the
- * reporter only then.
- */
+/** The shop's lightweight listener for labs. It loads the reporter only once a lab announces that it is listening. */
 
 import { openLabChannel } from "./lab-channel.ts";
 import type { ReporterHost, TabReporter } from "./tab-reporter.ts";
@@ -20,7 +17,7 @@ export class LabDoor {
       if (this.#reporter !== undefined) this.#reporter.hear(data);
       else if (isListening(data)) void this.#open();
     };
-    // A closing page has no time for anything else.
+    // Report on `pagehide`, because a closing page gets no later opportunity.
     addEventListener("pagehide", this.#leave);
   }
 
@@ -37,7 +34,7 @@ export class LabDoor {
       const { TabReporter } = await import("./tab-reporter.ts");
       this.#reporter = new TabReporter(this.#host, (data) => this.#channel.postMessage(data));
     } catch {
-      // The server is down just now. The lab repeats that it listens, which is the next chance to load.
+      // The server is down. The lab repeats its announcement, which retries the import.
     } finally {
       this.#loading = false;
     }

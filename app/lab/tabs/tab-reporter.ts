@@ -1,8 +1,9 @@
 /**
- * Reports to labs what this tab's node does, and performs the actions that they ask for.
+ * Reports this tab's node activity to labs, and performs the actions that they request.
  *
- * It has no timer, because a tab in the background hardly gets any. Whenever a lab says that it listens, the reporter
- * sends everything since the last report. If no lab has said so for LISTENING_MS, it stops observing the store.
+ * The reporter uses no timer, because browsers heavily throttle timers in background tabs. Instead, each time a lab
+ * announces that it is listening, the reporter sends everything since the last report. After LISTENING_MS without an
+ * announcement, it stops observing the store.
  */
 
 import type { Store } from "../../../src/api.ts";
@@ -52,7 +53,7 @@ export class TabReporter {
   readonly #host: ReporterHost;
   readonly #post: (data: unknown) => void;
   readonly #writer = new HappeningWriter(commonNow);
-  /** The labs heard so far. A new one gets a full report. */
+  /** The labs seen so far. A new lab gets a full report. */
   readonly #labs = new LatestMap<string, true>(LABS_MAX);
   /** The contexts of what the callers in labs last read and wrote, by key. */
   readonly #got = new LatestMap<string, Uint8Array>(CONTEXTS_MAX);
@@ -93,7 +94,7 @@ export class TabReporter {
     if (this.#observed !== undefined) this.#report(this.#phaseOf(this.#observed));
   }
 
-  /** Starts to observe the store. A tab that was opened again has another one. */
+  /** Starts observing the store. A reopened tab has a new store. */
   #attach(): void {
     const { store } = this.#host;
     if (store === undefined || this.#observed?.store === store) return;
@@ -118,7 +119,7 @@ export class TabReporter {
     this.#toldView = undefined;
   }
 
-  /** Returns true if no lab listens any longer. Then it also stops observing and drops what it has recorded. */
+  /** Returns true if no lab is listening any more, in which case it also stops observing and drops buffered events. */
   #isAlone(): boolean {
     if (performance.now() - this.#heardAt <= LISTENING_MS) return false;
     this.#observed?.stop();
@@ -161,7 +162,7 @@ export class TabReporter {
       const disk = await store.inspector.recordsOf(key);
       this.#post(sealAnswer(node, commonNow(), key, disk));
     } catch (error) {
-      // The lab will ask again. A closed disk just has no answer.
+      // Ignore the failure if the storage is closed. The lab will ask again.
       if (!(error instanceof TabringError)) throw error;
     }
   }

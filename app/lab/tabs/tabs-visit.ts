@@ -1,7 +1,8 @@
 /**
- * Connects a lab to the tabs of one cluster in this browser: tells them that it listens, and records what they report.
+ * Connects a lab to the tabs of one cluster in this browser: announces that the lab is listening, and records their
+ * reports.
  *
- * The lab shows the tabs LAG_MS behind the present, so that what it shows is complete.
+ * The lab shows the tabs LAG_MS behind the present, so that the reports for the time shown are complete.
  */
 
 import type { Millis } from "../../../src/core/protocol/identifiers.ts";

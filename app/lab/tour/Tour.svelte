@@ -1,4 +1,4 @@
-<!-- The lab's first page. It has no panels, so that it is small and there is one thing to do. -->
+<!-- The lab's first page. It has no panels, which keeps it small and focused on one action at a time. -->
 <script lang="ts">
   import Loaded from "../../components/Loaded.svelte";
   import Frame from "../bench/Frame.svelte";
@@ -38,7 +38,7 @@
       location.hash = fragmentBig("#/lab/lesson/partitioning", big);
       return;
     }
-    // The texts describe the tour's own run, so the visitor's experiments are undone.
+    // The texts describe the tour's own run, so undo the user's experiments first.
     if (session.touched) returnTo(at);
     session.start();
     session.show(STEPS[++at]!.moves);

@@ -1,9 +1,9 @@
 /**
- * Performs calls: requests that a bucket and a table can both be asked. A call to a bucket is a get, and for a write
- * then a put with the context of that get, as in `store.update`. A call to the table is one request; the first one
- * defines the table before.
+ * Performs calls: operations that can be run against both a bucket and a table. A call to a bucket is a get, followed
+ * for a write by a put with the context of that get, as in `store.update`. A call to the table is a single request; the
+ * first call also defines the table.
  *
- * Only this file of the lab imports the code of tables, so that a page without calls does not load it.
+ * This is the only file in the lab that imports the table code, so a page without calls does not load that code.
  */
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -21,7 +21,7 @@ import type { Answer } from "../worlds/load-generator.ts";
 import type { SimulationObserver } from "../worlds/simulation-observer.ts";
 import type { CallAnswer } from "../worlds/world.ts";
 
-/** Its items are `{ key, value }`. */
+/** The table that calls use. Its items are `{ key, value }`. */
 const TABLE = "lab";
 const CALL_TIMEOUT_MS: Millis = 8_000;
 

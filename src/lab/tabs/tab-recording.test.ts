@@ -131,7 +131,7 @@ class Tabs {
     this.recording.take(this.#reader.read(structuredClone(data)), this.now);
   }
 
-  /** Lets time pass; the tabs report at intervals, each time in another order. */
+  /** Advances time. The tabs report at intervals, in a different order each time. */
   pass(ms: Millis, everyMs: Millis = 150): void {
     const until = this.simulator.now + ms;
     for (let turn = 0; this.simulator.now < until; turn++) {
@@ -459,7 +459,7 @@ test("records from before the recording are requested when needed, and are then 
   const late = new Tabs(["a", "b", "c"]);
   late.put(a, "carts/old", "older than the lab");
   late.simulator.runUntil(late.simulator.now + 1_000);
-  // A lab that opens now does not hear of that put.
+  // A lab that opens now receives no report of that put.
   const recording = new TabRecording(late.now, {
     ask: () => undefined,
     look: (wanted) => late.looks.push(wanted),
@@ -597,7 +597,7 @@ test("messages from other builds are counted but not read, and other data is ign
   ];
   tabs.say({ format: REPORT_FORMAT, kind: "report", ...report, happenings });
   tabs.recording.pump(tabs.now);
-  // Three events could not be read. The note could, but this build has no words for it.
+  // Three events were unreadable. The note was readable, but this build has no label for it.
   expect(tabs.recording.missing).toEqual({ strange: 1, untold: 4 });
 });
 

@@ -1,14 +1,15 @@
 /**
- * A recording of a cluster of real tabs. Each tab reports events separately and late, so this holds them back
- * until all tabs have reported up to that time, or had HOLD_MS to do so, and then applies them in order of time.
+ * A recording of a cluster of real tabs. Each tab reports its events independently and with a delay, so the recording
+ * buffers events until every tab has reported up to that time (or HOLD_MS has passed), then applies them in time order.
  * A message is never received before it is sent. `worldAt` returns the lab's world at any recorded time.
  *
- * A message is matched with its receipt by its bytes. After LOST_MS without a receipt it counts as lost
- * (CUT_LOST_MS across a cut); sent to a node that does not report, it counts as `unseen`. Such a node is
- * known only by what others believe.
+ * A sent message is matched to its receipt by its bytes. A message without a receipt counts as lost after LOST_MS
+ * (CUT_LOST_MS across a network partition). A message to a node that does not report counts as `unseen`; such a node is
+ * known only through the other nodes' views.
  *
  * Input times use the clock that all tabs share; times in the recording are milliseconds since it began. Limits:
- * RECORDED_MS_MAX of views, FLIGHTS_MAX messages, STATES_MAX keys of nodes with STATES_PER_KEY_MAX changes each.
+ * RECORDED_MS_MAX of views, FLIGHTS_MAX messages, and STATES_MAX (node, key) pairs with STATES_PER_KEY_MAX changes
+ * each.
  */
 
 import { keyOfRecord, parseHintAddress } from "../../core/ring/address.ts";
@@ -44,7 +45,7 @@ export const FLIGHTS_MAX = 6_000;
 export const STATES_MAX = 2_000;
 export const STATES_PER_KEY_MAX = 200;
 const REQUESTS_MAX = 10_000;
-/** If an answer is missing, a key that somebody looks at is requested again after this time. */
+/** If a tab has not replied about a key that is being viewed, the key is requested again after this long. */
 const LOOK_AGAIN_MS: Millis = 2_000;
 const WANTED_MAX = 64;
 
@@ -71,16 +72,16 @@ const ABILITIES: readonly LabAction["do"][] = [
   "server",
 ];
 
-/** Why the others are impossible. */
+/** Why the remaining actions are not possible with real tabs. */
 const CANNOT: Partial<Readonly<Record<LabAction["do"], string>>> = {
   join: "Only you can open a tab: open another tab of this cluster",
-  crash: "A page cannot make another one crash: close the tab by hand, or end it in the browser's task manager",
-  wipe: "A page does not delete the disk of another one",
+  crash: "A page cannot crash another tab: close the tab by hand, or end it in the browser's task manager",
+  wipe: "A page cannot delete another tab's data",
 };
 
-/** The recording's way to the tabs. */
+/** The interface through which the recording talks to the tabs. */
 export interface TabsPort {
-  /** The name that other pages show for this tab. By default, tabs get letters in the order of meeting. */
+  /** The name that other pages show for this tab. By default, tabs are lettered in the order they are discovered. */
   nameOf?(node: NodeId): string;
   /** The tab's `done` report repeats `number`. */
   ask(node: NodeId, number: number, act: TabAct): void;
@@ -96,7 +97,7 @@ interface Reporter {
   /** Everything before this time has been reported. */
   toldTo: Millis;
   untold: number;
-  /** Each node numbers its requests separately, so the recording gives them numbers of its own. */
+  /** Request ids are only unique per node, so the recording assigns its own. */
   readonly requests: LatestMap<RequestId, UnderWay>;
 }
 
@@ -108,28 +109,30 @@ export class TabRecording implements Recording {
   readonly #tracer: Tracer;
   readonly #tabs = new Map<NodeId, KnownTab>();
   readonly #reporters = new Map<NodeId, Reporter>();
-  /** By node and key, separated by a space. */
+  /** Keyed by node and key, separated by a space. */
   readonly #states = new LatestMap<string, { isWhole: boolean; readonly moments: Moment<KeyState>[] }>(STATES_MAX);
   /** When each key was last requested. */
   readonly #wanted = new LatestMap<Key, Millis>(WANTED_MAX);
-  /** Messages that were sent but not received: by sender, receiver and checksum, in order. */
+  /** Messages sent but not yet received, in order, keyed by sender, receiver and checksum. */
   readonly #carried = new Map<string, number[]>();
-  /** The place of each of these messages in `#carried`. */
+  /** Maps each of those messages to its key in `#carried`. */
   readonly #carriedAt = new Map<number, string>();
-  /** How much each single message was delayed by a fault. */
+  /** The delay that an injected fault added to each message. */
   readonly #delayed = new LatestMap<number, Millis>(REQUESTS_MAX);
   readonly #acts = new LatestMap<number, LabAction>(REQUESTS_MAX);
-  /** Copies of a record in several messages become one object, as at the sender; request tracing relies on this. */
+  /**
+   * Interns records, so copies in several messages share one object as at the sender. Request tracing relies on this.
+   */
   readonly #sets = new LatestMap<string, DvvSet>(STATES_MAX);
   #flights = 0;
   #requests = 0;
   #actsDone = 0;
-  /** The time up to which events are applied. */
+  /** Events up to this time have been applied. */
   #at: Millis = 0;
-  /** The times of the latest pumps, oldest first. The lab asks the tabs for reports at each. */
+  /** The times of the latest `pump` calls, oldest first. The lab requests reports from the tabs at each one. */
   readonly #pumpedAt: Millis[] = [];
   #version = 0;
-  /** The recorder creates new objects for each call, and views ask for them in every frame. */
+  /** Cached, because the recorder allocates new objects on every call and views read them on every frame. */
   #copied: { readonly version: number; readonly flights: readonly Flight[] } | undefined;
   #strange = 0;
   #unreadable = 0;
@@ -160,9 +163,7 @@ export class TabRecording implements Recording {
     return this.#version;
   }
 
-  /**
-   * How much is missing: messages from pages with another build, and events that were too many or unreadable.
-   */
+  /** Counts of missing data: messages from pages with a different build, and dropped or unreadable events. */
   get missing(): { readonly strange: number; readonly untold: number } {
     const untold = [...this.#reporters.values()].reduce((sum, reporter) => sum + reporter.untold, 0);
     return { strange: this.#strange, untold: untold + this.#unreadable };
@@ -186,7 +187,7 @@ export class TabRecording implements Recording {
     return this.#tabs.get(node)?.name ?? node.slice(0, 6);
   }
 
-  /** Whether the tab reports now, whatever its node does. */
+  /** Whether the tab is currently reporting, regardless of the state of its node. */
   reports(node: NodeId): boolean {
     const phase = this.#tabs.get(node)?.phases.at(-1)?.what;
     return phase === "opening" || phase === "open" || phase === "closed";
@@ -210,7 +211,7 @@ export class TabRecording implements Recording {
       const act = this.#acts.get(speech.number);
       if (act === undefined || speech.fault === undefined) return;
       const message = `${describeAct(act)}: ${speech.fault.message}`;
-      // The outcome of a request is reported as its answer.
+      // A client request needs no entry here, because its response reports the outcome.
       if (!isRequest(act)) this.#tellWorld(message);
       this.#port.refused(message);
     }
@@ -244,19 +245,19 @@ export class TabRecording implements Recording {
         for (const member of snapshot.view.view?.members ?? []) if (!isGone(member)) this.#meet(member.node);
       },
     });
-    // The answer to a look is sent at once, so it has overtaken the events before it.
+    // Replies to `look` are sent immediately, so they can overtake earlier events.
     reporter.queue.sort((a, b) => a.at - b.at);
   }
 
-  /** Records everything that is complete by now. */
+  /** Applies all buffered events that are ready to be recorded. */
   pump(now: Millis): void {
     for (const [node, reporter] of this.#reporters) {
       const tab = this.#meet(node);
       if (now - reporter.heardAt > SILENT_MS && this.reports(node)) tab.phases.push({ at: this.#at, what: "silent" });
     }
     const told = [...this.#reporters].flatMap(([node, { toldTo }]) => (this.reports(node) ? [toldTo] : []));
-    // If the lab was busy, it has not asked, and the answers to its last question may still be unread. To go on without
-    // them would date their events later, and make requests look quicker than they were.
+    // While the lab is busy it requests no reports, and the replies to its last request may still be unread. Advancing
+    // without them would timestamp their events too late and make requests look faster than they were.
     const pumpedAt = this.#pumpedAt;
     pumpedAt.push(now);
     while ((pumpedAt[2] ?? now) <= now - HOLD_MS) pumpedAt.shift();
@@ -283,7 +284,7 @@ export class TabRecording implements Recording {
     this.#version++;
   }
 
-  /** Recorded time never goes back, whatever the tabs' clocks say. */
+  /** Advances the recorded time. It never moves backwards, even if the tabs' clocks do. */
   #reach(at: Millis): void {
     this.#at = Math.max(this.#at, at - this.#startedAt);
   }
@@ -301,18 +302,18 @@ export class TabRecording implements Recording {
       else if (happening.what === "caught") this.#caught(node, happening);
       else happening.apply();
     } catch {
-      // A note or a result from another build; the other events are usable.
+      // Skip a trace note or result from a different build. The other events are still usable.
       this.#unreadable++;
     }
   }
 
-  /** The clocks of two tabs may differ by more than a message takes. */
+  /** Applies a send before its receipt. Clock skew between two tabs can exceed the message latency. */
   #sendFirst(from: NodeId, to: NodeId, sum: string): void {
     const queue = this.#reporters.get(from)?.queue ?? [];
     const isSending = (each: (typeof queue)[number]): boolean =>
       each.what === "step" && each.sent.some((sending) => sending.to === to && sending.sum === sum);
     while (!this.#carried.has(`${from} ${to} ${sum}`) && queue.some(isSending)) this.#applyNext(from);
-    // A fault of the message is reported right after its sending.
+    // A fault injected into a message is reported immediately after the send.
     while (queue[0]?.what === "caught") this.#applyNext(from);
   }
 
@@ -321,7 +322,7 @@ export class TabRecording implements Recording {
     if (tab === undefined) {
       const place = this.#tabs.size;
       let name = this.#port.nameOf?.(node) ?? (place < 26 ? String.fromCharCode(97 + place) : `n${place + 1}`);
-      // Actions find a tab by its name.
+      // Names must be unique, because actions refer to tabs by name.
       if ([...this.#tabs.values()].some((other) => other.name === name)) name += `x${place}`;
       tab = { id: node, name, metAt: this.#at, phases: [], snapshots: [], faults: [], isLight: false };
       this.#tabs.set(node, tab);
@@ -348,7 +349,7 @@ export class TabRecording implements Recording {
     for (const { to, message, sum: sentSum } of sends) this.#sent(node, to, message, sentSum);
   }
 
-  /** Gives a client's request its number in the recording. */
+  /** Assigns a client request its id in the recording. */
   #numbered(node: NodeId, reporter: Reporter, event: NodeEvent): NodeEvent {
     if (event.kind !== "client-get" && event.kind !== "client-put") return event;
     const underWay = { node, request: ++this.#requests, key: event.key, by: "" };
@@ -447,7 +448,7 @@ export class TabRecording implements Recording {
     return state;
   }
 
-  /** What the node's disk contained for the key at that time. If that is not fully known, it is requested. */
+  /** What the node's disk held for the key at that time. Requests the data from the tabs if it is incomplete. */
   stateAt(node: NodeId, key: Key, at: Millis): KeyState | undefined {
     const state = this.#states.get(`${node} ${key}`);
     if (state?.isWhole !== true && this.reports(node) && this.#wanted.get(key) === undefined)
@@ -466,8 +467,7 @@ export class TabRecording implements Recording {
         this.#recorder.unseen(flight.id);
         continue;
       }
-      // Messages wait at a frozen node and are not lost; those that it receives after the thaw are reported
-      // later.
+      // Messages to a frozen node are queued, not lost. The node reports them after it resumes.
       if (this.#at - this.#frozenLastAt(flight.to) < LOST_MS) continue;
       const isCut = this.isCut(flight.from, flight.to, flight.sentAt);
       if (ageMs < (isCut ? CUT_LOST_MS : LOST_MS + this.#lateBy(flight))) continue;
@@ -483,7 +483,7 @@ export class TabRecording implements Recording {
     return -Infinity;
   }
 
-  /** How much later than usual the message may arrive, by the faults that both ends report. */
+  /** The extra delay that the message may have, given the faults that both ends report. */
   #lateBy({ id, from, to, sentAt }: Flight): Millis {
     const latencyAt = (node: NodeId): Millis => this.#faultsAt(node, sentAt).addedLatencyMs;
     return latencyAt(from) + latencyAt(to) + (this.#delayed.get(id) ?? 0);
@@ -498,7 +498,7 @@ export class TabRecording implements Recording {
     else this.#carried.set(place, left);
   }
 
-  /** Whether a message between these nodes could not pass at that time, by the faults that either of them reports. */
+  /** Whether messages between these nodes were blocked at that time, given the faults that either node reports. */
   isCut(from: NodeId, to: NodeId, at: Millis): boolean {
     const cuts = (node: NodeId, other: NodeId): boolean => {
       const { cut } = this.#faultsAt(node, at);
@@ -511,7 +511,7 @@ export class TabRecording implements Recording {
     return momentAt(this.#tabs.get(node)?.faults ?? [], at) ?? NO_FAULTS;
   }
 
-  /** Replaces equal records in several messages by one object. */
+  /** Interns the message's record, so that equal records share one object. */
   #asOne(message: Message): Message {
     if (message.kind !== "replica-put") return message;
     const { set } = message;
@@ -537,7 +537,7 @@ export class TabRecording implements Recording {
     }
   }
 
-  /** Which tabs must do what. Throws if the action is impossible, as far as this side knows. */
+  /** Translates a lab action into actions for individual tabs. Throws if the action is known to be impossible. */
   #asked(act: LabAction): readonly (readonly [node: NodeId, act: TabAct])[] {
     const toAll = (what: TabAct) => this.#atLeastOne([...this.#reporters.keys()].map((node) => [node, what]));
     switch (act.do) {
@@ -595,11 +595,11 @@ export class TabRecording implements Recording {
     }
   }
 
-  /** A cut at one end is enough, so the tabs that report make it. */
+  /** Blocking a link at one end is enough, so only the reporting tabs need to apply a network partition. */
   #atLeastOne(asked: readonly (readonly [NodeId, TabAct])[]): readonly (readonly [NodeId, TabAct])[] {
     const heard = asked.filter(([node]) => this.reports(node));
     if (heard.length > 0) return heard;
-    throw refusal("not-so", "No tab of this browser that this concerns reports");
+    throw refusal("not-so", "None of the affected tabs reports to this lab");
   }
 
   #named(name: string): NodeId {
@@ -610,7 +610,7 @@ export class TabRecording implements Recording {
   #reporting(name: string): NodeId {
     const node = this.#named(name);
     if (!this.reports(node))
-      throw refusal("not-so", `${name} is in no tab of this browser that reports: nobody here can ask it`);
+      throw refusal("not-so", `${name} cannot be controlled, because no tab in this browser reports for it`);
     return node;
   }
 

@@ -1,12 +1,14 @@
 /**
- * The messages between the tabs and the labs of one browser. A lab says that it listens, asks for the stored data of a
- * key, or asks a tab to do something; a tab reports what its node has done since the last report. Protocol messages,
- * records and views travel in their wire format, so that their own decoders check them. Pages of other builds may use
- * the same channel: another format is reported as `strange`, and unreadable data is ignored.
+ * The protocol between the tabs and the lab pages in one browser. A lab announces that it is listening, requests the
+ * stored data for a key, or asks a tab to perform an action. A tab reports what its node has done since the last
+ * report. Protocol messages, records and views are sent in their wire format, so their own decoders validate them.
+ * Pages from other builds may share the channel: a different format is reported as `strange`, and unreadable data is
+ * ignored.
  *
- * Times use the clock that all pages of a computer share: `performance.timeOrigin + performance.now()`.
+ * Times use the clock that all pages on a computer share: `performance.timeOrigin + performance.now()`.
  *
- * Limits: HAPPENINGS_MAX and HAPPENINGS_BYTES_MAX per report; further events are only counted in `untold`.
+ * Limits: HAPPENINGS_MAX events and HAPPENINGS_BYTES_MAX bytes per report. Further events are dropped and counted in
+ * `untold`.
  */
 
 import * as v from "valibot";
@@ -53,9 +55,9 @@ const bytes = v.instance(Uint8Array);
 const node = v.custom<NodeId>((data) => typeof data === "string" && isNodeId(data));
 const nodes = v.pipe(v.array(node), v.maxLength(MEMBERS_MAX), v.readonly());
 
-// What a lab says
+// Messages from a lab
 
-/** What shall happen to the next message of a kind to a node; see `FaultControls.catchNext`. */
+/** A fault to inject into the next message of a given kind to a node; see `FaultControls.catchNext`. */
 const caughtMessage = v.object({ to: node, kind: v.picklist(CATCHABLE_KINDS), how: v.picklist(CATCHES), byMs: count });
 export type CaughtMessage = Readonly<v.InferOutput<typeof caughtMessage>>;
 
@@ -69,7 +71,7 @@ const tabAct = v.variant("do", [
   v.object({ do: v.literal("leave"), planned: maybeCount }),
   v.object({ do: v.literal("remove"), target: node, force: v.boolean(), planned: maybeCount }),
   v.object({ do: v.picklist(["close", "restart", "heal", "thaw"]) }),
-  /** cut: in both directions. mute: messages to these nodes are lost. Both in addition to earlier ones. */
+  /** cut: blocks both directions. mute: drops messages to these nodes. Both add to earlier faults. */
   v.object({ do: v.picklist(["cut", "mute"]), nodes }),
   v.object({ do: v.literal("lose"), perMille: v.pipe(count, v.maxValue(1_000)) }),
   v.object({ do: v.literal("latency"), byMs: count }),
@@ -79,7 +81,7 @@ const tabAct = v.variant("do", [
   v.object({ do: v.literal("server"), down: v.boolean() }),
   v.object({ do: v.literal("catch"), ...caughtMessage.entries }),
 ]);
-/** What a lab can ask of a tab. */
+/** An action that a lab can ask a tab to perform. */
 export type TabAct = Readonly<v.InferOutput<typeof tabAct>>;
 
 const labCall = v.variant("kind", [
@@ -93,7 +95,7 @@ export function sealCall(call: LabCall): unknown {
   return { format: REPORT_FORMAT, ...call };
 }
 
-/** Undefined if the data is not a call of this format. */
+/** Returns undefined if the data is not a lab message in this format. */
 export function parseCall(data: unknown): LabCall | undefined {
   return isObject(data) && data["format"] === REPORT_FORMAT ? parsed(labCall, data) : undefined;
 }
@@ -103,7 +105,7 @@ function parsed<Schema extends v.GenericSchema>(schema: Schema, data: unknown): 
   return result.success ? result.output : undefined;
 }
 
-// What a tab says
+// Messages from a tab
 
 /**
  * opening: the disk is not open yet. gone: the node left or was removed, and its data is deleted. away: the
@@ -145,7 +147,7 @@ export interface Snapshot {
   readonly statistics: StatisticsSnapshot | undefined;
 }
 
-/** A message with the checksum of its bytes, which matches its sending with its receipt. */
+/** A message and the checksum of its bytes, which is used to match the send to the receipt. */
 interface Carried {
   readonly message: Message;
   readonly sum: string;
@@ -157,7 +159,7 @@ export type Happening =
       readonly at: Millis;
       /** A client's request or a received message; `wake` stands for everything else. */
       readonly event: NodeEvent;
-      /** Of the received message. */
+      /** The checksum of the received message. */
       readonly sum: string | undefined;
       readonly sent: readonly (Carried & { readonly to: NodeId })[];
       /** Replies, notes and the departure. */
@@ -197,7 +199,7 @@ export type TabSpeech =
       readonly isLight: boolean;
       readonly faults: TabFaults;
       readonly happenings: readonly Happening[];
-      /** How many events were too many to report. */
+      /** The number of events dropped because the report was full. */
       readonly untold: number;
       /** Undefined if nothing has changed. */
       readonly snapshot: Snapshot | undefined;
@@ -212,12 +214,12 @@ export type TabSpeech =
       readonly fault: ActFault | undefined;
     };
 
-/** A message of another format, or a damaged one. */
+/** A message that is corrupt or uses a different format. */
 export interface StrangeSpeech {
   readonly kind: "strange";
 }
 
-/** Collects what a node does between two reports, in the format of the channel. */
+/** Collects a node's events between two reports, in the channel's format. */
 export class HappeningWriter {
   readonly #now: () => Millis;
   #happenings: unknown[] = [];
@@ -287,7 +289,7 @@ export class HappeningWriter {
     try {
       this.#happenings.push(make());
     } catch (error) {
-      // A message that is too large was not sent either.
+      // Skip an oversized message, which the node could not send either.
       if (!(error instanceof OversizedError)) throw error;
       this.#untold++;
     }
@@ -369,13 +371,11 @@ const actDone = v.object({
   fault: v.optional(v.object({ code: text, message: text })),
 });
 
-/**
- * Reads what tabs say. It remembers each tab's view of the members, because unchanged views are not repeated.
- */
+/** Parses messages from tabs. Caches each tab's membership view, because reports omit unchanged views. */
 export class SpeechReader {
   readonly #views = new Map<NodeId, View | undefined>();
 
-  /** Undefined if the data is not from a tab. */
+  /** Returns undefined if the data is not from a tab. */
   read(data: unknown): TabSpeech | StrangeSpeech | undefined {
     const from = isObject(data) ? parsed(node, data["node"]) : undefined;
     if (!isObject(data) || from === undefined) return undefined;
@@ -452,7 +452,7 @@ const happeningData = v.variant("what", [
 ]);
 type StepData = Extract<v.InferOutput<typeof happeningData>, { what: "step" }>;
 
-/** One unreadable event of another build does not affect the others. */
+/** Parses events one by one, so that an unreadable event from a different build does not affect the others. */
 function readable(data: unknown): Happening | undefined {
   const happening = parsed(happeningData, data);
   if (happening === undefined) return undefined;

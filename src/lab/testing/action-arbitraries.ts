@@ -108,7 +108,7 @@ export const acts: fc.Arbitrary<LabAction> = fc.oneof(
   },
 );
 
-/** Redirects an action on a message to a message that is under way, if there is one. */
+/** Retargets a message action at a message that is in flight, if there is one. */
 export function aimed(act: LabAction, { flights }: LabWorld): LabAction {
   if (!("flight" in act)) return act;
   const underWay = flights.filter(({ fate }) => fate === "under-way");

@@ -1,6 +1,6 @@
 /**
- * The time that a visit to the lab controls: a simulated run, which can be repeated from any point, or a
- * recording of real tabs.
+ * The lab's time controls. They drive either a simulated run, which can be replayed from any point, or a recording of
+ * real tabs.
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
@@ -14,13 +14,13 @@ export interface LabTime {
   /** The earliest time that can be shown. */
   readonly beginsAt: Millis;
   readonly endsAt: Millis;
-  /** Later actions of the run, if `now` lies in its past. */
+  /** The run's remaining actions, if `now` is before the end of the run. */
   readonly upcoming: readonly unknown[];
   /** Plays forward to this time; does nothing if it has passed. */
   playTo(at: Millis): void;
   /** Goes to this time, forward or back. */
   seek(at: Millis): void;
-  /** Goes to the next record of the trace. False if there is none. */
+  /** Advances to the next trace record. Returns false if there is none. */
   stepRecord(): boolean;
   /** Performs an action. If it throws `LabError`, nothing was done. */
   act(act: LabAction): void;

@@ -1,11 +1,11 @@
 /**
- * Time in the world of real tabs, whose recording keeps growing. States:
+ * Time controls for a recording of real tabs, which keeps growing. States:
  *
- *   following   shows the present, as far as it is recorded
- *   holding     stays at a past time, from which it can play on slowly or step by step, while the tabs
- *               continue
+ *   following   shows the latest recorded time
+ *   holding     paused at a past time, from which playback can continue slowly or step by step while the tabs keep
+ *               running
  *
- * The past cannot be changed: actions always happen now.
+ * The past cannot be changed: actions always apply to the present.
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
@@ -62,7 +62,7 @@ export class RecordedTime implements LabTime {
     this.#now = Math.max(this.#now, this.#edge());
   }
 
-  /** Stays at the current time. */
+  /** Pauses at the current time. */
   hold(): void {
     this.#follows = false;
   }

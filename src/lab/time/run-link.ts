@@ -1,9 +1,10 @@
 /**
- * Writes a run as text for the fragment of a link: its options, its actions with their times, and the
- * position to show. The text is a version, a dot, and base64url of bytes with a checksum. Each run has
- * exactly one text. Any changed text is refused with a `LabError` (bad-run), and nothing of it is used.
+ * Encodes a run as a string for a URL fragment: its options, its timed actions, and the position to show. The string is
+ * a version, a dot, and the base64url encoding of checksummed bytes. Each run has exactly one encoding. A modified
+ * string is rejected entirely with a `LabError` (bad-run).
  *
- * Times are ticks since the action before. Limits: TEXT_LENGTH_MAX, and the limits of options, actions and runs.
+ * Times are stored as ticks since the previous action. Limits: TEXT_LENGTH_MAX, and the limits on options, actions and
+ * runs.
  */
 
 import { fromBase64UrlEncoded, toBase64UrlEncoded } from "lib0/buffer";
@@ -80,10 +81,10 @@ const signed: PlainField<number> = {
   },
 };
 
-/** A text can be of any type that a text has in an action: `validateAction` checks it. */
+/** A string codec may be used for any string type in an action, because `validateAction` checks the value. */
 type ActionFields<Act> = { readonly [Name in Exclude<keyof Act, "do">]-?: Field<unknown> };
 
-/** The byte of each kind of action, which never changes, and its fields in order. */
+/** The tag byte of each action kind, which must never change, and its fields in order. */
 const FORMS: {
   readonly [Kind in LabAction["do"]]: readonly [byte: number, ActionFields<Extract<LabAction, { do: Kind }>>];
 } = {
@@ -143,18 +144,18 @@ export function encodeRun({ run, position }: RunLink): string {
   return link;
 }
 
-/** Throws `LabError` (bad-run) unless `encodeRun` has written the text. */
+/** Throws `LabError` (bad-run) unless the string was produced by `encodeRun`. */
 export function decodeRun(link: string): RunLink {
   if (link.length > TEXT_LENGTH_MAX) throw badRun("it is too long");
   const [, version, base64 = ""] = /^(\d{1,6})\.([A-Za-z0-9_-]*)$/.exec(link) ?? [];
-  if (version === undefined) throw badRun("it does not look like one");
+  if (version === undefined) throw badRun("it is not a link to a run");
   if (version !== VERSION) throw badRun(`it has version ${version}, and this build reads version ${VERSION}`);
   const bytes = bytesOf(base64);
-  if (bytes === undefined || bytes.length < 4) throw badRun("it is cut short, or was changed");
+  if (bytes === undefined || bytes.length < 4) throw badRun("it was truncated or modified");
   try {
     const body = bytes.subarray(0, bytes.length - 4);
     if (readUint32(startDecoding(bytes.subarray(bytes.length - 4)), "the checksum") !== crc32(body))
-      throw badRun("its checksum is wrong: it was cut short, or changed");
+      throw badRun("its checksum does not match, so it was truncated or modified");
     return readLink(startDecoding(body));
   } catch (error) {
     if (error instanceof MalformedMessageError) throw badRun(error.message);
@@ -173,11 +174,11 @@ function readLink(decoder: Decoder): RunLink {
 }
 
 function validateRun({ options, acts }: Run, position: Millis): string | undefined {
-  if (acts.length > ACTS_MAX) return `it has more than ${ACTS_MAX} acts`;
-  if (!(position >= 0 && position <= RUN_MS_MAX)) return "its position is no moment of it";
+  if (acts.length > ACTS_MAX) return `it has more than ${ACTS_MAX} actions`;
+  if (!(position >= 0 && position <= RUN_MS_MAX)) return "its position is out of range";
   let before = 0;
   for (const { at, act } of acts) {
-    if (!(at >= before && at <= RUN_MS_MAX && tickAt(at) === at)) return "its acts are in no order";
+    if (!(at >= before && at <= RUN_MS_MAX && tickAt(at) === at)) return "its action times are invalid or out of order";
     before = at;
     const fault = validateAction(act);
     if (fault !== undefined) return fault;
@@ -185,12 +186,12 @@ function validateRun({ options, acts }: Run, position: Millis): string | undefin
   return validateOptions(options);
 }
 
-/** Usually each node is a zone of its own, which is written as an empty text. */
+/** Each node is usually its own zone, which is encoded as an empty string. */
 const zone: Field<string, StartingNode> = {
   write: (encoder, given, _, node) => writeText(encoder, given === node.name ? "" : given),
   read(decoder, _, node) {
     const given = readText(decoder, "a zone", 0, 256);
-    if (given === node.name) throw badRun("it is not in its shortest form");
+    if (given === node.name) throw badRun("its encoding is not canonical");
     return given === "" ? node.name : given;
   },
 };
@@ -220,7 +221,7 @@ const act: PlainField<LabAction> = {
   read(decoder) {
     const byte = readByte(decoder, "a kind of act");
     const kind = KINDS.get(byte);
-    if (kind === undefined) throw badRun(`it has an act of kind ${byte}, which this build does not know`);
+    if (kind === undefined) throw badRun(`it has an action of kind ${byte}, which this build does not support`);
     return { do: kind, ...struct<object>(FORMS[kind][1]).read(decoder, FORM, undefined) } as LabAction;
   },
 };
@@ -235,7 +236,7 @@ function badRun(fault: string): LabError {
   return new LabError("bad-run", `This link cannot be opened: ${fault}. Nothing was changed. Ask for the link again.`);
 }
 
-/** Undefined if it is not base64url, or if bits are left over that belong to no byte. */
+/** Returns undefined if the input is not base64url or has leftover bits. */
 function bytesOf(base64: string): Uint8Array | undefined {
   if (base64.length % 4 === 1) return undefined;
   const bytes = fromBase64UrlEncoded(base64);

@@ -1,6 +1,6 @@
 /**
- * Time in a seed of the simulator. Going back restarts the seed and runs it again up to that time. The trace
- * then begins TOLD_MS earlier, because a large seed has too many events to keep them all.
+ * Time controls for a simulator seed. Seeking backwards restarts the seed and runs it up to the target time. The trace
+ * then starts TOLD_MS before that time, because a large seed has too many events to keep.
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";

@@ -15,7 +15,7 @@ const options: LabOptions = {
 const begin = (seed = 1): Timeline => new Timeline({ options: { ...options, seed }, acts: [] }, Calls);
 const put = (node: string, value: string): LabAction => ({ do: "put", node, key: "carts/ada", value, context: "seen" });
 
-/** Performs the action, or ignores that the world refuses it. */
+/** Performs the action, ignoring a rejection by the world. */
 function attempt(timeline: Timeline, act: LabAction): void {
   try {
     timeline.act(act);
@@ -52,7 +52,7 @@ describe("a replay", () => {
           }
           first.playTo(tickAt(first.now) + 500);
           const { now, hash } = first;
-          // The same run from its link, played at once.
+          // The same run, decoded from its link and played in one call.
           const { run, position } = decodeRun(encodeRun({ run: first.run, position: now }));
           const second = new Timeline(run, Calls);
           second.playTo(position);
@@ -76,8 +76,7 @@ describe("a replay", () => {
 
   test("runs the events that an action leaves for its own tick before the next action of that tick", () => {
     const timeline = begin();
-    // A bucket setting that is impossible in a cluster of this size is refused at once, but in an event of
-    // its own.
+    // A bucket setting that is invalid for this cluster size is rejected in the same tick, but in a separate event.
     timeline.act({ do: "bucket", node: "a", bucket: "carts", policy: "siblings", w: 200 });
     timeline.act({ do: "heal" });
     timeline.playTo(10);

@@ -1,11 +1,11 @@
 /**
- * Time travel in a simulated world. A run consists of its options and its actions with their times, so that
- * any point of it can be computed again. Going back restarts the run and plays it up to that time. A new
- * action in the past creates a fork: all later actions are forgotten.
+ * Time travel in a simulated world. A run consists of its options and its timed actions, so any point in it can be
+ * recomputed. Seeking backwards restarts the run and replays it up to that time. A new action in the past forks the run
+ * and discards all later actions.
  *
- * Actions happen at whole ticks (a sixteenth of a millisecond), after everything else that is due. So a
- * replay gives exactly the same trace, and `hash` proves it. Going back creates a new `world` object. Replays
- * skip actions that the world refuses; only a link that was made by hand contains any.
+ * Actions happen on whole ticks (a sixteenth of a millisecond), after all other events that are due. A replay therefore
+ * produces exactly the same trace, which `hash` verifies. Seeking backwards creates a new `world` object. Replays skip
+ * actions that the world rejects; only a hand-crafted link contains any.
  *
  * Limits: ACTS_MAX actions; RUN_MS_MAX of virtual time.
  */
@@ -20,7 +20,7 @@ import { LabError } from "../worlds/world.ts";
 
 export const ACTS_MAX = 2_000;
 export const RUN_MS_MAX: Millis = 24 * 3_600_000;
-/** Ticks are exact in binary, like the simulator's own times. */
+/** A power of two, so that ticks are exact in floating point, like the simulator's own times. */
 export const TICKS_PER_MS = 16;
 
 export interface DoneAct {
@@ -53,9 +53,10 @@ export class Timeline implements LabTime {
 
   /** Starts at the beginning. Throws `LabError` if the options or actions are invalid. Calls need `WithCalls`. */
   constructor({ options, acts }: Run, WithCalls?: typeof Calls) {
-    if (acts.length > ACTS_MAX) throw new LabError("too-many", `A run has ${ACTS_MAX} acts at most. Nothing was done.`);
+    if (acts.length > ACTS_MAX)
+      throw new LabError("too-many", `A run can have at most ${ACTS_MAX} actions. Nothing was done.`);
     if (acts.some(({ at }, i) => at < (acts[i - 1]?.at ?? 0) || at > RUN_MS_MAX || tickAt(at) !== at))
-      throw new LabError("invalid", "The acts of this run are in no order. Nothing was done.");
+      throw new LabError("invalid", "The actions of this run are out of order. Nothing was done.");
     this.#options = options;
     this.#acts = [...acts];
     this.#Calls = WithCalls;
@@ -80,12 +81,12 @@ export class Timeline implements LabTime {
     return { options: this.#options, acts: this.#acts };
   }
 
-  /** Later actions, if this is the past of the run. */
+  /** The actions after the current time. */
   get upcoming(): readonly DoneAct[] {
     return this.#acts.slice(this.#done);
   }
 
-  /** Equal for equal runs at equal times. */
+  /** The trace hash. Identical runs have the same hash at the same time. */
   get hash(): string {
     return this.#world.traceHash;
   }
@@ -101,9 +102,7 @@ export class Timeline implements LabTime {
     this.#endsAt = Math.max(this.#endsAt, this.now);
   }
 
-  /**
-   * Lets one thing happen: an event of the simulator, or the actions of one tick. False at the end of time.
-   */
+  /** Runs one simulator event, or the actions of one tick. Returns false at the end of the run. */
   step(): boolean {
     const next = this.#next();
     const nextAt = this.#world.nextAt;
@@ -135,15 +134,13 @@ export class Timeline implements LabTime {
     this.playTo(at);
   }
 
-  /** Forgets all later actions. */
+  /** Discards all later actions. */
   fork(): void {
     this.#acts = this.#acts.slice(0, this.#done);
     this.#endsAt = this.now;
   }
 
-  /**
-   * Performs the action at the next tick and forks. If it throws `LabError`, nothing was done or forgotten.
-   */
+  /** Performs the action at the next tick and forks the run. If it throws `LabError`, the run is unchanged. */
   act(act: LabAction): void {
     const at = tickAt(this.now);
     if (this.#done >= ACTS_MAX || at > RUN_MS_MAX)
@@ -161,7 +158,7 @@ export class Timeline implements LabTime {
 
   #doDue(): void {
     for (let next = this.#next(); next !== undefined && next.at <= this.now; next = this.#next()) {
-      // First let events run that the previous action left for this tick, as in the original run.
+      // First run the events that the previous action scheduled for this tick, as the original run did.
       this.#world.runUntil(next.at);
       this.#done++;
       try {

@@ -1,4 +1,4 @@
-/** Values in order of time, each valid until the next one. */
+/** A time-ordered history of values. Each value is valid until the next one. */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
 

@@ -1,14 +1,14 @@
 /**
- * Vector clocks for the trace: one count per node, in the order in which nodes appeared. Each record of a
- * node increases its own count; a received message joins the sender's clock into the receiver's (Fidge 1988,
- * Mattern 1989). So one record happened before another exactly if its clock is less. These clocks describe
- * the whole system; those of versions are in `core/replica/dvvset.ts`.
+ * Vector clocks for the trace, with one counter per node in the order in which nodes appeared. Each trace record
+ * increments its node's counter, and a received message merges the sender's clock into the receiver's (Fidge 1988,
+ * Mattern 1989). One record therefore happened before another if and only if its clock is smaller. These clocks order
+ * events in the whole system; the clocks that order versions are in `core/replica/dvvset.ts`.
  */
 
 /** A missing entry counts as 0. */
 export type CausalClock = readonly number[];
 
-/** The clock of a node's next record. `own` is its last clock, `heard` that of a received message. */
+/** The clock for a node's next record. `own` is the node's last clock, `heard` the clock of a received message. */
 export function tick(own: CausalClock, place: number, heard: CausalClock = []): CausalClock {
   const clock = own.slice();
   for (let i = 0; i < heard.length; i++) if (heard[i]! > (clock[i] ?? 0)) setCount(clock, i, heard[i]!);

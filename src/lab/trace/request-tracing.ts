@@ -1,13 +1,13 @@
 /**
- * Finds the client request that each message belongs to. The wire format does not say, because each node
- * numbers its requests separately. So this follows a request from the client's event through the messages of
- * each step. It uses the operation id of a put, the record that a coordinator sends to all replicas, and the
- * number that pairs a reply with its request.
+ * Attributes each message to a client request. The wire format does not carry this, because request ids are local to
+ * each node. The tracer instead follows a request from the client's event through the messages of each step, using the
+ * operation id of a put, the record that a coordinator sends to all replicas, and the id that pairs a reply with its
+ * request.
  *
- * If a timer causes a message, it is attributed to the oldest unanswered get of that key at this node that has not
- * asked this peer. Two concurrent gets of one key through one coordinator may be mixed up; nothing else can.
+ * A message triggered by a timer is attributed to the node's oldest pending get of that key that has not yet contacted
+ * the peer. The only possible misattribution is between two concurrent gets of one key through one coordinator.
  *
- * Limits: the latest THREADS_MAX requests and EXCHANGES_MAX messages are remembered.
+ * Limits: the latest THREADS_MAX requests and EXCHANGES_MAX messages are kept.
  */
 
 import { type Dot, type DvvSet, covers } from "../../core/replica/dvvset.ts";
@@ -29,7 +29,7 @@ interface Thread {
   readonly key: Key;
   /** The client's node, and the nodes that were asked to coordinate. */
   readonly at: Set<NodeId>;
-  /** Kind, sender and receiver of each message sent for it, separated by spaces. */
+  /** Kind, sender and receiver of each message sent for the request, separated by spaces. */
   readonly asked: Set<string>;
   answered: boolean;
 }
@@ -37,9 +37,9 @@ interface Thread {
 export class RequestTracing {
   readonly #threads = new LatestMap<RequestId, Thread>(THREADS_MAX);
   readonly #byOperation = new LatestMap<OperationId, RequestId>(THREADS_MAX);
-  /** By the sender and the number that it gave its message. */
+  /** Keyed by the sender and the request id in its message. */
   readonly #exchanges = new LatestMap<string, RequestId>(EXCHANGES_MAX);
-  /** By the keeper, the key and the target. */
+  /** Keyed by the node that stores the hint, the key and the target. */
   readonly #hints = new LatestMap<string, RequestId>(EXCHANGES_MAX);
   /** A coordinator sends the same record object to all replicas. */
   readonly #sets = new WeakMap<DvvSet, RequestId>();
@@ -100,7 +100,7 @@ export class RequestTracing {
     }
   }
 
-  /** The put that wrote what is new in a record. */
+  /** The put that caused this change to a record. */
   ofStored(before: DvvSet | undefined, after: DvvSet | undefined): RequestId | undefined {
     for (const { operation } of after?.siblings ?? []) {
       if (before?.siblings.some((sibling) => sibling.operation === operation) === true) continue;
@@ -201,14 +201,14 @@ export class RequestTracing {
     for (const thread of this.#threads.values()) {
       if (thread.key !== key || !thread.at.has(node) || (what !== undefined && thread.what !== what)) continue;
       if (!fits(thread)) continue;
-      // Prefer the oldest unanswered request. Answered ones are remembered too; of these take the latest.
+      // Prefer the oldest pending request. If all have completed, use the latest.
       if (found === undefined || latest || found.answered) found = thread;
     }
     return found;
   }
 }
 
-/** The number that its sender gave a request. */
+/** The request id that the sender assigned to this message. */
 export function questionOf(message: Message): RequestId | undefined {
   const { kind } = message;
   const asks =
@@ -216,7 +216,7 @@ export function questionOf(message: Message): RequestId | undefined {
   return asks ? message.request : undefined;
 }
 
-/** The number of the request that this message answers. */
+/** The id of the request that this message replies to. */
 export function answerTo(message: Message): RequestId | undefined {
   const { kind } = message;
   const answers = kind === "coordinate-reply" || kind === "replica-get-reply" || kind === "replica-put-reply";

@@ -1,14 +1,15 @@
 /**
- * Records what happens in a world of the lab: trace records with causal clocks, and the flights of messages.
- * The world reports every event; the recorder does not know how it works. States of a flight:
+ * Records what happens in a lab world: trace records with causal clocks, and flights (a flight is one message's trip
+ * across the network). The world reports every event, so the recorder is independent of the kind of world. States of a
+ * flight:
  *
- *   under-way   sent; it may be held back for a while
- *   held        arrived at the receiver (`arrived`), which takes messages in this order when it is not frozen
- *   ended       taken by the receiver (`received`), or lost on the way
+ *   under-way   sent and in flight; it may be delayed
+ *   held        queued at the receiver (`arrived`), which processes messages in order unless it is frozen
+ *   ended       processed by the receiver (`received`), or lost in transit
  *
- * The hash covers all records since the beginning, including dropped ones: equal hashes mean equal runs.
+ * The hash covers all records since the beginning, including dropped ones, so equal hashes mean identical runs.
  *
- * Limits: TRACE_RECORDS_MAX records; FLIGHTS_ENDED_MAX ended flights, unless the world sets another number.
+ * Limits: TRACE_RECORDS_MAX records; FLIGHTS_ENDED_MAX ended flights, unless the world sets another limit.
  */
 
 import { hash52 } from "../../base/hash52.ts";
@@ -29,7 +30,7 @@ import {
 const CHUNK = 5_000;
 
 type KeptFlight = { -readonly [Name in keyof Flight]: Flight[Name] } & {
-  /** The clock of the record of its sending. */
+  /** The clock of the trace record for the send. */
   clock: CausalClock;
   late: boolean;
   readonly letter?: Letter;
@@ -43,7 +44,7 @@ const NEW_FLIGHT = {
   late: false,
 } as const;
 
-/** What a trace record says, without its time, node and clock. */
+/** The content of a trace record, without its time, node and clock. */
 type TraceEntry = Pick<TraceRecord, "label" | "key" | "request" | "event">;
 
 export class TraceRecorder {
@@ -52,7 +53,7 @@ export class TraceRecorder {
   readonly #clocks = new Map<NodeId, CausalClock>();
   readonly #underWay = new Map<number, KeptFlight>();
   readonly #ended: LatestMap<number, KeptFlight>;
-  /** For each node: messages that have arrived and were not taken yet, in order. */
+  /** For each node, the messages that have arrived but are not yet processed, in order. */
   readonly #inbox = new Map<NodeId, number[]>();
   readonly #trace: TraceRecord[] = [];
   #number = 0;
@@ -64,7 +65,7 @@ export class TraceRecorder {
     this.#ended = new LatestMap(flightsEndedMax);
   }
 
-  /** Starts the trace; flights are followed from the start. The time `at` becomes 0. */
+  /** Starts the trace, with `at` as time 0. Flights are tracked even before this call. */
   begin(at: Millis): void {
     this.#on = true;
     for (const kept of this.#underWay.values()) {
@@ -103,7 +104,7 @@ export class TraceRecorder {
     return this.#underWay.get(id) ?? this.#ended.get(id);
   }
 
-  /** What the flight carries; a copy carries the same. */
+  /** The message that the flight carries. A duplicate carries the same message as its original. */
   letter(flight: number): Letter | undefined {
     return (this.#underWay.get(flight) ?? this.#ended.get(flight))?.letter;
   }
@@ -122,7 +123,7 @@ export class TraceRecorder {
     return record;
   }
 
-  /** `record`: that of its sending, if the trace has one. */
+  /** `record` is the trace record for the send, if there is one. */
   sent(flight: NewFlight, record: TraceRecord | undefined): void {
     this.#underWay.set(flight.id, {
       ...NEW_FLIGHT,
@@ -135,7 +136,7 @@ export class TraceRecorder {
     });
   }
 
-  /** The network has duplicated a message; neither end knows. */
+  /** Records that the network duplicated a message. Neither end is aware of this. */
   doubled(flight: number, copyOf: number, at: Millis): void {
     const original = this.#underWay.get(copyOf) ?? this.#ended.get(copyOf);
     if (original === undefined) return;
@@ -157,7 +158,7 @@ export class TraceRecorder {
     kept.arrivesAt = arrivesAt;
   }
 
-  /** The message is at the receiver, which takes it when it can. */
+  /** Records that the message is queued at the receiver. */
   arrived(flight: number, late: boolean): void {
     const kept = this.#underWay.get(flight);
     if (kept === undefined) return;
@@ -168,7 +169,7 @@ export class TraceRecorder {
     inbox.push(flight);
   }
 
-  /** The node takes the next message that has arrived; `tell` creates its trace entry. */
+  /** Records that the node processes its next queued message. `tell` creates the trace entry. */
   received(node: NodeId, tell: (flight: Flight) => TraceEntry): void {
     const id = this.#inbox.get(node)?.shift();
     const kept = id === undefined ? undefined : this.#underWay.get(id);
@@ -183,7 +184,7 @@ export class TraceRecorder {
     if (kept !== undefined) this.#end(kept, "unseen");
   }
 
-  /** `why` in a word. Neither end knows of the loss, so their clocks do not change. */
+  /** `why` is a one-word reason. Neither end is aware of the loss, so their clocks do not change. */
   lost(flight: number, why: string, nameOf: (node: NodeId) => string): void {
     const kept = this.#underWay.get(flight);
     if (kept === undefined) return;
@@ -198,7 +199,7 @@ export class TraceRecorder {
     });
   }
 
-  /** The node has ended, so messages that it has not taken are lost. */
+  /** Records that the node has stopped. Its queued messages are lost. */
   ended(node: NodeId, nameOf: (node: NodeId) => string): void {
     for (const flight of this.#inbox.get(node)?.splice(0) ?? []) this.lost(flight, "ended", nameOf);
   }

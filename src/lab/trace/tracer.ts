@@ -1,5 +1,6 @@
 /**
- * Turns each kind of event at a node into a trace entry: a line for people, and the facts. Both worlds use it.
+ * Converts each kind of node event into a trace entry with a human-readable label and structured data. Used by both the
+ * simulated world and the world of real tabs.
  */
 
 import { utf8Decode } from "../../base/bytes.ts";
@@ -18,7 +19,7 @@ import type { NodeEvent } from "../../core/protocol/event.ts";
 
 export type Asked = Omit<Extract<TraceEvent, { what: "asked" }>, "what">;
 
-/** A running request of a client. */
+/** A client request that is in flight. */
 export interface UnderWay {
   readonly node: NodeId;
   readonly request: RequestId;
@@ -45,7 +46,7 @@ export class Tracer {
     this.#recorder.record(node, { label, key, request, event: { what: "asked", operation, write } });
   }
 
-  /** `result` is undefined if there will be no answer; `why` says the reason. */
+  /** `result` is undefined if the request will never get a response; `why` gives the reason. */
   answered({ node, request, key, by }: UnderWay, result: ClientResult | undefined, why = "the node has ended"): void {
     this.threads.answered(request);
     const label = `${by}= ${result === undefined ? `no answer: ${why}` : formatResult(result, this.#names)}`;
@@ -67,7 +68,7 @@ export class Tracer {
     this.#recorder.sent({ ...sending, kind: message.kind, topic, key, label, role, request }, record);
   }
 
-  /** A message arrives whose sending was not reported. */
+  /** Records the arrival of a message whose send was never reported. */
   appeared(sending: Sending, message: Message): void {
     const label = formatMessage(message, this.#names);
     const facts = { kind: message.kind, topic: topicOf(message), key: keyOf(message), label };
@@ -142,7 +143,7 @@ function peerOf(note: Note): NodeId | undefined {
   return undefined;
 }
 
-/** What the trace keeps of a message besides its label. */
+/** The message fields that the trace keeps in addition to the label. */
 function factsOf(message: Message): Pick<TraceEvent & { what: "sent" }, "kind" | "hintFor" | "exchange" | "outcome"> {
   const { kind } = message;
   const isOfReplica = kind === "replica-put-reply" || kind === "replica-get-reply";

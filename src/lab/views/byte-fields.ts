@@ -56,7 +56,7 @@ export function mapOfMessage(bytes: Uint8Array): FieldMap<{ readonly epoch: Epoc
     content,
   };
 }
-/** The kind follows the version. */
+/** The offset of the message kind, which follows the version. */
 const KIND_AT = 1;
 
 export function mapOfRecord(record: StoredRecord): FieldMap<StoredRecord> {
@@ -75,14 +75,14 @@ export function sizeOf(letter: Letter): number {
 
 interface Group {
   readonly name: string;
-  /** How many parts of each name the group has had. */
+  /** The number of parts seen so far in the group, by name. */
   readonly parts: Map<string, number>;
 }
 
 function observed<Content>(read: () => Content): { readonly fields: Field[]; readonly content: Content } {
   const fields: Field[] = [];
   const groups: Group[] = [{ name: "", parts: new Map() }];
-  // Undefined after a field without bytes, whose meaning belongs to no byte.
+  // Undefined after a zero-length field, which has no bytes to annotate.
   let last: Field | undefined;
   const content = observeReads(
     {

@@ -1,10 +1,10 @@
 /**
- * Judges the calls for one key, from the trace. Buckets and tables have the same judge: what a call found is old if a
- * write that was acknowledged before the call began is newer than all of it. One write is newer than another if it
- * began after the other was acknowledged.
+ * Checks the calls for one key for stale results, using the trace. Buckets and tables use the same checker: a result is
+ * stale if a write that was acknowledged before the call began is newer than every value in the result. One write is
+ * newer than another if it began after the other was acknowledged.
  *
- * Limits: values are told apart by their text. If a text was written twice, the later write counts, so that an answer
- * is never called old by mistake.
+ * Limits: values are compared as strings. If the same string was written twice, the later write counts, so that a
+ * result is never wrongly reported as stale.
  */
 
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -16,24 +16,24 @@ export type Verdict = "waits" | "answers" | "old" | "refuses";
 export interface JudgedCall {
   readonly act: CallAction;
   readonly node: NodeId;
-  /** The number of the record of its beginning. */
+  /** The number of the trace record at which the call began. */
   readonly record: number;
   readonly verdict: Verdict;
   readonly answer: CallAnswer | undefined;
   readonly tookMs: Millis | undefined;
 }
 
-/** Times are numbers of records. */
+/** Times are trace record numbers. */
 interface Write {
   readonly value: string | undefined;
   readonly began: number;
   acknowledged: number;
 }
 
-/** The earliest first. */
+/** Returns the calls for the key, earliest first. */
 export function callsIn(trace: readonly TraceRecord[], key: string): readonly JudgedCall[] {
   const records = trace.filter((record) => record.key === key);
-  // By the number of the request or the call. The Key panel writes to the bucket without a call.
+  // Keyed by request or call number. The Key panel writes to the bucket without a call.
   const writes = { bucket: new Map<number, Write>(), table: new Map<number, Write>() };
   const begun = new Map<number, TraceRecord>();
   const calls = new Map<number, JudgedCall>();
@@ -54,7 +54,7 @@ export function callsIn(trace: readonly TraceRecord[], key: string): readonly Ju
       const first = begun.get(call)!;
       if (outcome === "written") acknowledge(writes.table.get(call), number);
       if (outcome === "taken") writes.table.delete(call);
-      // A write without a condition does not depend on what it found, and one that a table grants has found nothing.
+      // An unconditional write does not depend on what it read, and a write that a table accepts returns no values.
       const isOld = act.how !== "write" && missesWrite(values, [...writes[act.store].values()], first.number);
       const verdict = outcome === "refused" ? "refuses" : isOld ? "old" : "answers";
       calls.set(call, { ...calls.get(call)!, verdict, answer: event, tookMs: record.at - first.at });
@@ -64,7 +64,7 @@ export function callsIn(trace: readonly TraceRecord[], key: string): readonly Ju
 }
 
 function missesWrite(found: readonly (string | undefined)[], writes: readonly Write[], began: number): boolean {
-  // A value whose write has left the trace is older than all that are still in it.
+  // A value whose write has been dropped from the trace is older than every write still in the trace.
   const acknowledged = found.map((value) => writes.filter((write) => write.value === value).at(-1)?.acknowledged ?? 0);
   const latest = Math.max(0, ...acknowledged);
   return writes.some(

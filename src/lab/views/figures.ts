@@ -1,9 +1,9 @@
 /**
- * Live figures of a running world, for one node or for all together: how long requests took, how many
- * versions reads saw, load compared with the mean, and the share of background work in the last minute. The
- * nodes count themselves (core/statistics/statistics.ts); this divides their counts into bars.
+ * Live metrics of a running world, for one node or the whole cluster: request latency, versions seen by reads, load
+ * relative to the mean, and the share of background work in the last minute. The nodes collect the counters
+ * (core/statistics/statistics.ts); this module groups them into bars.
  *
- * Limits: a node's counts start again when it restarts; SHARE_SAMPLES_MAX samples of a share.
+ * Limits: a node's counters reset when it restarts; SHARE_SAMPLES_MAX samples per share.
  */
 
 import { leastOf, type HistogramData } from "../../base/histogram.ts";
@@ -33,7 +33,7 @@ export interface LatencyBar {
 }
 
 export interface LiveFigures {
-  /** The nodes whose counts these are. */
+  /** The nodes that these metrics cover. */
   readonly nodes: readonly NodeId[];
   readonly figures: StatisticsFigures;
   /** All bars have the same width on a logarithmic scale. Empty ones at both ends are left out. */
@@ -41,7 +41,7 @@ export interface LiveFigures {
   readonly putBars: readonly LatencyBar[];
 }
 
-/** Figures of one node, or of all running ones; undefined if there are none. */
+/** Metrics for one node, or for all running nodes; undefined if there are none. */
 export function liveFigures(world: LabWorld, node: NodeId | undefined): LiveFigures | undefined {
   const asked = node === undefined ? world.nodes.map(({ id }) => id) : [node];
   const found = asked.flatMap((id) => {

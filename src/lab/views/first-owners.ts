@@ -1,8 +1,8 @@
-/** In whose colour each partition of the ring is drawn. */
+/** Chooses the node whose colour each ring partition is drawn in. */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 
-/** A server that keeps data comes first in every list. So take the first owner that is no server, if any. */
+/** A server that keeps data comes first in every preference list, so prefer the first owner that is not a server. */
 export function firstOwners(
   lists: readonly { readonly owners: readonly NodeId[] }[],
   nodes: readonly { readonly id: NodeId; readonly isServer: boolean }[],

@@ -1,9 +1,9 @@
 /**
- * How the latest news of the ring spread (paper, section 4.8.1): from the first node that saw a change to the
- * last one, in milliseconds, gossip rounds and messages. Changes of views (members, claims or buckets) with
- * at most two rounds between them count as one wave of news, even if they are independent.
+ * Measures how the latest ring update spread (paper, section 4.8.1), from the first node that saw it to the last, in
+ * milliseconds, gossip rounds and messages. View changes (members, claims or buckets) at most two rounds apart count as
+ * one wave of updates, even if they are independent.
  *
- * Limits: those of the trace. The ring digests, not this, tell whether all nodes now agree.
+ * Limits: only covers what is in the trace. To tell whether all nodes now agree, compare their ring digests instead.
  */
 
 import { defaultConfig } from "../../core/protocol/config.ts";
@@ -14,11 +14,11 @@ const ROUND_MS = defaultConfig.gossipMs;
 const GOSSIP: ReadonlySet<string> = new Set(["gossip-digest", "gossip-versions", "gossip-news", "gossip-entry"]);
 
 export interface NewsSpread {
-  /** The node that first saw something new. */
+  /** The first node whose view changed. */
   readonly from: NodeId;
   readonly beganAt: Millis;
   readonly endedAt: Millis;
-  /** In the order in which they last saw something new in this wave. */
+  /** Ordered by the time of each node's last view change in this wave. */
   readonly nodes: readonly NodeId[];
   /** Gossip rounds, rounded up; 0 if everything happened at one time. */
   readonly rounds: number;

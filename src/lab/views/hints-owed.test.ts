@@ -61,7 +61,7 @@ test("a hint shows its age and its tries: none while the target is away, and an 
   of.act({ do: "put", node: others[0]!, key, value: "another book", context: "none" });
   of.runUntil(of.now + 2_000);
   expect(hintsOwed(of.trace, of.nodes)).toEqual([hint]);
-  // The hint exists while its delivery is under way. If the delivery is lost, it is tried again.
+  // The hint remains while its delivery is in flight. A lost delivery is retried.
   for (const tries of [1, 2]) {
     of.act({ do: "heal" });
     let tried = hint;

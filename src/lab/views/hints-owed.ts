@@ -1,11 +1,11 @@
 /**
- * The hints on the disks, from the trace: which node keeps which write for which target, since when, and how
- * often it tried to deliver it (paper, section 4.6).
+ * Derives the stored hints from the trace: which node holds which write for which target, since when, and how often it
+ * has tried to deliver the write (paper, section 4.6).
  *
- * A hint without tries has not been sent to its target yet. After a try the hint remains until the target
+ * A hint with no attempts has not been sent to its target yet. After an attempt, the hint remains until the target
  * acknowledges it.
  *
- * Limits: those of the trace. Hints from before it began are missing, so the nodes may count more.
+ * Limits: hints stored before the trace began are missing, so the nodes' own counts may be higher.
  */
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -15,14 +15,14 @@ export interface OwedHint {
   readonly keeper: NodeId;
   readonly target: NodeId;
   readonly key: Key;
-  /** The keeper has had a hint for this key and target since then, without a gap. */
+  /** The node has continuously held a hint for this key and target since this time. */
   readonly keptAt: Millis;
-  /** How often it has been sent to the target since then, and when last. */
+  /** The number of delivery attempts since `keptAt`, and the time of the last one. */
   readonly tries: number;
   readonly triedAt: Millis | undefined;
 }
 
-/** In the order in which they were stored. `nodes` shows which disks are gone, with their hints. */
+/** Returns hints in the order they were stored. `nodes` is used to exclude hints on lost disks. */
 export function hintsOwed(trace: readonly TraceRecord[], nodes: readonly LabNode[]): readonly OwedHint[] {
   const owed = new Map<string, OwedHint>();
   for (const { at, node, key, event } of trace) {

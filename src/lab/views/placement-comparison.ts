@@ -1,14 +1,14 @@
 /**
- * Compares the three placements for the nodes of one cluster (paper, section 6.2 and figure 8): who would own
- * each partition, how even that is, what a new node would move, and how much metadata each node needs. It
- * uses the nodes' own functions. Pure: a view, keys and a new node in, plain data out.
+ * Compares the three placement strategies for the nodes of one cluster (paper, section 6.2 and figure 8): who would own
+ * each partition, how even the load is, what adding a node would move, and how much metadata each node needs. It uses
+ * the same functions as real nodes and has no side effects.
  *
- * The cluster's own placement uses the view as it is. For the other two, the same nodes join one after the
- * other, with tokens drawn from a seed. Sizes correspond: where placement 3 has Q tokens for S nodes, 1 and 2
- * have Q/S per unit of capacity, on SLOTS_FOR_A_TOKEN times as many slots, so that rounding to slots does not
- * make the ranges more even (`core/ring/placement.ts`).
+ * The cluster's own placement uses the current view. For the other two, the same nodes join one by one, with tokens
+ * generated from a seed. Sizes are comparable: where placement 3 has Q tokens for S nodes, placements 1 and 2 have Q/S
+ * per unit of capacity, on SLOTS_FOR_A_TOKEN times as many slots, so that rounding to slots does not make the ranges
+ * more even (`core/ring/placement.ts`).
  *
- * Limits: SLOTS_MAX partitions. In placements 1 and 2 a real new node would draw other tokens.
+ * Limits: SLOTS_MAX partitions. In placements 1 and 2, a real new node would generate different tokens.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -82,7 +82,7 @@ export interface Compared {
   readonly view: View;
   readonly keys: readonly StoredKey[];
   readonly newcomer: { readonly capacity: number; readonly zone: string };
-  /** For drawing the tokens of placements 1 and 2. */
+  /** Seeds the tokens of placements 1 and 2. */
   readonly seed: number;
 }
 
@@ -109,7 +109,7 @@ export function parametersWith({ parameters, members }: View, placement: Placeme
   return { ...parameters, placement, tokensPerNode, partitions: powerOfTwo(slots) };
 }
 
-/** This many keys of this size, distributed over the ring like any keys. */
+/** Generates `count` keys of `bytes` bytes each, distributed over the ring like ordinary keys. */
 export function evenKeys(count: number, bytes: number): StoredKey[] {
   const length = Math.min(EVEN_KEYS_MAX, count);
   return Array.from({ length }, (_, i) => ({ key: `keys/${i}` as Key, bytes }));

@@ -1,9 +1,9 @@
 /**
- * What N, R and W guarantee, by counting: whether reads overlap writes, how many failures each tolerates, and
- * how likely a read misses a write if they need not overlap. Pure. It assumes strict quorums without
- * stand-ins; `sloppy` shows what stand-ins add.
+ * Computes what N, R and W guarantee: whether reads overlap writes, how many failures each tolerates, and how likely a
+ * read is to miss a write if they need not overlap. Assumes strict quorums without fallback nodes; `sloppy` shows what
+ * fallbacks add.
  *
- * Limits: small numbers; time plays no role here (`staleness.ts` covers it).
+ * Limits: intended for small numbers. Timing is not modelled (see `staleness.ts`).
  */
 
 export interface QuorumChoice {
@@ -17,12 +17,12 @@ export interface QuorumVerdict {
   readonly copies: number;
   /** R + W > N: every read quorum contains a node that has acknowledged the write. */
   readonly overlaps: boolean;
-  /** How many owners of a key may be down, whichever they are, if no other node stands in. */
+  /** How many owners of a key can be down, in the worst case, when no fallback nodes are used. */
   readonly readsStand: number;
   readonly writesStand: number;
   /**
-   * How many nodes of the cluster may be down, whichever they are, if others stand in. Writes continue, and
-   * so do reads of data that is still on a running node.
+   * How many nodes in the cluster can be down, in the worst case, when fallback nodes are used. Writes continue, and so
+   * do reads of data that is still on a running node.
    */
   readonly sloppy: { readonly readsStand: number; readonly writesStand: number };
   /** How many disks may be lost right after a write is acknowledged without losing the write. */
@@ -39,7 +39,7 @@ export function choose(n: number, k: number): number {
   return Math.round(ways);
 }
 
-/** `nodes`: the size of the cluster. With fewer than N nodes, quorums shrink to what exists. */
+/** `nodes` is the cluster size. With fewer than N nodes, quorums shrink to fit the cluster. */
 export function verdictOf({ n, r, w }: QuorumChoice, nodes: number): QuorumVerdict {
   const copies = Math.min(n, nodes);
   const [reads, writes] = [Math.min(r, copies), Math.min(w, copies)];

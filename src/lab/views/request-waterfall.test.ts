@@ -16,9 +16,7 @@ function play(of: SimulatedWorld, act: LabAction, forMs: number): void {
   of.runUntil(of.now + forMs);
 }
 
-/**
- * Two gets of one key at one node. Both are forwarded to a slow node, and from there to the same other one.
- */
+/** Two gets of one key at one node. Both are forwarded to a slow node, which forwards both to the same third node. */
 const TWO_AT_ONCE: [LabAction, number][] = [
   [{ do: "load", bucket: "load", perSecond: 60, readsPercent: 0, keys: 8, zipf: true, seed: 8, forMs: 844 }, 0],
   [{ do: "put", node: "a", key: KEY, value: "", context: "seen", w: undefined }, 256],

@@ -1,10 +1,10 @@
 /**
- * One request as a waterfall, from the trace: which nodes were asked and why, when each answered, when the
- * quorum was reached and the client got its answer, which answers came too late, which nodes keep hints
- * because of it, and which it repaired. Pure: a trace and the number of a request in, plain data out.
+ * Builds a waterfall view of one request from the trace: which nodes were contacted and why, when each replied, when
+ * the quorum was reached and the client got its response, which replies were late, which nodes stored hints, and which
+ * were repaired. It has no side effects.
  *
- * A leg is one message from one node to another with its reply. Its times are filled in as they appear in the
- * trace: sent, arrived, stored, reply sent, reply received.
+ * A leg is one message between two nodes together with its reply. Its times are filled in as they appear in the trace:
+ * sent, arrived, stored, reply sent, reply received.
  */
 
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
@@ -65,7 +65,7 @@ export interface RequestStory {
   /** In the order of sending. */
   readonly legs: readonly RequestLeg[];
   readonly hints: readonly KeptHint[];
-  /** Notes of the nodes along the way: forwarded, hedged, stand-in, read-repair, ... */
+  /** Trace events that the nodes emitted for the request: forwarded, hedged, stand-in (fallback), read-repair, ... */
   readonly notes: readonly { readonly at: Millis; readonly node: NodeId; readonly label: string }[];
 }
 
@@ -77,7 +77,7 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
   const asked = trace.find((record) => record.request === request && record.event.what === "asked");
   if (asked?.event.what !== "asked" || asked.node === undefined || asked.key === undefined) return undefined;
   const operation = asked.event.write?.operation;
-  /** A commit may bring several writes to a disk. For each disk, the first record that contains this write counts. */
+  /** One commit may contain several writes. For each disk, use the first trace record that contains this write. */
   const isOn = new Set<string>();
   const stores = ({ event, key, node }: TraceRecord): boolean => {
     if (event.what !== "stored" || operation === undefined || key !== asked.key) return false;
@@ -201,7 +201,7 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
   };
 }
 
-/** The numbers of all requests whose beginning is in the trace, the earliest first. */
+/** The ids of all requests whose start is in the trace, earliest first. */
 export function requestsIn(trace: readonly TraceRecord[]): RequestId[] {
   return trace.flatMap(({ event, request }) => (event.what === "asked" && request !== undefined ? [request] : []));
 }

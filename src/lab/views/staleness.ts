@@ -1,13 +1,13 @@
 /**
- * How often a read misses a write that was acknowledged before: predicted by a model, and measured with real nodes.
+ * How often a read misses a previously acknowledged write, both predicted by a model and measured with real nodes.
  *
- * The model follows PBS (Bailis and others, "Probabilistically bounded staleness for practical partial
- * quorums", 2012). Each trial draws all message latencies. The write is acknowledged with the W-th reply, the
- * read answered with the R-th. The read is stale if it reached all of those R replicas before the write did.
- * The model has no stand-ins and no repair.
+ * The model follows PBS (Bailis and others, "Probabilistically bounded staleness for practical partial quorums", 2012).
+ * Each trial samples all message latencies. The write is acknowledged on the W-th reply, and the read completes on the
+ * R-th. The read is stale if it reached all of those R replicas before the write did. The model has no fallback nodes
+ * and no repair.
  *
- * The measurement runs real nodes in simulated worlds: a put of a new key at one node, a pause, a get at
- * another. A world draws each latency only once, so a new world starts after TRIALS_PER_WORLD trials.
+ * The measurement runs real nodes in simulated worlds: a put of a new key at one node, a pause, then a get at another.
+ * A world samples each link's latency only once, so a new world starts every TRIALS_PER_WORLD trials.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -63,7 +63,7 @@ export function predict(
     const owners = walk.slice(0, copies);
     const [writer = 0, reader = 0] = random.shuffled(nodes);
     const at = (caller: number): number => (owners.includes(caller) ? caller : owners[0]!);
-    // Two places apart from all nodes, at the usual distance from each.
+    // Two extra locations outside the cluster, with normal latency to every node.
     const apart = [slowness.length, slowness.length + 1] as const;
     const [put, get] = coordinators === "apart" ? apart : [at(writer), at(reader)];
     const toPut = coordinators === "apart" ? 0 : way(writer, put);
@@ -97,10 +97,10 @@ export interface MeasurementPlan {
 }
 
 export interface Measured {
-  /** Trials done so far that were acknowledged and answered. */
+  /** The number of trials so far in which both the write and the read succeeded. */
   readonly trials: number;
   readonly stale: number;
-  /** Trials without an acknowledgement or an answer; they are not counted. */
+  /** The number of trials in which the write or the read failed. They are excluded from `trials`. */
   readonly failed: number;
   readonly isOver: boolean;
 }
@@ -162,7 +162,7 @@ export class Measurement {
   }
 }
 
-/** Sends a request and lets time pass until its answer is there. */
+/** Sends a request and advances time until the response arrives. */
 function answerTo(world: SimulatedWorld, ask: () => void): Answer | undefined {
   let told = world.traceCount;
   ask();

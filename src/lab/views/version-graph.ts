@@ -1,11 +1,11 @@
 /**
- * The versions of one key and which replaced which (paper, section 4.4 and figure 3), from the trace and from the
- * current records. A version is one write, usually with one dot; it has several if several coordinators handled it. An
- * edge leads from a version to one that was written with knowledge of it: the client's context covered it, or, in a
- * last-write-wins bucket, the coordinator replaced it. Edges that follow from others are left out.
+ * Builds the version history of one key (paper, section 4.4 and figure 3) from the trace and the current records. A
+ * version is one write. It usually has one dot, or several if several coordinators handled it. An edge leads from a
+ * version to a version that supersedes it: the client's context covered it, or, in a last-write-wins bucket, the
+ * coordinator replaced it. Transitive edges are omitted.
  *
- * If the trace no longer covers a version, only the records show it, and its past may be missing. Limit: the
- * latest VERSIONS_MAX.
+ * A version that the trace no longer covers is known only from the records, and its ancestors may be missing. Limit:
+ * the latest VERSIONS_MAX versions.
  */
 
 import {
@@ -40,7 +40,7 @@ export interface Version {
   readonly clock: Clock | undefined;
   /** No current version has replaced it. */
   readonly isSibling: boolean;
-  /** It replaced at least two versions that did not know each other. */
+  /** True if this version replaced at least two concurrent versions. */
   readonly isJoin: boolean;
 }
 
@@ -92,8 +92,7 @@ export function versionGraph(trace: readonly TraceRecord[], key: Key, sets: read
     before.set(place, event.set);
     const fresh = event.set.siblings.filter(({ operation }) => !drafts.has(operation));
     meet(event.set);
-    // This version is seen for the first time, and alone: it has replaced every version that is no longer
-    // beside it.
+    // If exactly one version is new in the record, it replaced every version that has disappeared from the record.
     if (fresh.length !== 1) continue;
     const kept = new Set(event.set.siblings.map(({ operation }) => operation));
     for (const { operation } of old.siblings)

@@ -26,7 +26,7 @@ const load = {
 
 test("an invalid action is explained in words", () => {
   const faults: readonly (readonly [LabAction, RegExp])[] = [
-    [{ do: "crash", node: "A b" }, /no name/],
+    [{ do: "crash", node: "A b" }, /not a valid node name/],
     [{ do: "get", node: "a", key: "" }, /key/],
     [{ do: "get", node: "a", key: "k".repeat(1_025) }, /key/],
     [{ do: "get", node: "a", key: "\ud800" }, /key/],

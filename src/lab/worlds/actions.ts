@@ -1,10 +1,10 @@
 /**
- * Everything that a user can do to a world of the lab, as plain data: a run is a list of actions, a link can
- * contain it, and a replay gives the same run. Actions refer to nodes by their short names and to messages by
- * the ids of their flights. `run-link.ts` encodes each kind by its fields here.
+ * Every action that a user can perform in a lab world, as plain data. A run is a list of actions, so it can be stored
+ * in a link and replayed exactly. Actions refer to nodes by short name and to messages by flight id. `run-link.ts`
+ * encodes each kind using the fields defined here.
  *
- * Durations are whole milliseconds. `validateAction` finds what is wrong in any world; the world itself refuses
- * what is impossible at the time.
+ * Durations are whole milliseconds. `validateAction` rejects actions that are invalid in every world; the world itself
+ * rejects actions that are impossible in its current state.
  */
 
 import type { BucketPolicy } from "../../core/membership/buckets.ts";
@@ -15,55 +15,55 @@ import { LoneSurrogateError, utf8Length } from "../../base/bytes.ts";
 
 /** The fields of each kind of action. */
 interface Actions {
-  /** By a client at a node. `context`: of its last get of the key, its last put, or none. */
+  /** A client write at a node. `context` selects the context of the client's last get or last put, or none. */
   put: { node: string; key: string; value: string; context: PutContext; w?: number | undefined };
   delete: { node: string; key: string; context: PutContext; w?: number | undefined };
   get: { node: string; key: string; r?: number | undefined };
-  /** Set at this node, which tells the others. */
+  /** Configures a bucket at this node, which propagates the change to the others. */
   bucket: { node: string; bucket: string; policy: BucketPolicy; r?: number | undefined; w?: number | undefined };
   /** A new node or light client, introduced by `via`. A light client has no capacity or zone. */
   join: { name: string; capacity: number; zone: string; via: string; light: boolean };
-  /** `planned`: the plan that the user saw. If the ring has changed since, it is refused. */
+  /** `planned` identifies the plan that the user saw. The action is rejected if the ring has changed since. */
   leave: { node: string; planned?: RingDigest | undefined };
-  /** By an operator at `node`. `force`: even if the last copies of some data are lost. */
+  /** An operator at `node` removes `target`. `force` proceeds even if the last copies of some data would be lost. */
   remove: { node: string; target: string; force: boolean; planned?: RingDigest | undefined };
-  /** The node ends without notice. */
+  /** The node stops without notifying its peers. */
   crash: { node: string };
-  /** The node says goodbye first. */
+  /** The node notifies its peers and then stops. */
   close: { node: string };
   restart: { node: string };
   freeze: { node: string; forMs: Millis };
   thaw: { node: string };
   /** The node and its disk are lost; `successor` is a new node on the same computer. */
   wipe: { node: string; successor: string };
-  /** Nothing passes between the two sides. Earlier cuts remain. */
+  /** A network partition between the two sides. Earlier partitions remain. */
   cut: { side: readonly string[]; other: readonly string[] };
   /** Messages from one side to the other are lost; the opposite direction works. */
   "cut-one-way": { from: readonly string[]; to: readonly string[] };
   heal: object;
   /** Stops or restarts the server, which stores no data and introduces nodes to each other. */
   server: { down: boolean };
-  /** All messages to and from it take this many times as long; 1 ends it. */
+  /** Multiplies the latency of all messages to and from the node. A factor of 1 clears the fault. */
   slow: { node: string; factor: number };
-  /** All messages to and from these nodes take this much longer; 0 ends it. */
+  /** Adds latency to all messages to and from these nodes. 0 clears the fault. */
   latency: { nodes: readonly string[]; byMs: Millis };
-  /** It answers pings, but its replica answers requests this much later, or never (undefined). */
+  /** A gray failure: the node answers pings, but its replica replies this much later, or never (undefined). */
   gray: { node: string; byMs: Millis | undefined };
-  /** Anywhere, per thousand messages. */
+  /** Random message loss on all links, per thousand messages. */
   loss: { perMille: number };
-  /** Its wall clock is wrong by this much from now on. */
+  /** Offsets the node's wall clock by this much from now on. */
   skew: { node: string; byMs: Millis };
   "disk-full": { node: string; full: boolean };
-  /** Flips a bit of this key's record on its disk. */
+  /** Flips a bit in this key's record on the node's disk. */
   "flip-bit": { node: string; key: string };
   "disk-slow": { node: string; factor: number };
-  /** Its tab goes to the background, where timers fire at multiples of `throttleMs`. */
+  /** Moves the node's tab to the background, where timers fire at multiples of `throttleMs`. */
   hide: { node: string; throttleMs: Millis };
   unhide: { node: string };
   drop: { flight: number };
   delay: { flight: number; byMs: Millis };
   duplicate: { flight: number };
-  /** Affects the next message of this kind, for worlds whose messages are too fast to touch. */
+  /** Injects a fault into the next message of this kind, for worlds whose messages are too fast to select. */
   catch: { from: string; to: string; kind: CatchableKind; how: Catch; byMs: Millis };
   /**
    * Clients at random nodes read and write keys of a bucket; `perSecond` 0 ends it. `readsPercent` are gets, all others
@@ -80,7 +80,7 @@ interface Actions {
   };
   /** An operator at `node` swaps the owners of tokens. `planned`: the plan that the user saw. */
   move: { node: string; swaps: readonly TokenSwap[]; planned: RingDigest };
-  /** A request that a bucket and a table can both be asked; see `calls.ts`. A read has an empty `value`. */
+  /** An operation that both a bucket and a table support; see `calls.ts`. A read has an empty `value`. */
   call: { node: string; store: (typeof STORES)[number]; how: (typeof CALL_HOWS)[number]; key: string; value: string };
 }
 
@@ -94,7 +94,7 @@ export const CALL_HOWS = ["write", "write-if-absent", "read", "read-any"] as con
 /** A function for each kind of action. */
 type ForEachKind<Result> = { readonly [Kind in keyof Actions]: (act: Readonly<Actions[Kind]>) => Result };
 
-/** Kinds of messages whose next one can be caught. */
+/** The message kinds that the `catch` action supports. */
 export const CATCHABLE_KINDS = [
   "replica-put",
   "replica-put-reply",
@@ -129,7 +129,7 @@ export const ZONE_LENGTH_MAX = 32;
 export const CAPACITY_MAX = 100;
 export const LOAD_PER_SECOND_MAX = 500;
 export const LOAD_KEYS_MAX = 10_000;
-/** The maximum of one plan. */
+/** The maximum number of swaps in one plan. */
 export const SWAPS_MAX = 64;
 const SIDE_MAX = 256;
 const QUORUM_MAX = 255;
@@ -150,7 +150,7 @@ export function isNodeName(text: string): boolean {
   return text.length <= NAME_LENGTH_MAX && /^[a-z][a-z0-9]*$/.test(text);
 }
 
-/** What is wrong with an action in any world, in words; undefined if nothing is. */
+/** Returns an error message if the action is invalid in every world, otherwise undefined. */
 export function validateAction(act: LabAction): string | undefined {
   for (const name of namesIn(act)) if (!isNodeName(name)) return validateName(name);
   return (FAULTS[act.do] as ((act: LabAction) => string | undefined) | undefined)?.(act);
@@ -170,7 +170,7 @@ export function namesIn(act: LabAction): readonly string[] {
   return names;
 }
 
-/** What else may be wrong with the fields of each kind. */
+/** Additional field validation for each kind of action. */
 const FAULTS: Partial<ForEachKind<string | undefined>> = {
   put: ({ key, value, w }) =>
     validateKey(key) ?? validateText("the value", value, 0, VALUE_LENGTH_MAX) ?? validateQuorum("w", w),
@@ -179,7 +179,7 @@ const FAULTS: Partial<ForEachKind<string | undefined>> = {
   bucket: ({ bucket, policy, r, w }) =>
     validateText("the bucket", bucket, 1, 64) ??
     validateText("the policy", policy, 1, 64) ??
-    (/^(siblings|last-write-wins|merge:.+)$/.test(policy) ? undefined : `${policy} is no policy`) ??
+    (/^(siblings|last-write-wins|merge:.+)$/.test(policy) ? undefined : `${policy} is not a valid policy`) ??
     validateQuorum("r", r) ??
     validateQuorum("w", w),
   join: ({ capacity, zone }) =>
@@ -204,8 +204,8 @@ const FAULTS: Partial<ForEachKind<string | undefined>> = {
   duplicate: ({ flight }) => validateNumber("the flight", flight, 1, FLIGHT_MAX),
   catch: ({ from, to, kind, how, byMs }) =>
     validateOverlap([from], [to]) ??
-    (CATCHABLE_KINDS.includes(kind) ? undefined : `no message of the kind ${kind} can be caught`) ??
-    (CATCHES.includes(how) ? undefined : `${how} is nothing that can be done to a message`) ??
+    (CATCHABLE_KINDS.includes(kind) ? undefined : `messages of kind ${kind} cannot be caught`) ??
+    (CATCHES.includes(how) ? undefined : `${how} is not a valid message fault`) ??
     validateNumber("the time", byMs, how === "delay" ? 1 : 0, how === "delay" ? ADDED_LATENCY_MS_MAX : 0),
   load: ({ bucket, perSecond, readsPercent, keys, seed, forMs }) =>
     validateText("the bucket", bucket, 1, 64) ??
@@ -217,7 +217,7 @@ const FAULTS: Partial<ForEachKind<string | undefined>> = {
   move: ({ swaps, planned }) => validateSwaps(swaps) ?? validateNumber("the plan", planned, 0, DIGEST_MAX),
   call: ({ store, how, key, value }) =>
     (STORES.includes(store) ? undefined : `${store} is neither a bucket nor a table`) ??
-    (CALL_HOWS.includes(how) ? undefined : `${how} is no kind of call`) ??
+    (CALL_HOWS.includes(how) ? undefined : `${how} is not a valid kind of call`) ??
     validateKey(key) ??
     validateText("the value", value, 0, VALUE_LENGTH_MAX),
 };
@@ -236,18 +236,18 @@ function validateNumber(what: string, given: number, min: number, max: number): 
 export function validateText(what: string, text: string, min: number, max: number): string | undefined {
   if (text.length < min || text.length > max)
     return `${what} has ${text.length} characters, but must have ${min} to ${max}`;
-  return lengthOf(text) === undefined ? `${what} is not text` : undefined;
+  return lengthOf(text) === undefined ? `${what} is not valid Unicode` : undefined;
 }
 
 function validateKey(key: string): string | undefined {
   const bytes = lengthOf(key);
   return bytes === undefined || bytes < 1 || bytes > KEY_BYTES_MAX
-    ? `a key must be text of 1 to ${KEY_BYTES_MAX} bytes`
+    ? `a key must be a string of 1 to ${KEY_BYTES_MAX} bytes`
     : undefined;
 }
 
 function validateName(name: string): string {
-  return `${name} is no name for a node: a lower-case letter, then letters and digits, ${NAME_LENGTH_MAX} at most`;
+  return `${name} is not a valid node name: use 1 to ${NAME_LENGTH_MAX} of a-z and 0-9, starting with a letter`;
 }
 
 function validateSide(side: readonly string[]): string | undefined {

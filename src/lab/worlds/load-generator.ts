@@ -1,12 +1,12 @@
 /**
- * The clients of a load: at random nodes they read and write the keys of one bucket, at a given rate and from
- * a seed. They use the simulator's event queue, so that a replay has the same requests at the same times.
+ * A load generator: clients at random nodes read and write the keys of one bucket, at a given rate and from a seed.
+ * They use the simulator's event queue, so a replay sends the same requests at the same times.
  *
- * The clients share their contexts: a put carries the context of all answers for its key, so that most puts
- * replace what was there. After a put that reports siblings the key is read next, because only a read returns
- * the context to replace them all. Failed requests are counted and not repeated.
+ * The clients share their contexts: a put carries the merged context of all responses for its key, so most puts replace
+ * the previous value. After a put reports siblings, the next request for that key is a read, because only a read
+ * returns a context that covers them all. Failed requests are counted and not retried.
  *
- * Limits: those of the action.
+ * Limits: those of the `load` action.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -24,11 +24,11 @@ const TICKS_PER_MS = 16;
 /** What the clients need from their world. */
 export interface LoadEnvironment {
   after(delayMs: Millis, run: () => void): void;
-  /** The nodes that can be asked. */
+  /** The nodes that can accept requests. */
   callers(): readonly NodeId[];
   get(node: NodeId, key: Key, answer: Answer): void;
   put(node: NodeId, key: Key, value: string, context: Clock, answer: Answer): void;
-  /** Called when the time is over. */
+  /** Called when the load's duration has elapsed. */
   over(): void;
 }
 
@@ -54,14 +54,14 @@ export class LoadGenerator {
     this.#next();
   }
 
-  /** Stops new requests; running ones continue. */
+  /** Stops sending new requests. Requests in flight continue. */
   stop(): void {
     this.#stopped = true;
   }
 
   /**
-   * Pauses are drawn evenly from zero to twice the mean, in sixteenths of a millisecond: exact on every
-   * machine, unlike logarithms.
+   * Pauses are sampled uniformly from zero to twice the mean, in sixteenths of a millisecond. Unlike a distribution
+   * based on logarithms, this gives identical results on every machine.
    */
   #next(): void {
     const meanTicks = Math.round((1_000 * TICKS_PER_MS) / this.load.perSecond);

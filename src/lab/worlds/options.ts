@@ -17,11 +17,11 @@ export interface StartingNode {
 export interface LabOptions {
   /** A 32-bit number. */
   readonly seed: number;
-  /** In the order of joining; the first one founds the cluster. */
+  /** In join order. The first node bootstraps the cluster. */
   readonly nodes: readonly StartingNode[];
   readonly parameters: ClusterParameters;
   /**
-   * The latency of each direction between two nodes is drawn once; each message adds a random delay up to `jitterMs`.
+   * The latency of each direction between two nodes is sampled once; each message adds a random delay up to `jitterMs`.
    */
   readonly latencyMs: { readonly min: Millis; readonly max: Millis };
   readonly jitterMs: Millis;
@@ -45,17 +45,17 @@ export const defaultLabOptions: LabOptions = {
   reapAfterMs: undefined,
 };
 
-/** What is wrong with the options, in words; undefined if nothing is. */
+/** Returns an error message if the options are invalid, otherwise undefined. */
 export function validateOptions(options: LabOptions): string | undefined {
   const { seed, nodes, parameters, latencyMs, jitterMs, removeAfterMs, reapAfterMs } = options;
   const isWhole = (number: number, max: number): boolean => Number.isInteger(number) && number >= 0 && number <= max;
   if (!isWhole(seed, SEED_MAX)) return `the seed is ${seed}, but must be a whole number from 0 to ${SEED_MAX}`;
   if (nodes.length < 1 || nodes.length > STARTING_NODES_MAX)
-    return `there are ${nodes.length} nodes, but must be 1 to ${STARTING_NODES_MAX}`;
+    return `there are ${nodes.length} nodes, but there must be 1 to ${STARTING_NODES_MAX}`;
   const names = new Set<string>();
   for (const { name, capacity, zone } of nodes) {
-    if (!isNodeName(name)) return `${name} is no name for a node`;
-    if (names.has(name)) return `there are two nodes ${name}`;
+    if (!isNodeName(name)) return `${name} is not a valid node name`;
+    if (names.has(name)) return `there are two nodes named ${name}`;
     names.add(name);
     if (!isWhole(capacity, CAPACITY_MAX))
       return `the capacity of ${name} is ${capacity}, but must be 0 to ${CAPACITY_MAX}`;
@@ -68,7 +68,7 @@ export function validateOptions(options: LabOptions): string | undefined {
     return `latency and jitter must be whole milliseconds up to ${LATENCY_MS_MAX}`;
   for (const afterMs of [removeAfterMs, reapAfterMs])
     if (afterMs !== undefined && (!isWhole(afterMs, 10 ** 9) || afterMs < 5_000))
-      return "nodes are removed, and tombstones reaped, after 5 seconds or more";
+      return "removeAfterMs and reapAfterMs must be whole numbers from 5000 to 10^9";
   if (removeAfterMs !== undefined && reapAfterMs !== undefined)
     return "a cluster that removes silent nodes cannot reap tombstones";
   return parametersFault(parameters);

@@ -1,7 +1,7 @@
 /**
- * The view of a cluster that already exists, as if its nodes had joined one after the other and nothing had
- * been written. So a large world need not be formed message by message. It uses the nodes' own functions;
- * each owner holds its partitions.
+ * Builds the view of an already formed cluster, as if its nodes had joined one by one and nothing had been written.
+ * This avoids forming a large world message by message. It uses the same functions as real nodes, and every owner holds
+ * its partitions.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -26,7 +26,7 @@ export interface StandingNode {
   readonly zone: string;
 }
 
-/** `nodes` are in the order of joining. `random` draws the tokens of placements 1 and 2. */
+/** `nodes` are in join order. `random` generates the tokens of placements 1 and 2. */
 export function standingView(parameters: ClusterParameters, nodes: readonly StandingNode[], random: Prng): View {
   const { partitions, placement } = parameters;
   const founder = nodes[0]!.node;

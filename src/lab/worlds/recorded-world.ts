@@ -1,10 +1,10 @@
 /**
- * The world of real tabs at one time of its recording. It shows what was known then; of messages it also
- * knows the later fate, so that a message can be drawn on its way. The object never changes: another time is
- * another object. Actions always happen now.
+ * The world of real tabs at one point in its recording. It shows the state at that time, plus the eventual fate of each
+ * message so that the message can be drawn in flight. The object is immutable: each time has its own object. Actions
+ * always apply to the present.
  *
- * A node that does not report is known only by what others believe: it is down if all reporting nodes think
- * so, and gone if it is no longer a member.
+ * A node that does not report is known only through the other nodes' views. It is down if all reporting nodes consider
+ * it down, and gone if it is no longer a member.
  */
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -36,7 +36,7 @@ export interface KnownTab {
   isLight: boolean;
 }
 
-/** Everything that is kept of the cluster, from its beginning to now. */
+/** All retained data about the cluster, from the start of the recording until now. */
 export interface Recording {
   readonly abilities: ReadonlySet<LabAction["do"]>;
   readonly tabs: readonly KnownTab[];
@@ -97,7 +97,7 @@ export class RecordedWorld implements LabWorld {
     return this.#trace;
   }
 
-  /** Whether the tab reported at this time, whatever its node did. */
+  /** Whether the tab was reporting at this time, regardless of the state of its node. */
   reports(node: NodeId): boolean {
     const phase = momentAt(this.#tabs.get(node)?.phases ?? [], this.now);
     return phase === "opening" || phase === "open" || phase === "closed";
@@ -198,7 +198,7 @@ export class RecordedWorld implements LabWorld {
   }
 }
 
-/** The flight as it was at a time after its sending. If it arrived later, `arrivesAt` says when. */
+/** The state of a flight at a time after it was sent. If it arrived later, `arrivesAt` gives the time. */
 export function flightAt(flight: Flight, at: Millis): Flight {
   const { endedAt } = flight;
   if (endedAt === undefined) return flight;

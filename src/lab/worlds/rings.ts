@@ -15,7 +15,7 @@ export function listsIn(view: View | undefined): readonly PreferenceList[] {
   return view === undefined ? [] : view.claims.map((_, partition) => ringOf(view).preferenceList(partition));
 }
 
-/** In placements 1 and 2 the tokens of a new node are drawn here; the real node will draw others. */
+/** In placements 1 and 2, this generates tokens for the new node. The real node will generate different ones. */
 export function planIn(view: View | undefined, change: PlannedChange): Plan | undefined {
   return view === undefined ? undefined : planOf(view, change, Prng.fromNumber(1));
 }

@@ -1,10 +1,10 @@
 /**
- * A seed of the simulator as a world of the lab: the same cluster, faults, clients and checkers that `npm run
- * sim` runs, message for message, so that a failing seed can be examined. Users cannot act in it. States:
- * running, then over; `failure` tells what broke, if anything did.
+ * Presents a simulator seed as a lab world, so that a failing seed can be inspected. It runs the same cluster, faults,
+ * clients and checkers as `npm run sim`, message for message. Users cannot perform actions in it. States: running, then
+ * over; `failure` describes the violated invariant, if any.
  *
- * Limits: the trace starts at `recordsFrom`, because a large seed has millions of events; flights are
- * followed from the start. The last checks (the statistics of all nodes, the buckets) happen in a single step.
+ * Limits: the trace starts at `recordsFrom`, because a large seed has millions of events; flights are tracked from the
+ * start. The final checks (node statistics and buckets) run in a single step.
  */
 
 import type { ClusterParameters } from "../../core/protocol/config.ts";
@@ -26,7 +26,7 @@ export class SeedWorld extends WatchedWorld {
   /** Throws `LabError` if there is no such seed. */
   constructor(seed: number, variant: SeedVariant = {}, recordsFrom: Millis = 0) {
     if (!Number.isInteger(seed) || seed < 1 || seed > SWARM_SEED_MAX)
-      throw new LabError("invalid", `The seed is ${seed}, but must be a whole number from 1. No world was made.`);
+      throw new LabError("invalid", `The seed is ${seed}, but must be a whole number from 1. No world was created.`);
     const watch = new SimulationObserver(true);
     super(watch);
     this.#run = new SeedRun(seed, { ...variant, observer: watch.observer });
@@ -91,7 +91,7 @@ export class SeedWorld extends WatchedWorld {
     if (!this.watch.recorder.isOn && this.now >= this.#recordsFrom) this.watch.begin(0);
   }
 
-  /** The verdict becomes a record of the trace. */
+  /** Advances time, and adds the run's result to the trace when the run ends. */
   #pass(time: () => void): void {
     const wasOver = this.isOver;
     time();

@@ -250,7 +250,7 @@ describe("an action", () => {
       return flight!.endedAt! - flight!.sentAt;
     };
     expect(tookMs(0)).toBeGreaterThanOrEqual(300);
-    // Jitter is drawn again for each message.
+    // Jitter is sampled separately for each message.
     expect(Math.abs(tookMs(500) - tookMs(0) - 500)).toBeLessThanOrEqual(defaultLabOptions.jitterMs);
   });
 

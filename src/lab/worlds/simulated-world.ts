@@ -1,14 +1,13 @@
 /**
- * The simulated world of the lab: real nodes on virtual time, in one page, from one seed. Equal options and
- * actions give an equal world, record for record. States:
+ * The lab's simulated world: real nodes on virtual time, in one page, from one seed. The same options and actions
+ * produce the same trace, record for record. States:
  *
  *   forming    in the constructor: the nodes join, and nothing is recorded
- *   standing   from time 0 on. Time passes only in `runUntil` and `step`; actions happen at once, and their
+ *   standing   from time 0 on. Time advances only in `runUntil` and `step`. Actions apply immediately, and their
  *              results appear in the trace later
  *
- * The first node founds the cluster, and the others join one after the other, so that the placement depends
- * only on their names. With more than JOIN_IN_TURN_MAX nodes the cluster already exists at the start
- * (`preformed-view.ts`).
+ * The first node bootstraps the cluster and the others join one by one, so the placement depends only on their names.
+ * With more than JOIN_IN_TURN_MAX nodes, the cluster starts already formed (`preformed-view.ts`).
  *
  * Limits: NODES_EVER_MAX nodes; FORMING_MS_MAX of virtual time for forming.
  */
@@ -41,16 +40,16 @@ import type { MembershipChange } from "../../core/membership/membership-change.t
 export const NODES_EVER_MAX = 512;
 const FORMING_MS_MAX: Millis = 600_000;
 const FORMING_STEP_MS: Millis = 250;
-/** Tokens are distributed some time after a view has changed, so nothing may change for this long. */
+/** The cluster must be stable for this long, because tokens are distributed some time after a view change. */
 const REST_MS: Millis = 4_000;
-/** The same if the tokens are distributed already. */
+/** Replaces REST_MS when the tokens are already distributed. */
 const REST_AT_START_MS: Millis = 1_000;
 export const JOIN_IN_TURN_MAX = 8;
-/** The number of contexts of clients that are remembered. */
+/** The maximum number of client contexts to keep. */
 const CONTEXTS_MAX = 10_000;
 const OPERATIONS_SEED = 0x1ab;
 
-/** A message can be touched on its way here, so that none needs to be caught. Not every world has a server. */
+/** `catch` is unnecessary here, because users can act on messages in flight. Not every world has a server. */
 const ABILITIES = ACTION_KINDS.filter((kind) => kind !== "catch" && kind !== "server" && kind !== "call");
 
 /** What a client at a node last read or wrote for a key. */
@@ -83,7 +82,7 @@ export class SimulatedWorld extends WatchedWorld {
    */
   constructor(options: LabOptions, WithCalls?: typeof Calls) {
     const fault = validateOptions(options);
-    if (fault !== undefined) throw new LabError("invalid", `No such world can be made: ${fault}.`);
+    if (fault !== undefined) throw new LabError("invalid", `Cannot create this world: ${fault}.`);
     const { latencyMs, jitterMs } = options;
     super(new SimulationObserver(false));
     this.#network = { ...calmNetwork, latencyMs, jitterMs };
@@ -170,7 +169,7 @@ export class SimulatedWorld extends WatchedWorld {
     }
   }
 
-  // Forming
+  // Cluster formation
 
   #form({ seed, nodes, parameters }: LabOptions): void {
     const ids = nodes.map(({ name }) => nodeIdOf(name));
@@ -269,7 +268,7 @@ export class SimulatedWorld extends WatchedWorld {
         const node = this.idOf(act.node);
         const state = this.watch.stateOf(node);
         if (state !== "down" || this.#simulator.isLight(node))
-          throw refusal("not-so", `${act.node} is not down, or cannot come back`);
+          throw refusal("not-so", `${act.node} is not down, or cannot be restarted`);
         return () => simulator.restart(node);
       }
       case "freeze": {
@@ -308,8 +307,8 @@ export class SimulatedWorld extends WatchedWorld {
         const isUp = (node: NodeId): boolean => ["running", "frozen"].includes(this.watch.stateOf(node));
         const wanted = this.#servers.filter((node) => (act.down ? isUp(node) : this.watch.stateOf(node) === "down"));
         if (this.#servers.length === 0)
-          throw new LabError("not-able", "This world has no server. Nothing was done. Begin one with a server.");
-        if (wanted.length === 0) throw refusal("not-so", `the server is ${act.down ? "down" : "up"}`);
+          throw new LabError("not-able", "This world has no server. Nothing was done. Start a world with one.");
+        if (wanted.length === 0) throw refusal("not-so", `The server is already ${act.down ? "down" : "up"}`);
         return () => wanted.forEach((node) => (act.down ? simulator.crash(node) : simulator.restart(node)));
       }
       case "slow": {
@@ -341,7 +340,7 @@ export class SimulatedWorld extends WatchedWorld {
         const node = this.idOf(act.node);
         const address = recordAddress(act.key as Key, positionOf(act.key as Key));
         if (simulator.diskOf(node).get("records", address) === undefined)
-          throw refusal("not-so", `${act.node} has no sound record of ${act.key}`);
+          throw refusal("not-so", `${act.node} has no intact record of ${act.key}`);
         return () => simulator.diskOf(node).damage("records", address);
       }
       case "disk-slow": {
@@ -363,7 +362,7 @@ export class SimulatedWorld extends WatchedWorld {
         this.#underWay(act.flight, true);
         return () => network.duplicateFlight(act.flight);
       case "catch":
-        throw refusal("not-able", "In this world a message can be touched on its way: choose it");
+        throw refusal("not-able", "In a simulated world, select a message in flight instead");
       case "load":
         return () => {
           this.#load?.stop();
@@ -405,7 +404,7 @@ export class SimulatedWorld extends WatchedWorld {
     return names.map((name) => this.idOf(name));
   }
 
-  /** A node that exists, frozen or not. */
+  /** Looks up a node that is up, whether running or frozen. */
   #alive(name: string): NodeId {
     const node = this.idOf(name);
     const state = this.watch.stateOf(node);
@@ -420,19 +419,19 @@ export class SimulatedWorld extends WatchedWorld {
   }
 
   #assertNew(name: string): void {
-    if (this.#nodes.has(name)) throw refusal("invalid", `There is a node ${name} already`);
+    if (this.#nodes.has(name)) throw refusal("invalid", `A node named ${name} already exists`);
     if (this.#nodes.size >= NODES_EVER_MAX)
-      throw refusal("too-many", `A world has ${NODES_EVER_MAX} nodes at most, over all its time`);
+      throw refusal("too-many", `A world can have at most ${NODES_EVER_MAX} nodes, including former ones`);
   }
 
-  /** `moving`: refuse messages that are held back, too. */
+  /** Throws unless the message is in flight. With `moving`, also throws if the message is held. */
   #underWay(flight: number, moving = false): void {
     const found = this.watch.recorder.flight(flight);
     if (found === undefined || found.endedAt !== undefined)
-      throw refusal("unknown-flight", `Message ${flight} is not on its way, or not any more`);
+      throw refusal("unknown-flight", `Message ${flight} is not in flight`);
     const isThere = found.fate === "held" && found.arrivesAt !== undefined;
     if (isThere || (moving && found.fate === "held"))
-      throw refusal("not-so", `Message ${flight} is kept back, or waits at its receiver`);
+      throw refusal("not-so", `Message ${flight} is being held or is queued at its receiver`);
   }
 
   // Clients
@@ -492,7 +491,7 @@ function isServer({ capacity }: StartingNode): boolean {
   return capacity === 0;
 }
 
-/** The name in hexadecimal. So nodes are ordered by name, and the ring does not depend on random numbers. */
+/** The node id is the name in hexadecimal, so nodes sort by name and the ring does not depend on randomness. */
 export function nodeIdOf(name: string): NodeId {
   return toHex(utf8Encode(name)).padEnd(32, "0") as NodeId;
 }

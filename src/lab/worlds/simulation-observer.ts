@@ -19,7 +19,7 @@ import { isTraced, type Asked, Tracer, type UnderWay, askedIn } from "../trace/t
 import { TraceRecorder } from "../trace/trace-recorder.ts";
 import type { NodeState } from "./world.ts";
 
-/** The number of running client requests that are remembered. */
+/** The maximum number of in-flight client requests to track. */
 const REQUESTS_MAX = 10_000;
 
 export class SimulationObserver {
@@ -36,7 +36,7 @@ export class SimulationObserver {
   readonly #nameOf = (node: NodeId): string => this.simulator.nameOf(node);
   readonly #tracer: Tracer;
   readonly #gone = new Set<NodeId>();
-  /** Running requests of clients. */
+  /** Client requests in flight. */
   readonly #asked = new LatestMap<RequestId, UnderWay>(REQUESTS_MAX);
   #simulator: Simulator | undefined;
   #beganAt: Millis = 0;

@@ -1,6 +1,6 @@
 /**
- * The common part of all worlds that run on a simulator: it answers what the observer knows. Each world adds
- * how time passes and what users can do.
+ * The base class of all worlds that run on a simulator. It answers queries from the observer's data. Subclasses define
+ * how time advances and which actions users can perform.
  */
 
 import {

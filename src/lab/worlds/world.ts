@@ -1,14 +1,14 @@
 /**
- * The data behind every view of the lab: nodes, messages under way, and a trace of everything that happened.
- * There are two kinds of worlds. In a simulated one time is virtual and everything is known exactly. In a
- * world of real tabs some things are unknown and some actions impossible; `abilities` lists the possible
- * ones. All data is plain, so that views may keep and compare it.
+ * The data model behind every lab view: nodes, messages in flight, and a trace of everything that happened. There are
+ * two kinds of world. In a simulated world, time is virtual and everything is known exactly. In a world of real tabs,
+ * some state is unknown and some actions are impossible; `abilities` lists the supported ones. All data is plain, so
+ * views can keep and compare it.
  *
- * Times are milliseconds since the world began. Actions refer to nodes by short names, which are the same in
- * every replay.
+ * Times are milliseconds since the world began. Actions refer to nodes by short names, which are the same in every
+ * replay.
  *
- * Limits: the latest TRACE_RECORDS_MAX records (sometimes up to a tenth more) and FLIGHTS_ENDED_MAX ended
- * flights are kept. Numbers of records and ids of flights never change.
+ * Limits: the latest TRACE_RECORDS_MAX records (sometimes up to a tenth more) and FLIGHTS_ENDED_MAX ended flights are
+ * kept. Record numbers and flight ids never change.
  */
 
 import type { Clock, DvvSet } from "../../core/replica/dvvset.ts";
@@ -38,7 +38,7 @@ export interface LabWorld {
   readonly cuts: readonly { readonly from: NodeId; readonly to: NodeId }[];
   /** Whether the server is down, or the tabs behave as if it were; undefined without a server. */
   readonly serverDown: boolean | undefined;
-  /** Flights that ended recently, in order of their end, then those under way. */
+  /** Recently ended flights in the order they ended, followed by the messages still in flight. */
   readonly flights: readonly Flight[];
   /** Flights that have not ended. Views draw them in every frame. */
   readonly flightsUnderWay: readonly Flight[];
@@ -48,19 +48,19 @@ export interface LabWorld {
   viewOf(node: NodeId): NodeView | undefined;
   /** The node's statistics since its start. */
   statisticsOf(node: NodeId): StatisticsSnapshot | undefined;
-  /** What its disk contains for a key. */
+  /** What the node's disk holds for a key. */
   recordsOf(node: NodeId, key: Key): RecordsOfKey;
-  /** The keys on its disk, without hints, if the world can know them. */
+  /** The keys on the node's disk, excluding hints. Not every world supports this. */
   storedAt?(node: NodeId): readonly StoredKey[];
   /** The load that is running. */
   readonly load?: LoadStatus | undefined;
-  /** As this node sees the ring; undefined if it is not running or has no view. */
+  /** The key's preference list in this node's view; undefined if the node is not running or has no view. */
   preferenceListAt(node: NodeId, key: Key): PreferenceList | undefined;
   /** The lists of all partitions, in order; empty if the node has no view. */
   listsAt(node: NodeId): readonly PreferenceList[];
   /** What a membership change would move, as this node sees the ring; undefined if it has no view. */
   planAt(node: NodeId, change: PlannedChange): Plan | undefined;
-  /** What its disk contains for a partition; undefined if the world cannot know. */
+  /** What the node's disk holds for a partition; undefined if the world does not have that information. */
   treeOf(node: NodeId, partition: Partition): PartitionTree | undefined;
   /** The content of a flight; undefined if it is unknown or no longer kept. */
   letterOf(flight: number): Letter | undefined;
@@ -69,8 +69,8 @@ export interface LabWorld {
 }
 
 /**
- * frozen: it gets no processor time. down: ended, with its disk intact. wiped: ended, and its disk is lost.
- * gone: it left or was removed, and has deleted its data.
+ * frozen: gets no CPU time. down: stopped, with its disk intact. wiped: stopped, and its disk is lost. gone: left or
+ * was removed, and has deleted its data.
  */
 export type NodeState = "running" | "frozen" | "down" | "wiped" | "gone";
 
@@ -80,32 +80,32 @@ export interface LabNode {
   readonly state: NodeState;
   readonly zone: string;
   readonly capacity: number;
-  /** Its tab is in the background. */
+  /** The node's tab is in the background. */
   readonly hidden: boolean;
-  /** The error of its wall clock. */
+  /** The offset of the node's wall clock. */
   readonly clockSkewMs: Millis;
   readonly isLight: boolean;
   /** A member without data that introduces nodes to each other. */
   readonly isServer: boolean;
   readonly diskFull: boolean;
-  /** How many times longer its disk and its messages take; normally 1. */
+  /** Slowdown factors for the node's disk and messages; normally 1. */
   readonly diskSlowness: number;
   readonly networkSlowness: number;
-  /** How much longer messages to and from it take. */
+  /** Extra latency for messages to and from the node. */
   readonly addedLatencyMs: Millis;
-  /** How late its replica answers requests; Infinity: never. */
+  /** How late the node's replica replies to requests. Infinity means that it never replies. */
   readonly grayMs: Millis;
 }
 
-/** It has not ended, though it may be frozen. */
+/** Whether the node is running or frozen. */
 export const isUp = ({ state }: LabNode): boolean => state === "running" || state === "frozen";
 export const isServing = ({ state, isLight }: LabNode): boolean => state === "running" && !isLight;
 
 export interface RecordsOfKey {
   readonly record: DvvSet | undefined;
-  /** The node does not report to the lab, so it may have the key all the same. */
+  /** The node does not report to the lab, so it is unknown whether it has the key. */
   readonly isUnknown?: boolean;
-  /** The checksum of its record is wrong. */
+  /** The record is corrupt: its checksum does not match. */
   readonly damaged: boolean;
   readonly hints: readonly { readonly target: NodeId; readonly set: DvvSet }[];
   /** The latest dot that this node itself minted, which its record also contains. */
@@ -124,11 +124,11 @@ export interface Letter {
 /** The records of one partition on a disk, and the sums of the leaves of its Merkle tree. */
 export interface PartitionTree {
   readonly partition: Partition;
-  /** The number in the whole ring. */
+  /** The number of partitions in the whole ring. */
   readonly partitions: number;
   /** Leaves that are not 0, in order. */
   readonly leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[];
-  /** In the order of the disk. `set` is undefined if the record is damaged. */
+  /** In storage order. `set` is undefined if the record is corrupt. */
   readonly records: readonly { readonly key: Key; readonly set: DvvSet | undefined }[];
 }
 
@@ -145,12 +145,12 @@ export interface LoadStatus {
   readonly failed: number;
 }
 
-/** The labels of requests of a load begin with this. */
+/** The label prefix of requests from the load generator. */
 export const LOAD_LABEL = "load: ";
 
 /**
- * held: it waits behind a cut or at a frozen node. late: it arrived later than it should have. unseen: nobody
- * reports what became of it.
+ * held: blocked by a network partition or queued at a frozen node. late: arrived later than it should have. unseen: the
+ * outcome was not reported.
  */
 export type Fate = "under-way" | "held" | "arrived" | "late" | "lost" | "dropped" | "unseen";
 
@@ -159,7 +159,7 @@ export interface Flight {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly kind: Message["kind"];
-  /** What a message of the tables is about. */
+  /** The topic of a table message. */
   readonly topic?: TableTopic | undefined;
   readonly key: Key | undefined;
   readonly label: string;
@@ -175,25 +175,25 @@ export interface Flight {
   /** The client request that it belongs to. */
   readonly request: RequestId | undefined;
   readonly role: Role | undefined;
-  /** The number of the record of its sending; 0 if it was sent before the trace began. */
+  /** The number of the trace record for the send; 0 if the message was sent before the trace began. */
   readonly sentRecord: number;
 }
 
 /**
- * Why a node is contacted for a request. hint: it keeps the write in place of an owner. handoff: a hint is
- * delivered to its owner. reply: an answer.
+ * Why a node is contacted for a request. counted: it is a quorum member. hint: it stores the write on behalf of an
+ * owner. handoff: a hint is delivered to its owner. reply: the message is a response.
  */
 export type Role = "coordinator" | "counted" | "joining" | "fallback" | "hint" | "repair" | "handoff" | "reply";
 
-/** One event at a node, or, without a node, in the world. */
+/** One event at a node, or a world-level event if there is no node. */
 export interface TraceRecord {
   /** Counts from 1, without gaps. */
   readonly number: number;
   readonly at: Millis;
   readonly node: NodeId | undefined;
-  /** One line for people. */
+  /** A one-line, human-readable description. */
   readonly label: string;
-  /** How many records of each node are known here, in the order of `nodes`. Empty for events of the world. */
+  /** The vector clock, with one entry per node in the order of `nodes`. Empty for world-level events. */
   readonly clock: CausalClock;
   readonly key: Key | undefined;
   /** The client request that it belongs to. */
@@ -217,11 +217,11 @@ interface MessageTold {
 export interface CallAnswer {
   /** taken: nothing was written, because the key has a value. */
   readonly outcome: "written" | "taken" | "read" | "refused";
-  /** What it found; `undefined` for a tombstone. A write to a table that succeeds has read nothing. */
+  /** The values read; `undefined` for a tombstone. A successful table write reads nothing. */
   readonly values: readonly (string | undefined)[];
-  /** The code of a refusal, or "ended" if the node ended first. */
+  /** The error code if the call was refused, or "ended" if the node stopped first. */
   readonly why?: string;
-  /** The others are a table's. `votes`: those that a refusing node reached and missed. */
+  /** The remaining fields apply to tables only. `votes`: the voters that a refusing node did and did not reach. */
   readonly votes?: VoteCount;
   readonly mayTakeEffect?: boolean;
   readonly report?: TableReport;
@@ -231,7 +231,7 @@ export type TraceEvent =
   | (MessageTold & { readonly what: "sent" })
   | (MessageTold & {
       readonly what: "received";
-      /** The number of the record of its sending; 0 if it was sent before the trace began. */
+      /** The number of the trace record for the send; 0 if the message was sent before the trace began. */
       readonly sentRecord: number;
     })
   | /** Lost on the way. Neither end knows, so this is an event of the world. */ {
@@ -277,9 +277,9 @@ export type TraceEvent =
   | /** A fault or an action. */ { readonly what: "world" };
 
 /**
- * Why something is impossible. unknown-node, unknown-flight: it does not exist. not-able: this kind of world
- * cannot do it. not-so: the node is not in the right state. invalid: a number or name is not allowed.
- * too-many: a limit is reached. bad-run: a text is not a run, or comes from a newer build.
+ * Why an action was rejected. unknown-node, unknown-flight: the node or message does not exist. not-able: this kind of
+ * world does not support the action. not-so: the node is in the wrong state. invalid: a number or name is not allowed.
+ * too-many: a limit was reached. bad-run: a string is not an encoded run, or comes from a newer build.
  */
 export type LabErrorCode =
   | "unknown-node"

@@ -1,4 +1,4 @@
-/** The lessons about clocks: how each schedule harms plain vector clocks, and that dots are not harmed. */
+/** The clock lessons: each schedule makes plain vector clocks misbehave, while dots stay correct. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -166,8 +166,7 @@ describe("truncation", () => {
     const cut: DvvSet = { ...whole, clock: whole.clock.filter((dot) => dot.actor !== actor) };
     expect(times(sync(old, whole))).toEqual([2]);
     expect(times(sync(old, cut))).toEqual([1, 2]);
-    // The actor continues from a record that has forgotten it, so other replicas take its next dot for a
-    // known one.
+    // The actor continues from a record that lost its entry, so other replicas mistake its next dot for a known one.
     expect(times(sync(whole, put(whole, [], 3)))).toEqual([2, 3]);
     expect(times(sync(whole, put(cut, [], 3)))).toEqual([2]);
   });

@@ -1,12 +1,12 @@
 /**
- * Runs a schedule of writes and merges for one key on a few replicas, with a chosen kind of clock: dotted
- * version vectors, as the store uses them, or the plain vector clocks of the paper (section 4.4). The same
- * schedule with both shows why dots are needed. No real nodes run: plain data in, plain data out, for the lab
- * to draw. `clock-schedules.ts` has the schedules.
+ * Runs a schedule of writes and merges for one key on a few replicas, with a chosen kind of clock: the dotted version
+ * vectors that the store uses, or the paper's plain vector clocks (section 4.4). Running the same schedule with both
+ * shows why dots are needed. No real nodes run; the result is plain data for the lab to render. The schedules are in
+ * `clock-schedules.ts`.
  *
- * Every put is acknowledged. This also records what each client had seen when it wrote. A write is **lost**
- * if no replica has it and no later writer had seen it. A sibling is **false** if it stands beside a write
- * whose client had seen it. Limits: those of the schedule.
+ * Every put is acknowledged, and the run records what each client had seen when it wrote. A write is **lost** if no
+ * replica has it and no later writer had seen it. A sibling is **false** if it coexists with a write whose client had
+ * seen it. Limits: those of the schedule.
  */
 
 import { unreachable } from "../../base/assert.ts";
@@ -23,10 +23,7 @@ import {
   truncate,
 } from "./vector-clock.ts";
 
-/**
- * The kind of clock, and how it is used. Plain clocks leave open which party counts; these are the ways that
- * were tried.
- */
+/** The kind of clock and how it is used. Plain clocks do not specify who increments; these are the variants tried. */
 export type Method =
   | {
       readonly clocks: "dots";
@@ -46,9 +43,7 @@ export type Method =
       readonly handling: "count-on-context" | "count-on-node" | "one-for-the-record";
       /** Whether the counters belong to coordinators or to clients. */
       readonly actors: "nodes" | "clients";
-      /**
-       * The maximum number of entries; older ones are cut when the clock is written. Undefined: no maximum.
-       */
+      /** The maximum number of entries, or undefined for no limit. Older entries are truncated on write. */
       readonly entriesMax: number | undefined;
     };
 
@@ -67,7 +62,7 @@ type Deed =
   /** The node restarts with an empty disk. */
   | { readonly does: "lose-disk"; readonly node: string };
 
-/** `says`: what happens, in words for readers. */
+/** `says` is a human-readable description of the step. */
 export type LessonStep = Deed & { readonly says?: string | undefined };
 
 export interface Schedule {
@@ -105,11 +100,11 @@ export interface Frame {
   readonly got: readonly string[] | undefined;
   /** Nodes whose data has changed. */
   readonly changed: readonly string[];
-  /** Entries that were cut from a clock in this step, the oldest first. */
+  /** Entries that were truncated from a clock in this step, oldest first. */
   readonly cut: readonly ShownEntry[];
   /** Acknowledged writes that are gone, overwritten by clients that had not seen them. */
   readonly lost: readonly string[];
-  /** Siblings that another write beside them had replaced. */
+  /** Siblings that are still present although another sibling superseded them. */
   readonly falseSiblings: readonly { readonly node: string; readonly write: string; readonly replacedBy: string }[];
 }
 
@@ -326,8 +321,8 @@ function contextOf(versions: readonly Version[]): VectorClock {
 }
 
 /**
- * The paper's way: each version has its own clock. If two versions have equal clocks, one is taken for the
- * other: the later put wins, and in a merge the replica keeps its own.
+ * The paper's approach: each version has its own clock. Two versions with equal clocks are treated as the same version:
+ * the later put wins, and in a merge the replica keeps its own.
  */
 function oneForEachVersion({ handling, actors, entriesMax }: Plain): Keeping<readonly Version[], VectorClock> {
   return {
@@ -337,7 +332,7 @@ function oneForEachVersion({ handling, actors, entriesMax }: Plain): Keeping<rea
       const actor = actors === "nodes" ? node : client;
       const known = handling === "count-on-node" ? mergeClocks(context, contextOf(held)) : context;
       const whole = increment(context, actor, at, counterIn(known, actor) + 1);
-      // Compare with the complete clock, because the coordinator still knows what it cuts.
+      // Compare against the untruncated clock, because the coordinator still has the entries that it drops.
       const kept = held.filter((version) => !isAncestor(version.clock, whole));
       const { clock, cut } = truncate(whole, entriesMax ?? Number.POSITIVE_INFINITY);
       return { held: [...kept, { write, clock }].sort(byWrite), cut };
@@ -362,7 +357,7 @@ interface Lump {
   readonly writes: readonly string[];
 }
 
-/** Riak's way before dots: one clock for all siblings, which cannot say which of them a context has seen. */
+/** Riak's approach before dots: one clock for all siblings, which cannot tell which siblings a context has seen. */
 function oneForTheRecord({ actors, entriesMax }: Plain): Keeping<Lump, VectorClock> {
   const shortened = (clock: VectorClock) => truncate(clock, entriesMax ?? Number.POSITIVE_INFINITY);
   return {

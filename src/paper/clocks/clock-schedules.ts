@@ -1,6 +1,6 @@
 /**
- * Lessons about clocks, as data for `clock-comparison.ts`. Each has a schedule and the methods to run it
- * with: first those that it harms, then dots. `clock-comparison.test.ts` shows the results.
+ * Lessons about clocks, as data for `clock-comparison.ts`. Each lesson has a schedule and the methods to run it with:
+ * first the methods that misbehave on it, then dots. `clock-comparison.test.ts` shows the results.
  */
 
 import { ENTRIES_USUAL } from "./vector-clock.ts";

@@ -1,12 +1,13 @@
 /**
- * The plain vector clock of the paper (section 4.4): a list of (node, counter) pairs for each version. Each pair has
- * the time of the node's last write, by which long clocks are cut. Only lessons use it; nodes use `dvvset.ts`, because
- * - a clock says which writes a version builds on, but not which write the version itself is, so two clients that
- *   write through one coordinator lose a write or get siblings that never go away
- * - after a cut, overwritten or deleted values return, and new writes of a forgotten actor may be dropped as old.
- *   Nodes warn at CLOCK_ENTRIES_WARN instead.
+ * The paper's plain vector clock (section 4.4): a list of (node, counter) pairs for each version. Each pair has the
+ * time of the node's last write, which is used to truncate long clocks. Only lessons use this module. Nodes use
+ * `dvvset.ts`, for two reasons:
+ * - A clock says which writes a version builds on, but does not identify the version's own write. Two clients that
+ *   write through one coordinator therefore lose a write or get siblings that never go away.
+ * - After truncation, overwritten or deleted values reappear, and new writes from a forgotten actor may be dropped as
+ *   old. Nodes warn at CLOCK_ENTRIES_WARN instead of truncating.
  *
- * `clock-schedules.ts` shows each case.
+ * `clock-schedules.ts` demonstrates each case.
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
@@ -68,9 +69,7 @@ export function increment(
   return [...others, { node, counter, at }].sort((a, b) => (a.node < b.node ? -1 : 1));
 }
 
-/**
- * Cuts the oldest entries beyond `entriesMax`, by time and then by node. `cut` lists them, the oldest first.
- */
+/** Drops the oldest entries beyond `entriesMax`, ordered by time and then by node. `cut` lists them, oldest first. */
 export function truncate(
   clock: VectorClock,
   entriesMax: number,

@@ -32,7 +32,7 @@ export const ENTRIES = [32, 64, 128, 256, 512, 1_024, 2_048, 4_096] as const;
 export const BYTES = [576, 640, 768, 1_024, 1_536, 2_560, 4_608, 8_704] as const;
 const STRATEGIES = [1, 2, 3] as const;
 
-/** Over the clusters of all seeds. */
+/** The spread of a measurement across the clusters of all seeds. */
 export interface Spread {
   readonly mean: number;
   readonly least: number;
@@ -57,7 +57,7 @@ export interface Figure8 {
   readonly byBytes: readonly Point[];
 }
 
-/** The statements of the paper about figure 8, with the sizes at which they hold here. */
+/** The paper's claims about figure 8, with the sizes at which they hold here. */
 export interface Verdict {
   readonly strategy3Best: readonly number[];
   readonly strategy2Worst: readonly number[];

@@ -45,7 +45,7 @@ export interface CoordinationFigures {
   readonly coordination: Coordination;
   readonly reads: Latencies;
   readonly writes: Latencies;
-  /** Answered requests. If any request failed, there are no figures. */
+  /** The number of completed requests. If any request fails, the measurement throws. */
   readonly requests: number;
   /** Messages that members sent for one request, to each other or to clients. */
   readonly messagesPerRequest: number;
@@ -68,7 +68,7 @@ export function sampleWay(prng: Prng): Millis {
   return ms * (1 + prng.below(1_024) / 1_024);
 }
 
-/** Measures this many requests, half of them reads. The same seed gives the same figures. */
+/** Measures this many requests, half of them reads. The same seed gives the same results. */
 export function measureCoordination(coordination: Coordination, requests: number, seed: number): CoordinationFigures {
   const prng = Prng.fromNumber(seed);
   const [reads, writes]: [Millis[], Millis[]] = [[], []];
@@ -96,7 +96,7 @@ export function measureCoordination(coordination: Coordination, requests: number
     const key = `carts/${prng.below(KEYS)}` as Key;
     const get: Request = (node, answer) => simulator.get(node, key, {}, answer);
     ask(light, reads, get, (got) => {
-      if (got.outcome !== "got") throw new Error(`a get of ${key} failed where nothing fails`);
+      if (got.outcome !== "got") throw new Error(`a get of ${key} failed in a run without faults`);
       const [value, operation] = [utf8Encode(`${begun}`), prng.hex(16) as OperationId];
       const write = {
         value,
@@ -111,12 +111,12 @@ export function measureCoordination(coordination: Coordination, requests: number
     });
   }
 
-  /** Asks the light client, or a random member across the network, and records how long the client waited. */
+  /** Sends a request to the light client, or to a random member over the network, and records the latency. */
   function ask(light: NodeId | undefined, waited: Millis[], send: Request, done: (result: ClientResult) => void): void {
     const from = simulator.now;
     const answered = (result: ClientResult | undefined): void => {
       if (result === undefined || result.outcome === "failed")
-        throw new Error(`a request failed where nothing fails: ${JSON.stringify(result)}`);
+        throw new Error(`a request failed in a run without faults: ${JSON.stringify(result)}`);
       waited.push(simulator.now - from);
       done(result);
     };

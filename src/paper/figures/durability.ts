@@ -59,7 +59,7 @@ export interface Latency {
   readonly mode: Mode;
   readonly puts: number;
   readonly failed: number;
-  /** From the call to the answer. */
+  /** Latency from the call to the response. */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly p999Ms: number;
@@ -82,7 +82,7 @@ export interface Loss {
 class Cluster {
   readonly simulator: Simulator;
   readonly acknowledged: Key[] = [];
-  /** Starts of nodes that reported a possible loss. */
+  /** The number of node starts that reported possible data loss. */
   reported = 0;
   readonly #prng: Prng;
   readonly #mode: Mode;
@@ -112,7 +112,7 @@ class Cluster {
     const founder = this.simulator.add({ name: "n0", config, found, seeds: [] });
     for (let i = 1; i < NODES; i++) this.simulator.add({ name: `n${i}`, config, seeds: [founder] });
     this.simulator.runUntil(WARM_UP_MS);
-    // The first buffered write of a node only stores that it now buffers, so do this before the measurement.
+    // A node's first buffered write only persists the fact that it buffers, so warm up before measuring.
     for (let i = 0; i < 50; i++) this.#put(() => {});
     this.simulator.runUntil(WARM_UP_MS + 1_000);
   }
@@ -144,7 +144,7 @@ class Cluster {
     });
   }
 
-  /** Ends all nodes at the same time. */
+  /** Stops all nodes simultaneously. */
   end(powerFails: boolean): void {
     const nodes: readonly NodeId[] = [...this.simulator.running];
     for (const node of nodes) this.simulator.crash(node);
@@ -181,7 +181,7 @@ export function measureLatency(seed: number, mode: Mode, seconds: number): Laten
   return { mode, puts: all.count, failed, p50Ms: ms(all, 50), p99Ms: ms(all, 99), p999Ms: ms(all, 99.9), series };
 }
 
-/** Ends all nodes at the same time under load, once in each of several new clusters. */
+/** Stops all nodes simultaneously under load, once in each of several new clusters. */
 export function measureLoss(seed: number, mode: Mode, fault: Loss["fault"], trials: number): Loss {
   let acknowledged = 0;
   let lost = 0;

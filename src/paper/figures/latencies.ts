@@ -65,7 +65,7 @@ export interface Waited {
 }
 
 export interface PartOfDay {
-  /** Its first hour. */
+  /** The first hour of this part of the day. */
   readonly fromHour: number;
   readonly perSecond: number;
   readonly reads: Waited;

@@ -1,4 +1,4 @@
-/** The stored figures: complete, in the right format, and reproducible where that is cheap. */
+/** Checks that the stored results are complete, well formed, and reproducible where recomputing is cheap. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -14,7 +14,7 @@ import { PAPER_VERSIONS, type VersionFigures, measureVersions } from "./versions
 export interface PaperParameters {
   /** For figure 4. */
   readonly days: number;
-  /** For the versions. */
+  /** For the version counts of section 6.3. */
   readonly watchedSeconds: number;
   /** The number of clusters for each placement. */
   readonly clusters: number;

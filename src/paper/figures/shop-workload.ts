@@ -47,14 +47,14 @@ export class Shop {
     this.members = this.simulator.nodes;
   }
 
-  /** Writes into each of these carts, and returns when all writes are answered. */
+  /** Writes to each of these carts, and returns when all writes are acknowledged. */
   fill(carts: readonly Key[]): void {
     let [next, filled] = [0, 0];
     const fillOne = (): void => {
       const cart = carts[next++];
       if (cart === undefined) return;
       this.write(cart, undefined, (put) => {
-        if (put === undefined) throw new Error(`${cart} could not be filled where nothing fails`);
+        if (put === undefined) throw new Error(`${cart} could not be filled in a run without faults`);
         filled++;
         fillOne();
       });
@@ -63,7 +63,7 @@ export class Shop {
     while (filled < carts.length) this.simulator.step();
   }
 
-  /** Answers once: undefined if the read failed or no node is running. */
+  /** Calls `answered` once, with undefined if the read failed or no node is running. */
   read(cart: Key, answered: (got: Got | undefined, tookMs: Millis) => void): void {
     const from = this.simulator.now;
     const member = this.prng.pick(this.simulator.running);
@@ -74,7 +74,7 @@ export class Shop {
       );
   }
 
-  /** Writes the cart that was read; answers like `read`. Returns the id of the write. */
+  /** Writes the cart that was read, and calls `answered` as `read` does. Returns the id of the write. */
   write(cart: Key, seen: Got | undefined, answered: (put: Put | undefined, tookMs: Millis) => void): OperationId {
     const from = this.simulator.now;
     const operation = this.prng.hex(16) as OperationId;

@@ -37,7 +37,7 @@ const AFTERWARDS_MS: Millis = 8_000;
 
 export interface Population {
   readonly name: string;
-  /** How many times longer than the others it is observed. */
+  /** How many times longer this population is observed than the others. */
   readonly times: number;
   /** The number of people's carts, and of people per cart. */
   readonly carts: number;
@@ -93,7 +93,7 @@ export interface VersionCounts {
   readonly counted: readonly number[];
   /** Reads that saw several versions, by cause. */
   readonly because: Readonly<Record<Cause, number>>;
-  /** Those reads of carts that robots write. */
+  /** How many of the reads with several versions were of carts that robots write. */
   readonly ofRobots: number;
 }
 
@@ -113,14 +113,14 @@ export const PAPER_VERSIONS = [99.94, 0.00057, 0.00047, 0.00009] as const;
 interface Written {
   /** When its writer began to read. */
   readonly readAt: Millis;
-  /** When its writer was told that the write is done; undefined if never. */
+  /** When the write was acknowledged; undefined if it never was. */
   doneAt: Millis | undefined;
 }
 
 /**
- * at once: each writer had read before the other's write was answered, so neither could know the other.
- * missed: the later writer read after the earlier write was acknowledged, but did not see it. unanswered: one
- * of the writers was never told that its write is done.
+ * "at once": the writes were concurrent, because each writer read before the other's write was acknowledged. "missed":
+ * the later writer read after the earlier write was acknowledged, but did not see it. "unanswered": one of the writes
+ * was never acknowledged.
  */
 export function causeOf(a: Written, b: Written): Cause {
   if (a.doneAt === undefined || b.doneAt === undefined) return "unanswered";
@@ -142,7 +142,7 @@ class Crowd {
    * The versions of each read that saw several. Their causes are determined at the end, when all answers are known.
    */
   readonly #several: (readonly Written[])[] = [];
-  /** The counts of nodes that have crashed since. */
+  /** The accumulated statistics of nodes that have crashed. */
   #ended = NO_STATISTICS;
   #requests = 0;
   #failed = 0;
@@ -229,7 +229,7 @@ class Crowd {
     if (cart.startsWith("robots/")) this.#ofRobots++;
   }
 
-  /** Versions from filling the carts were done before the first read. */
+  /** Versions written while filling the carts count as acknowledged before the first read. */
   #writtenBy({ operation }: Sibling): Written {
     return this.#written.get(operation) ?? { readAt: 0, doneAt: 0 };
   }
