@@ -358,7 +358,7 @@ describe("driver", () => {
     storage.releaseCommits();
     storage.holdCommits();
     const closing = driver.close();
-    await expect(closed.catch((error: unknown) => error)).resolves.toBeDefined();
+    await expect(closed).rejects.toBeInstanceOf(NotReadyError);
     storage.releaseCommits();
     await closing;
     await expect(driver.get(key("a"), undefined, undefined)).rejects.toBeInstanceOf(NotReadyError);
