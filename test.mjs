@@ -28,7 +28,7 @@ import {
 const BACKGROUND = { background: true };
 
 /** Slow tests that rarely break. The long checks run them, in the parts `unit` and `full`. */
-const WITHOUT_SLOW_UNIT_TESTS = "--exclude=src/paper/figures/**";
+const WITHOUT_SLOW_UNIT_TESTS = { env: { TABRING_OMIT_SLOW: "1" } };
 const WITHOUT_SLOW_BROWSER_TESTS = "--grep-invert=(class|rare-book|visitors)\\.e2e\\.ts.*@full";
 
 const check = (script, args, env = {}) => tool(script, args, { ...BACKGROUND, env });
@@ -61,7 +61,7 @@ async function browserTests() {
 }
 
 const FOREGROUND_STEPS = [
-  ["unit", "unit, property and contract tests", () => vitest([WITHOUT_SLOW_UNIT_TESTS])],
+  ["unit", "unit, property and contract tests", () => vitest([], WITHOUT_SLOW_UNIT_TESTS)],
   ["e2e", "build of the demo", buildDemo],
   ["e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
   ["e2e", "tests in real tabs", browserTests],

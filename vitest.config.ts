@@ -45,6 +45,9 @@ const chromium = (): BrowserConfigOptions => ({
 const propertySeed = Number(process.env["PROPERTY_SEED"] ?? 2_007);
 if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be an integer.");
 
+/** `npm test` leaves these slow tests to the long checks. Vitest's `--exclude` flag has no effect on projects. */
+const omitted = process.env["TABRING_OMIT_SLOW"] === "1" ? ["src/paper/figures/**"] : [];
+
 /** The examples import the package by its name. */
 const ownPackage = Object.entries(ENTRY_POINTS).map(([name, path]) => ({
   find: new RegExp(`^${name}$`),
@@ -82,7 +85,7 @@ export default defineConfig({
           // because the only module-level state is caches.
           isolate: false,
           include: ["{src,signaling,app,e2e,bench,tool}/**/*.test.ts"],
-          exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**"],
+          exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**", ...omitted],
         },
       },
       {

@@ -64,7 +64,7 @@ export function run(
   });
 }
 
-/** Runs a script from `node_modules` with the current Node binary. No shell is involved, so it works on every system. */
+/** Runs a script from `node_modules` with the current Node binary. This needs no shell, so it works everywhere. */
 export function runTool(script, args, options) {
   return run(process.execPath, [join(root, "node_modules", script), ...args], options);
 }

@@ -464,8 +464,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     commands: ["paper:latencies", "bench", "paper:coordination"],
     invariants: ["statistics"],
     limits:
-      "The paper's 300 ms and 200 ms belong to its machines and are not targets here. Figure 4 shows three compressed " +
-      "days on simulated disks.",
+      "The paper's 300 ms and 200 ms belong to its machines and are not targets here. Figure 4 shows three " +
+      "compressed days on simulated disks.",
   },
   D41: {
     from: "Dynamo 6.4, table 2",
@@ -647,8 +647,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: ["src/core/load/peer-limits.ts"],
     points: ["peer limited"],
     limits:
-      "There is no cluster-wide budget: each node refills by its own clock, so a peer may use its full share at every " +
-      "node. The further limit is `requestsMax` of a node.",
+      "There is no cluster-wide budget: each node refills by its own clock, so a peer may use its full share at " +
+      "every node. The further limit is `requestsMax` of a node.",
   },
   E7: {
     from: "DynamoDB 4.4",

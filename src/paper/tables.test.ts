@@ -53,7 +53,7 @@ test("the items of a partition key come in the order of their sort keys; a trans
 });
 
 // Paper: E2.
-test("the three voters are in three zones; strong reads go to the leader, and eventual reads to a local replica", () => {
+test("the voters span three zones; strong reads go to the leader, and eventual reads to a local replica", () => {
   const { simulator, nodes, write, orders } = shop(["a", "a", "a", "a", "b", "b", "b", "c"]);
   const [leader, other] = [nodes[0]!, nodes.at(-1)!];
   const seats = simulator.inspect(leader)!.tables!.reached;
