@@ -42,7 +42,7 @@ test.each<[object, string]>([
   [{ history: { carts: 1_000 } }, "the history of carts"],
   [{ quorum: { n: 2, w: 3 } }, "w is 3"],
   [{ removeAfterMs: 10 }, "removeAfterMs is 10"],
-  [{ removeAfterMs: 60_000, reapAfterMs: 60_000 }, "exclude each other"],
+  [{ removeAfterMs: 60_000, reapAfterMs: 60_000 }, "cannot be combined"],
   [{ static: "." }, "Did you mean `staticFolder`?"],
   [{ staticFolder: "no-such-folder" }, "a folder that exists"],
   [{ http: createServer() }, "a listening node:http"],

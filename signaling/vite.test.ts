@@ -78,5 +78,5 @@ test("wrong options and a data folder that would be published are refused", asyn
 
 test("the plugin takes the options that all members share, and validates them immediately", () => {
   expect(tabring({ history: { carts: { keepMs: 1_000 } }, reapAfterMs: 1_000, salvage: true }).name).toBe("tabring");
-  expect(() => tabring({ reapAfterMs: 60_000, removeAfterMs: 60_000 })).toThrow("exclude each other");
+  expect(() => tabring({ reapAfterMs: 60_000, removeAfterMs: 60_000 })).toThrow("cannot be combined");
 });
