@@ -1,4 +1,4 @@
-/** Uses the documentation site as a reader does, served as static files from a subfolder. `npm run docs:build` first. */
+/** Uses the documentation site as a reader does, served from a subfolder. Run `npm run docs:build` first. */
 
 import { once } from "node:events";
 import { existsSync } from "node:fs";

@@ -48,7 +48,9 @@ test("when disks are full the error says so, and does not ask for more nodes", a
     const error = await errorOf(first.put(key, value));
     expect(error).toMatchObject({ needed: 2, answered: [], mayTakeEffect: true });
     expect([...error.refused].sort()).toEqual(ownersOf(first.preferenceList(key)).sort());
-    expect(error.message).toMatch(/^The put needed 2 copies and got 0\. The disks of .* rejected the write \(full or failing\)\./);
+    expect(error.message).toMatch(
+      /^The put needed 2 copies and got 0\. The disks of .* rejected the write \(full or failing\)\./,
+    );
     expect(error.message).toContain(`${UNKNOWN} Free disk space, then retry with the same operation id.`);
     expect(error.message).not.toMatch(/back|or lower/);
   }

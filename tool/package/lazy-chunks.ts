@@ -81,7 +81,8 @@ export async function buildLazyChunk(
   const [chunk, parameters] = [withSuffix(path, "lazy"), passed.join(", ")];
   edits.trim().prepend([...packageImports, `export default (${parameters}) => {\n`].join("\n"));
   edits.append(`\nreturn { ${returned.join(", ")} };\n};`);
-  const load = `export const load = () => import(${specifier(path, chunk)}).then((lazy$) => lazy$.default(${parameters}));`;
+  const imported = `import(${specifier(path, chunk)})`;
+  const load = `export const load = () => ${imported}.then((lazy$) => lazy$.default(${parameters}));`;
   return [
     [withSuffix(path, "load"), generated([...loaderImports, load].join("\n"))],
     [chunk, withEdits(bundled, edits)],

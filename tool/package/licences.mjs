@@ -14,7 +14,7 @@ function folderOf(name, dependent) {
   return folder;
 }
 
-/** The licence texts of the packages that own `files`, and of their dependencies. Throws if a package has no licence. */
+/** The licence texts of the packages that own `files`, and of their dependencies. Throws if one is missing. */
 export function licencesOf(files) {
   const folders = new Set(files.flatMap((file) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(file) ?? []));
   const texts = new Set();

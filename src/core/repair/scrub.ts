@@ -52,7 +52,12 @@ export class Scrub {
   /** Corrected sums that are being stored. */
   readonly #corrections = new Map<Ticket, Leaf>();
 
-  constructor(env: Environment, forest: MerkleForest, replica: Pick<Replica, "repairCorrupt">, corrected: LeafCorrected) {
+  constructor(
+    env: Environment,
+    forest: MerkleForest,
+    replica: Pick<Replica, "repairCorrupt">,
+    corrected: LeafCorrected,
+  ) {
     this.#env = env;
     this.#forest = forest;
     this.#replica = replica;
