@@ -9,7 +9,7 @@ import type { MarkdownRenderer } from "vitepress";
 const THEMES = { light: "default", dark: "dark" } as const;
 
 /** Narrower than the default, so that the text stays legible in the page's column. */
-const SEQUENCE = { width: 110, height: 44, actorMargin: 30, mirrorActors: false };
+const SEQUENCE = { width: 110, height: 44, actorMargin: 30, diagramMarginX: 8, mirrorActors: false };
 
 /** A Markdown plugin. A diagram with a syntax error, or of a type that is not registered here, fails the build. */
 export async function diagrams(markdown: MarkdownRenderer): Promise<void> {
