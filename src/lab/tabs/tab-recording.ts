@@ -38,7 +38,7 @@ import { type Flight, type TraceRecord, refusal } from "../worlds/world.ts";
 export const HOLD_MS: Millis = 1_500;
 export const LOST_MS: Millis = 5_000;
 export const CUT_LOST_MS: Millis = 700;
-/** After this long without a report a tab counts as silent. */
+/** A tab that has not reported for this long is considered silent. */
 export const SILENT_MS: Millis = 4_000;
 export const RECORDED_MS_MAX: Millis = 600_000;
 export const FLIGHTS_MAX = 6_000;
@@ -72,7 +72,7 @@ const ABILITIES: readonly LabAction["do"][] = [
   "server",
 ];
 
-/** Why the remaining actions are not possible with real tabs. */
+/** Error messages that explain why real tabs cannot perform these actions. */
 const CANNOT: Partial<Readonly<Record<LabAction["do"], string>>> = {
   join: "Only you can open a tab: open another tab of this cluster",
   crash: "A page cannot crash another tab: close the tab by hand, or end it in the browser's task manager",
@@ -83,7 +83,7 @@ const CANNOT: Partial<Readonly<Record<LabAction["do"], string>>> = {
 export interface TabsPort {
   /** The name that other pages show for this tab. By default, tabs are lettered in the order they are discovered. */
   nameOf?(node: NodeId): string;
-  /** The tab's `done` report repeats `number`. */
+  /** Asks a tab to perform an action. The tab's `done` reply carries the same `number`. */
   ask(node: NodeId, number: number, act: TabAct): void;
   /** Asks all tabs what they have stored for the key. */
   look(key: Key): void;
@@ -94,7 +94,7 @@ export interface TabsPort {
 interface Reporter {
   readonly queue: (Happening | { readonly what: "heard"; readonly at: Millis; readonly apply: () => void })[];
   heardAt: Millis;
-  /** Everything before this time has been reported. */
+  /** The tab has reported all of its events before this time. */
   toldTo: Millis;
   untold: number;
   /** Request ids are only unique per node, so the recording assigns its own. */
@@ -109,13 +109,13 @@ export class TabRecording implements Recording {
   readonly #tracer: Tracer;
   readonly #tabs = new Map<NodeId, KnownTab>();
   readonly #reporters = new Map<NodeId, Reporter>();
-  /** Keyed by node and key, separated by a space. */
+  /** The history of each key on each node's disk, keyed by node and key, separated by a space. */
   readonly #states = new LatestMap<string, { isWhole: boolean; readonly moments: Moment<KeyState>[] }>(STATES_MAX);
-  /** When each key was last requested. */
+  /** Keys whose stored state is needed, with the time at which each was last requested from the tabs. */
   readonly #wanted = new LatestMap<Key, Millis>(WANTED_MAX);
   /** Messages sent but not yet received, in order, keyed by sender, receiver and checksum. */
   readonly #carried = new Map<string, number[]>();
-  /** Maps each of those messages to its key in `#carried`. */
+  /** Maps the id of each flight in `#carried` to its key in that map. */
   readonly #carriedAt = new Map<number, string>();
   /** The delay that an injected fault added to each message. */
   readonly #delayed = new LatestMap<number, Millis>(REQUESTS_MAX);
@@ -132,7 +132,10 @@ export class TabRecording implements Recording {
   /** The times of the latest `pump` calls, oldest first. The lab requests reports from the tabs at each one. */
   readonly #pumpedAt: Millis[] = [];
   #version = 0;
-  /** Cached, because the recorder allocates new objects on every call and views read them on every frame. */
+  /**
+   * A cached copy of the recorder's flights. The recorder allocates new objects on every call, and views read the
+   * flights on every frame.
+   */
   #copied: { readonly version: number; readonly flights: readonly Flight[] } | undefined;
   #strange = 0;
   #unreadable = 0;
@@ -145,7 +148,7 @@ export class TabRecording implements Recording {
     this.#tracer = new Tracer(this.#recorder, (node) => this.nameOf(node));
   }
 
-  /** The end of the recording. */
+  /** The time up to which events have been applied, which is the current end of the recording. */
   get now(): Millis {
     return this.#at;
   }
@@ -158,7 +161,7 @@ export class TabRecording implements Recording {
     return Math.max(met === Infinity ? 0 : met, this.#at - RECORDED_MS_MAX, letGo);
   }
 
-  /** Changes whenever there is more data. */
+  /** A counter that increases whenever the recording may have new data, for invalidating caches. */
   get version(): number {
     return this.#version;
   }
@@ -235,7 +238,7 @@ export class TabRecording implements Recording {
       apply: () => {
         const tab = this.#meet(node);
         const before = tab.phases.at(-1)?.what;
-        // A node that left the cluster returns as a new node.
+        // The phase "gone" is final, because a node that left the cluster can only return under a new id.
         if (before !== phase && before !== "gone") tab.phases.push({ at: this.#at, what: phase });
         if (JSON.stringify(tab.faults.at(-1)?.what) !== JSON.stringify(faults))
           tab.faults.push({ at: this.#at, what: faults });
@@ -307,7 +310,10 @@ export class TabRecording implements Recording {
     }
   }
 
-  /** Applies a send before its receipt. Clock skew between two tabs can exceed the message latency. */
+  /**
+   * Applies the sender's events up to the send of this message, so that the send precedes the receipt. Timestamps alone
+   * do not guarantee this, because clock skew between two tabs can exceed the message latency.
+   */
   #sendFirst(from: NodeId, to: NodeId, sum: string): void {
     const queue = this.#reporters.get(from)?.queue ?? [];
     const isSending = (each: (typeof queue)[number]): boolean =>
@@ -349,7 +355,7 @@ export class TabRecording implements Recording {
     for (const { to, message, sum: sentSum } of sends) this.#sent(node, to, message, sentSum);
   }
 
-  /** Assigns a client request its id in the recording. */
+  /** If the event is a client request, replaces its node-local id with an id that is unique in the recording. */
   #numbered(node: NodeId, reporter: Reporter, event: NodeEvent): NodeEvent {
     if (event.kind !== "client-get" && event.kind !== "client-put") return event;
     const underWay = { node, request: ++this.#requests, key: event.key, by: "" };
@@ -595,7 +601,10 @@ export class TabRecording implements Recording {
     }
   }
 
-  /** Blocking a link at one end is enough, so only the reporting tabs need to apply a network partition. */
+  /**
+   * Keeps only the actions for tabs that report to the lab, and throws if there are none. Skipping the other tabs is
+   * safe for a network partition, because blocking a link at one end is enough.
+   */
   #atLeastOne(asked: readonly (readonly [NodeId, TabAct])[]): readonly (readonly [NodeId, TabAct])[] {
     const heard = asked.filter(([node]) => this.reports(node));
     if (heard.length > 0) return heard;

@@ -71,7 +71,7 @@ const tabAct = v.variant("do", [
   v.object({ do: v.literal("leave"), planned: maybeCount }),
   v.object({ do: v.literal("remove"), target: node, force: v.boolean(), planned: maybeCount }),
   v.object({ do: v.picklist(["close", "restart", "heal", "thaw"]) }),
-  /** cut: blocks both directions. mute: drops messages to these nodes. Both add to earlier faults. */
+  /** `cut` blocks traffic to and from these nodes; `mute` drops only messages to them. Both add to earlier faults. */
   v.object({ do: v.picklist(["cut", "mute"]), nodes }),
   v.object({ do: v.literal("lose"), perMille: v.pipe(count, v.maxValue(1_000)) }),
   v.object({ do: v.literal("latency"), byMs: count }),
@@ -108,8 +108,8 @@ function parsed<Schema extends v.GenericSchema>(schema: Schema, data: unknown): 
 // Messages from a tab
 
 /**
- * opening: the disk is not open yet. gone: the node left or was removed, and its data is deleted. away: the
- * page is closing.
+ * The lifecycle phase of a tab's node. opening: the disk is not open yet. gone: the node left or was removed, and its
+ * data is deleted. away: the page is closing.
  */
 const tabPhase = v.picklist(["opening", "open", "closed", "gone", "away"]);
 export type TabPhase = v.InferOutput<typeof tabPhase>;
@@ -119,12 +119,12 @@ const tabFaults = v.object({
   muted: nodes,
   perMilleLost: count,
   addedLatencyMs: count,
-  /** Faults for messages that have not been sent yet. */
+  /** Pending faults, each waiting for the next matching message to be sent. */
   toCatch: v.pipe(v.array(caughtMessage), v.maxLength(CAUGHT_MAX), v.readonly()),
   frozen: v.boolean(),
   diskFull: v.boolean(),
   clockSkewMs: v.pipe(v.number(), v.safeInteger()),
-  /** The tab has disconnected from the server. */
+  /** Whether the tab has disconnected from the server. */
   serverCut: v.boolean(),
 });
 /** Faults that the lab has switched on in a tab; see `FaultControls`. */
@@ -157,15 +157,15 @@ export type Happening =
   | {
       readonly what: "step";
       readonly at: Millis;
-      /** A client's request or a received message; `wake` stands for everything else. */
+      /** The event that caused the step: a client request, a received message, or `wake` for any other event. */
       readonly event: NodeEvent;
       /** The checksum of the received message. */
       readonly sum: string | undefined;
       readonly sent: readonly (Carried & { readonly to: NodeId })[];
-      /** Replies, notes and the departure. */
+      /** The step's effects other than sends: replies to clients, trace notes, and the node's departure. */
       readonly effects: readonly Effect[];
     }
-  | /** A fault was applied to the message that it has just sent. */ {
+  | /** A fault was injected into the message that the node has just sent. */ {
       readonly what: "caught";
       readonly at: Millis;
       readonly fault: CaughtMessage;
@@ -193,7 +193,7 @@ export type TabSpeech =
   | {
       readonly kind: "report";
       readonly node: NodeId;
-      /** Everything before this time has been reported. */
+      /** The tab has reported all of its events before this time. */
       readonly at: Millis;
       readonly phase: TabPhase;
       readonly isLight: boolean;
@@ -201,7 +201,7 @@ export type TabSpeech =
       readonly happenings: readonly Happening[];
       /** The number of events dropped because the report was full. */
       readonly untold: number;
-      /** Undefined if nothing has changed. */
+      /** The node's state and statistics, or undefined if they have not changed since the last report. */
       readonly snapshot: Snapshot | undefined;
     }
   | { readonly kind: "has"; readonly node: NodeId; readonly at: Millis; readonly answer: KeyAnswer }
@@ -210,7 +210,7 @@ export type TabSpeech =
       readonly node: NodeId;
       readonly lab: string;
       readonly number: number;
-      /** Undefined if the action succeeded. */
+      /** Why the action failed, or undefined if it succeeded. */
       readonly fault: ActFault | undefined;
     };
 
@@ -272,7 +272,7 @@ export class HappeningWriter {
     }));
   }
 
-  /** Returns everything since the last call. */
+  /** Returns and clears the events collected since the last call, with the number of dropped events. */
   take(): { readonly happenings: readonly unknown[]; readonly untold: number } {
     const taken = { happenings: this.#happenings, untold: this.#untold };
     this.#happenings = [];
@@ -309,14 +309,14 @@ function causeOf(event: NodeEvent & { kind: "client-get" | "client-put" | "messa
   return { kind: event.kind, request: event.request, key: event.key, value, context, operation };
 }
 
-/** The members as bytes; equal views give equal bytes. */
+/** Encodes a membership view. Equal views produce equal bytes. */
 export function viewBytes(view: View): Uint8Array {
   return encodeMeta({ incarnation: 1, view, unopened: [] });
 }
 
 /**
- * A snapshot for a report. `bytes`: the node's view of the members; undefined if it has not changed since the
- * last report.
+ * Builds the snapshot part of a report. `bytes` is the encoded membership view, or undefined if the view has not
+ * changed since the last report.
  */
 export function snapshotForm(
   { view: _, ...rest }: NodeView,

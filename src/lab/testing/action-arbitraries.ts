@@ -1,4 +1,4 @@
-/** Random actions for tests: every kind, mostly for nodes that exist. */
+/** Generators of random lab actions for property tests. Most generated actions refer to nodes that exist. */
 
 import fc from "fast-check";
 import { CALL_HOWS, CATCHABLE_KINDS, type LabAction, STORES } from "../worlds/actions.ts";

@@ -8,7 +8,7 @@ import type { LabAction } from "../worlds/actions.ts";
 import type { LabWorld } from "../worlds/world.ts";
 
 export interface LabTime {
-  /** The world at `now`. After going back in time it is a new object. */
+  /** The world at `now`. Going back in time replaces it with a new object. */
   readonly world: LabWorld;
   readonly now: Millis;
   /** The earliest time that can be shown. */
@@ -16,9 +16,9 @@ export interface LabTime {
   readonly endsAt: Millis;
   /** The run's remaining actions, if `now` is before the end of the run. */
   readonly upcoming: readonly unknown[];
-  /** Plays forward to this time; does nothing if it has passed. */
+  /** Plays forward to the given time. Does nothing if that time has already passed. */
   playTo(at: Millis): void;
-  /** Goes to this time, forward or back. */
+  /** Jumps forward or backward to the given time. */
   seek(at: Millis): void;
   /** Advances to the next trace record. Returns false if there is none. */
   stepRecord(): boolean;

@@ -27,7 +27,7 @@ export class RecordedTime implements LabTime {
   #now: Millis = 0;
   #made: { readonly world: RecordedWorld; readonly version: number } | undefined;
 
-  /** `present`: the time to show now, at most the end of the recording. */
+  /** `present` returns the time to show while following. It must not be later than the end of the recording. */
   constructor(recording: TabRecording, present: () => Millis) {
     this.#recording = recording;
     this.#present = present;
@@ -56,7 +56,7 @@ export class RecordedTime implements LabTime {
     return this.#made.world;
   }
 
-  /** Shows the present from now on; call this for each frame. */
+  /** Switches to following and advances to the present. Call this on every frame. */
   follow(): void {
     this.#follows = true;
     this.#now = Math.max(this.#now, this.#edge());
@@ -89,8 +89,8 @@ export class RecordedTime implements LabTime {
   }
 
   /**
-   * The messages to draw: while holding, as they were at that time; while following, each for SHOWN_MS.
-   * `still`: draw them halfway, without motion.
+   * Returns the messages to draw. While holding, these are the messages in flight at that time. While following, each
+   * message is shown for SHOWN_MS. If `still` is true, messages are drawn halfway along their path, without motion.
    */
   flightsShown(still: boolean): readonly Flight[] {
     if (!this.#follows) return this.world.flightsUnderWay;
@@ -99,7 +99,7 @@ export class RecordedTime implements LabTime {
       if (flight.endedAt !== undefined && flight.sentAt + SHOWN_MS <= now) return [];
       const arrives = flight.arrivesAt !== undefined || flight.fate === "arrived" || flight.fate === "late";
       const arrivesAt = arrives && !still ? flight.sentAt + SHOWN_MS : undefined;
-      // At a frozen node the message stops and waits.
+      // A message to a frozen node stops moving when it reaches the node, and waits there.
       const stands = flight.fate === "held" && flight.sentAt + SHOWN_MS <= now;
       return [{ ...flight, fate: stands ? "held" : "under-way", arrivesAt, endedAt: undefined, lostBy: undefined }];
     });

@@ -68,7 +68,7 @@ const whole = uint("a number");
 const maybe = optional("a field", whole);
 const context = choice<PutContext>("a context", ["seen", "own", "none"]);
 const swaps = list("swaps", SWAPS_MAX, 2, exactly(2, uint("a token")) as Field<unknown> as Field<TokenSwap>);
-/** The sign comes first. */
+/** A signed integer, encoded as a sign flag followed by the absolute value. */
 const signed: PlainField<number> = {
   write: (encoder, value) => {
     writeBoolean(encoder, value < 0);
@@ -81,7 +81,10 @@ const signed: PlainField<number> = {
   },
 };
 
-/** A string codec may be used for any string type in an action, because `validateAction` checks the value. */
+/**
+ * A codec for each field of an action. The codecs are loosely typed, so a plain string codec can serve any string type;
+ * `validateAction` checks the decoded value.
+ */
 type ActionFields<Act> = { readonly [Name in Exclude<keyof Act, "do">]-?: Field<unknown> };
 
 /** The tag byte of each action kind, which must never change, and its fields in order. */

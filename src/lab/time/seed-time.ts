@@ -19,7 +19,7 @@ export class SeedTime implements LabTime {
   #world: SeedWorld;
   #endsAt: Millis = 0;
 
-  /** Starts at the beginning. Throws `LabError` if there is no such seed. */
+  /** Starts at time 0. Throws `LabError` if the seed is out of range. */
   constructor(seed: number, variant: SeedVariant) {
     this.#seed = seed;
     this.#variant = variant;
@@ -34,7 +34,7 @@ export class SeedTime implements LabTime {
     return this.#world.now;
   }
 
-  /** The latest time that was ever reached. */
+  /** The latest time that playback has reached so far. */
   get endsAt(): Millis {
     return Math.max(this.#endsAt, this.now);
   }

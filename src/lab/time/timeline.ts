@@ -24,12 +24,12 @@ export const RUN_MS_MAX: Millis = 24 * 3_600_000;
 export const TICKS_PER_MS = 16;
 
 export interface DoneAct {
-  /** A whole number of ticks. */
+  /** The time of the action in milliseconds. It always falls exactly on a tick. */
   readonly at: Millis;
   readonly act: LabAction;
 }
 
-/** The actions are in the order in which they were done. */
+/** Everything needed to replay a run: the world's options, and the actions in the order they were performed. */
 export interface Run {
   readonly options: LabOptions;
   readonly acts: readonly DoneAct[];
@@ -45,13 +45,16 @@ export class Timeline implements LabTime {
   readonly #options: LabOptions;
   readonly #Calls: typeof Calls | undefined;
   #acts: DoneAct[];
-  /** How many of the actions have been done by now. */
+  /** The number of actions in `#acts` that have been performed up to the current time. */
   #done = 0;
   #world: SimulatedWorld;
-  /** The latest time that was reached on this fork. */
+  /** The latest time that playback has reached since the run was last forked. */
   #endsAt: Millis = 0;
 
-  /** Starts at the beginning. Throws `LabError` if the options or actions are invalid. Calls need `WithCalls`. */
+  /**
+   * Starts at time 0. Throws `LabError` if the options or actions are invalid. Pass `WithCalls` if the run uses `call`
+   * actions, which need the table code.
+   */
   constructor({ options, acts }: Run, WithCalls?: typeof Calls) {
     if (acts.length > ACTS_MAX)
       throw new LabError("too-many", `A run can have at most ${ACTS_MAX} actions. Nothing was done.`);
@@ -91,7 +94,7 @@ export class Timeline implements LabTime {
     return this.#world.traceHash;
   }
 
-  /** Plays up to and including this time; does nothing if it has passed. */
+  /** Plays up to and including the given time. Does nothing if that time has already passed. */
   playTo(at: Millis): void {
     const until = Math.min(at, RUN_MS_MAX);
     for (let next = this.#next(); next !== undefined && next.at <= until; next = this.#next()) {
@@ -115,7 +118,7 @@ export class Timeline implements LabTime {
     return true;
   }
 
-  /** Steps until the trace has a new record. False if none appears within `withinMs`. */
+  /** Steps until the trace has a new record. Returns false if none appears within `withinMs`. */
   stepRecord(withinMs: Millis = 60_000): boolean {
     const { traceCount } = this.#world;
     const until = this.now + withinMs;
@@ -123,7 +126,7 @@ export class Timeline implements LabTime {
     return true;
   }
 
-  /** Goes to this time, forward or back. */
+  /** Jumps to the given time. Going backward replays the run from the start. */
   seek(at: Millis): void {
     if (at < this.now) {
       this.#endsAt = this.endsAt;

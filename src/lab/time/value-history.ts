@@ -7,7 +7,7 @@ export interface Moment<Value> {
   readonly what: Value;
 }
 
-/** The value at this time; undefined before the first one. */
+/** Returns the value that was valid at the given time, or undefined if the history starts later. */
 export function momentAt<Value>(moments: readonly Moment<Value>[], at: Millis): Value | undefined {
   const count = countUpTo(moments, at);
   return count === 0 ? undefined : moments[count - 1]!.what;
@@ -24,7 +24,7 @@ export function countUpTo(moments: readonly { readonly at: Millis }[], at: Milli
   return low;
 }
 
-/** Removes values that were no longer valid at this time. */
+/** Removes the values that had already been replaced by the given time. */
 export function forgetBefore<Value>(moments: Moment<Value>[], at: Millis): void {
   const over = countUpTo(moments, at) - 1;
   if (over > 0) moments.splice(0, over);

@@ -1,6 +1,6 @@
 /**
- * Short names of actors for labels: the node's name and a number, in order of appearance, as in `sim/transcript.ts`.
- * After ACTORS_NAMED_MAX names it starts again, so that a long run does not fill the memory.
+ * Gives actors short names for labels: the node's name and a number in order of appearance, as in `sim/transcript.ts`.
+ * The names are reset after ACTORS_NAMED_MAX actors, to bound memory use in a long run.
  */
 
 import type { Actor, NodeId } from "../../core/protocol/identifiers.ts";

@@ -5,7 +5,7 @@
  * events in the whole system; the clocks that order versions are in `core/replica/dvvset.ts`.
  */
 
-/** A missing entry counts as 0. */
+/** One counter per node, indexed by the node's order of appearance. A missing entry counts as 0. */
 export type CausalClock = readonly number[];
 
 /** The clock for a node's next record. `own` is the node's last clock, `heard` the clock of a received message. */

@@ -20,7 +20,7 @@ import { LatestMap } from "./bounded-map.ts";
 export const THREADS_MAX = 1_000;
 export const EXCHANGES_MAX = 20_000;
 
-/** The dots that a step has minted. */
+/** The dots (version identifiers) that a node generated in one step, with their keys. */
 type Minted = readonly (Dot & { readonly key: Key })[];
 
 interface Thread {
@@ -37,21 +37,21 @@ interface Thread {
 export class RequestTracing {
   readonly #threads = new LatestMap<RequestId, Thread>(THREADS_MAX);
   readonly #byOperation = new LatestMap<OperationId, RequestId>(THREADS_MAX);
-  /** Keyed by the sender and the request id in its message. */
+  /** The client request behind each message that expects a reply, keyed by the sender and the message's request id. */
   readonly #exchanges = new LatestMap<string, RequestId>(EXCHANGES_MAX);
-  /** Keyed by the node that stores the hint, the key and the target. */
+  /** The client request behind each hint, keyed by the node that stores the hint, the key and the target. */
   readonly #hints = new LatestMap<string, RequestId>(EXCHANGES_MAX);
-  /** A coordinator sends the same record object to all replicas. */
+  /** The put behind each record. Identity works as a key because a coordinator sends one object to all replicas. */
   readonly #sets = new WeakMap<DvvSet, RequestId>();
   readonly #messages = new WeakMap<Message, RequestId>();
 
-  /** A client has sent a request; call this before its node gets it. */
+  /** Starts tracing a client request. Call this before the node receives the request. */
   began(request: RequestId, node: NodeId, what: "get" | "put", key: Key, operation: OperationId | undefined): void {
     this.#threads.set(request, { request, what, key, at: new Set([node]), asked: new Set(), answered: false });
     if (operation !== undefined) this.#byOperation.set(operation, request);
   }
 
-  /** A node has processed an event; call this before its effects are performed. */
+  /** Attributes the messages that a node sends in one step. Call this before the step's effects are performed. */
   stepped(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     const cause = this.#causeOf(node, event);
     if (cause !== undefined && event.kind === "message-received" && event.message.kind.startsWith("coordinate-"))
@@ -70,12 +70,12 @@ export class RequestTracing {
     }
   }
 
-  /** The request of a message that `stepped` has seen. */
+  /** Returns the client request that a sent message belongs to. The message must have passed through `stepped`. */
   ofSent(message: Message): RequestId | undefined {
     return this.#messages.get(message);
   }
 
-  /** The request that a note of this step belongs to. */
+  /** Returns the client request that a trace note belongs to. `event` is the event that caused the note. */
   ofNote(node: NodeId, event: NodeEvent, note: Note): RequestId | undefined {
     switch (note.what) {
       case "hint-kept":
@@ -174,10 +174,11 @@ export class RequestTracing {
   }
 
   /**
-   * The put that created this record: by the dot that was minted in this step, otherwise the latest put in the record.
+   * Finds the put that produced this record. Uses the dot that was generated in this step if there is one, and
+   * otherwise the latest put among the record's siblings.
    */
   #writerOf(set: DvvSet, key: Key, minted: Minted): RequestId | undefined {
-    // If a step mints several dots, each covers the earlier ones.
+    // Search newest first: if a step generates several dots, each covers the earlier ones.
     for (const dot of [...minted].reverse()) {
       if (dot.key !== key || !covers(set.clock, dot)) continue;
       const sibling = set.siblings.find(({ dots }) =>

@@ -1,11 +1,13 @@
 /**
- * Exports a trace for other tools. ShiViz draws a space-time diagram from vector clocks. Its file starts with
- * the regular expression that parses it, then an empty line (one execution), then two lines per event,
- * numbered from 1 at each host (bestchai.bitbucket.io/shiviz). The Trace Event Format of Chrome, which
- * Perfetto reads too, shows requests as spans and messages as flows between short slices, in microseconds.
+ * Exports a trace in two formats for other tools.
  *
- * The clocks are computed again from the given records, so that a part of a trace is complete in itself.
- * Events without a node are left out of the ShiViz file, which has no place for them.
+ * - ShiViz (bestchai.bitbucket.io/shiviz) draws a space-time diagram from vector clocks. The file starts with the
+ *   regular expression that parses it, then an empty line (meaning a single execution), then two lines per event.
+ *   Events are numbered from 1 at each host. Events without a node are omitted, because the format requires a host.
+ * - Chrome's Trace Event Format, which Perfetto also reads, shows requests as spans and messages as flows between short
+ *   slices. Times are in microseconds.
+ *
+ * The vector clocks are recomputed from the given records, so that an excerpt of a trace is self-contained.
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
@@ -14,7 +16,7 @@ import type { TraceRecord } from "../worlds/world.ts";
 
 export const SHIVIZ_EXPRESSION = String.raw`(?<event>.*)\n(?<host>\S*) (?<clock>{.*})`;
 
-/** The clock of each record at a node, as if nothing had happened before these records. */
+/** Computes the vector clock of each record that has a node, as if the trace began with these records. */
 export function clocksOf(records: readonly TraceRecord[]): Map<number, { place: number; clock: CausalClock }> {
   const places = new Map<NodeId, number>();
   const latest = new Map<NodeId, CausalClock>();
@@ -63,7 +65,7 @@ interface ChromeEvent {
   readonly args?: Readonly<Record<string, unknown>>;
 }
 
-/** The process for events without a node. */
+/** The process id under which events without a node are shown. */
 const WORLD = 0;
 const MESSAGES = 1;
 const EVENTS = 2;

@@ -87,7 +87,7 @@ export class TraceRecorder {
     return this.#number;
   }
 
-  /** 13 hexadecimal digits that cover all records. */
+  /** A running hash of all records since the beginning, as 13 hexadecimal digits. */
   get hash(): string {
     return this.#hash.toString(16).padStart(13, "0");
   }
@@ -123,7 +123,7 @@ export class TraceRecorder {
     return record;
   }
 
-  /** `record` is the trace record for the send, if there is one. */
+  /** Starts tracking a sent message. `record` is the trace record for the send, if there is one. */
   sent(flight: NewFlight, record: TraceRecord | undefined): void {
     this.#underWay.set(flight.id, {
       ...NEW_FLIGHT,
@@ -178,13 +178,16 @@ export class TraceRecorder {
     this.#end(kept, kept.late ? "late" : "arrived");
   }
 
-  /** The receiver does not report, so the fate of the message is unknown. */
+  /** Ends a flight whose outcome is unknown because the receiver does not report to the lab. */
   unseen(flight: number): void {
     const kept = this.#underWay.get(flight);
     if (kept !== undefined) this.#end(kept, "unseen");
   }
 
-  /** `why` is a one-word reason. Neither end is aware of the loss, so their clocks do not change. */
+  /**
+   * Records that a message was lost. `why` is a short reason. Neither end is aware of the loss, so their clocks do not
+   * change.
+   */
   lost(flight: number, why: string, nameOf: (node: NodeId) => string): void {
     const kept = this.#underWay.get(flight);
     if (kept === undefined) return;
@@ -211,7 +214,7 @@ export class TraceRecorder {
     if (this.#on) this.#ended.set(kept.id, kept);
   }
 
-  /** Call this in the order in which nodes appear. */
+  /** Assigns the node its position in the vector clocks. Call this in the order in which nodes appear. */
   added(node: NodeId): void {
     this.#placeOf(node);
   }

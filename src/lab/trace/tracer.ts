@@ -24,7 +24,7 @@ export interface UnderWay {
   readonly node: NodeId;
   readonly request: RequestId;
   readonly key: Key;
-  /** The prefix of its labels. */
+  /** The prefix of the request's trace labels, such as "load: ". */
   readonly by: string;
 }
 
@@ -46,7 +46,9 @@ export class Tracer {
     this.#recorder.record(node, { label, key, request, event: { what: "asked", operation, write } });
   }
 
-  /** `result` is undefined if the request will never get a response; `why` gives the reason. */
+  /**
+   * Records the end of a request. If it will never get a response, `result` is undefined and `why` gives the reason.
+   */
   answered({ node, request, key, by }: UnderWay, result: ClientResult | undefined, why = "the node has ended"): void {
     this.threads.answered(request);
     const label = `${by}= ${result === undefined ? `no answer: ${why}` : formatResult(result, this.#names)}`;
@@ -56,7 +58,7 @@ export class Tracer {
     this.#recorder.record(node, { label, key, request, event });
   }
 
-  /** `listOf`: the preference lists as the sender sees them. */
+  /** Records a sent message. `listOf` returns a key's preference list in the sender's view. */
   sent(sending: Sending, message: Message, listOf: (key: Key) => PreferenceList | undefined): void {
     const { id, from, to } = sending;
     const [key, request] = [keyOf(message), this.threads.ofSent(message)];
@@ -89,7 +91,7 @@ export class Tracer {
     this.#recorder.record(node, { label: `* ${formatNote(note, this.#names)}`, key: keyOf(note), request, event });
   }
 
-  /** The record or hint on the disk is now `set`. */
+  /** Records that a record or hint on the node's disk changed from `before` to `set` (undefined if it was deleted). */
   stored(node: NodeId, store: "records" | "hints", address: string, before?: DvvSet, set?: DvvSet): void {
     const { key, target } =
       store === "records" ? { key: keyOfRecord(address), target: undefined } : parseHintAddress(address);
@@ -106,7 +108,7 @@ export function askedIn(event: Extract<NodeEvent, { kind: "client-get" | "client
   return { operation: "put", write: { value: textOf(value), context, operation } };
 }
 
-/** Ordinary merges are left out: they would push more interesting entries out of the trace. */
+/** Whether a note belongs in the trace. Routine merges are omitted, because they would crowd out other entries. */
 export function isTraced(note: Note): boolean {
   return note.what !== "merged";
 }
@@ -131,7 +133,7 @@ function roleOf(message: Message, to: NodeId, listOf: (key: Key) => PreferenceLi
   }
 }
 
-/** Undefined for a tombstone. */
+/** Formats a value for display. Returns undefined for a tombstone. */
 export function textOf(value: Uint8Array | null): string | undefined {
   return value === null ? undefined : (utf8Decode(value) ?? `${value.length} bytes`);
 }

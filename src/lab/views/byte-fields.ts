@@ -1,8 +1,9 @@
 /**
- * Explains each byte of a message or a record. The real encoder writes the bytes, and the fields are what the
- * real decoder reads (`observeReads` of wire/primitives.ts), so that no second parser can disagree.
+ * Annotates each byte of a message or a record with the field it belongs to. The real encoder writes the bytes, and the
+ * fields come from observing the real decoder (`observeReads` in wire/primitives.ts), so there is no second parser to
+ * keep in sync.
  *
- * Limits: those of messages and records. Values are shown up to VALUE_LENGTH_MAX characters.
+ * Limits: the size limits of messages and records apply. Values are truncated to VALUE_LENGTH_MAX characters.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -20,11 +21,11 @@ const VALUE_LENGTH_MAX = 120;
 /** Bytes that are read as one unit. */
 export interface Field {
   readonly start: number;
-  /** At least 1. */
+  /** The number of bytes, at least 1. */
   readonly length: number;
   /** The decoder's name for the field. */
   readonly name: string;
-  /** What the bytes mean. */
+  /** The decoded value, formatted for display. */
   readonly value: string;
   /** The parts that contain the field, the outermost first: "set", "sibling 2", ... */
   readonly within: readonly string[];
@@ -46,7 +47,7 @@ export function bytesOfLetter({ message, epoch, protocol }: Letter): Uint8Array 
   return encodeMessage(message, epoch, protocol);
 }
 
-/** Throws the errors of `decodeMessage`. */
+/** Splits an encoded message into its fields. Throws the same errors as `decodeMessage`. */
 export function mapOfMessage(bytes: Uint8Array): FieldMap<{ readonly epoch: Epoch; readonly message: Message }> {
   const { fields, content } = observed(() => decodeMessage(bytes));
   const kind = content.message.kind;
@@ -66,7 +67,7 @@ export function mapOfRecord(record: StoredRecord): FieldMap<StoredRecord> {
 
 const sizes = new WeakMap<Letter, number>();
 
-/** The size of the message in bytes, without the frame of the link. */
+/** The size of the encoded message in bytes, excluding the link's framing. */
 export function sizeOf(letter: Letter): number {
   let size = sizes.get(letter);
   if (size === undefined) sizes.set(letter, (size = bytesOfLetter(letter).length));
@@ -82,7 +83,7 @@ interface Group {
 function observed<Content>(read: () => Content): { readonly fields: Field[]; readonly content: Content } {
   const fields: Field[] = [];
   const groups: Group[] = [{ name: "", parts: new Map() }];
-  // Undefined after a zero-length field, which has no bytes to annotate.
+  // The field that was read last, or undefined if that field was empty and so has no bytes to annotate.
   let last: Field | undefined;
   const content = observeReads(
     {

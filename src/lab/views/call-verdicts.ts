@@ -23,7 +23,7 @@ export interface JudgedCall {
   readonly tookMs: Millis | undefined;
 }
 
-/** Times are trace record numbers. */
+/** A write to the key. `began` and `acknowledged` are trace record numbers, used as logical times. */
 interface Write {
   readonly value: string | undefined;
   readonly began: number;
@@ -33,7 +33,8 @@ interface Write {
 /** Returns the calls for the key, earliest first. */
 export function callsIn(trace: readonly TraceRecord[], key: string): readonly JudgedCall[] {
   const records = trace.filter((record) => record.key === key);
-  // Keyed by request or call number. The Key panel writes to the bucket without a call.
+  // Bucket writes are keyed by request id, because the Key panel also writes to the bucket without a call. Table writes
+  // are keyed by call number.
   const writes = { bucket: new Map<number, Write>(), table: new Map<number, Write>() };
   const begun = new Map<number, TraceRecord>();
   const calls = new Map<number, JudgedCall>();

@@ -36,7 +36,7 @@ export interface LiveFigures {
   /** The nodes that these metrics cover. */
   readonly nodes: readonly NodeId[];
   readonly figures: StatisticsFigures;
-  /** All bars have the same width on a logarithmic scale. Empty ones at both ends are left out. */
+  /** The latency histograms. Bars have equal widths on a logarithmic scale; empty bars at either end are omitted. */
   readonly getBars: readonly LatencyBar[];
   readonly putBars: readonly LatencyBar[];
 }
@@ -83,7 +83,7 @@ export function placeAmong(bars: readonly LatencyBar[], ms: Millis): number {
   return (at + Math.max(0, (ms - fromMs) / (toMs - fromMs))) / bars.length;
 }
 
-/** The load compared with the mean, over whole minutes. Empty during the first minute. */
+/** Each node's load compared with the mean, measured over whole minutes. Empty during the first minute. */
 export function balanceIn(world: LabWorld): Balance {
   return balanceOf(
     world.nodes.flatMap(({ id, capacity }) => {
@@ -93,7 +93,7 @@ export function balanceIn(world: LabWorld): Balance {
   );
 }
 
-/** The time that the samples cover, and the time between two of them. */
+/** How far back the samples of the background work share reach. SAMPLE_MS is the interval between samples. */
 export const SHARES_BACK_MS: Millis = 60_000;
 const SAMPLE_MS: Millis = 200;
 export const SHARE_SAMPLES_MAX = SHARES_BACK_MS / SAMPLE_MS + 2;
@@ -105,8 +105,8 @@ export interface ShareSample extends Pick<AdmissionStatus, "share" | "why" | "gr
 }
 
 /**
- * What admission control did at one node in the last minute, sampled whenever a view asks. Going back in time
- * drops later samples.
+ * The history of admission control at one node over the last minute, sampled whenever a view calls `add`. Going back in
+ * time drops the later samples.
  */
 export class ShareRecord {
   readonly #samples: ShareSample[] = [];
@@ -122,12 +122,12 @@ export class ShareRecord {
     if (!isNew && at - last.at < SAMPLE_MS) return;
     this.#samples.push({ at, share, why, granted, waiting: waiting.length });
     const first = this.#samples.findIndex((each) => each.at > at - SHARES_BACK_MS);
-    // Keep one sample from before the minute, where the line starts.
+    // Keep one sample that is older than a minute, so that the plotted line starts at the edge of the chart.
     this.#samples.splice(0, Math.max(0, first - 1, this.#samples.length - SHARE_SAMPLES_MAX));
   }
 }
 
-/** The samples of all nodes of a world. */
+/** The admission control history of every node in a world. */
 export class ShareRecords {
   readonly #records = new Map<NodeId, ShareRecord>();
 

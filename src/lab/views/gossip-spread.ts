@@ -18,15 +18,15 @@ export interface NewsSpread {
   readonly from: NodeId;
   readonly beganAt: Millis;
   readonly endedAt: Millis;
-  /** Ordered by the time of each node's last view change in this wave. */
+  /** The nodes whose view changed, ordered by the time of each node's last change in this wave. */
   readonly nodes: readonly NodeId[];
-  /** Gossip rounds, rounded up; 0 if everything happened at one time. */
+  /** The duration in gossip rounds, rounded up; 0 if all views changed at the same instant. */
   readonly rounds: number;
-  /** Gossip messages sent in this time, by all nodes and about any topic. */
+  /** The number of gossip messages sent during the wave, by all nodes and about any topic. */
   readonly messages: number;
 }
 
-/** Undefined if no view has changed since the trace began. */
+/** Measures the latest wave of view changes. Returns undefined if no view has changed since the trace began. */
 export function newsSpread(trace: readonly TraceRecord[]): NewsSpread | undefined {
   const nodes: NodeId[] = [];
   let [beganAt, endedAt]: (Millis | undefined)[] = [];

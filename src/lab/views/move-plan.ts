@@ -1,9 +1,10 @@
 /**
- * What would happen if an operator moved tokens now to balance the load: which tokens are swapped, each
- * node's load before and after, and what has to be copied (`core/load/load-plan.ts` finds the swaps). Pure:
- * nothing is sent, whereas a real operator's node asks the holders.
+ * Previews what would happen if an operator moved tokens now to balance the load: which tokens are swapped, each node's
+ * load before and after, and what has to be copied. `core/load/load-plan.ts` finds the swaps. The preview sends no
+ * messages, whereas a real operator's node queries the holders.
  *
- * The demand is taken from the requests in the trace during the last minute. Limit: dropped records are not counted.
+ * Demand is estimated from the requests in the last minute of the trace. Limit: records that were dropped from the
+ * trace are not counted.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -20,13 +21,13 @@ export interface MovePlan extends LoadPlan {
   readonly plan: Plan;
   /** The number of requests considered. */
   readonly requests: number;
-  /** The period in which they were sent. */
+  /** The length of the period in which those requests were sent. */
   readonly spanMs: Millis;
 }
 
 /**
- * According to the node's view of the ring, with loads in requests a second. Undefined if the node is not
- * running or has no view. No swaps if the load is even, and none in placements 1 and 2.
+ * Plans a move from the node's view of the ring, with loads in requests per second. Returns undefined if the node is
+ * not running or has no view. The plan has no swaps if the load is even or the cluster uses placement 1 or 2.
  */
 export function movePlanAt(world: LabWorld, node: NodeId): MovePlan | undefined {
   const seen = world.viewOf(node);

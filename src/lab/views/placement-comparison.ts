@@ -25,9 +25,9 @@ import type { StoredKey } from "../worlds/world.ts";
 export const PLACEMENTS = [1, 2, 3] as const;
 export const SLOTS_FOR_A_TOKEN = 16;
 export const SLOTS_MAX = 1_024;
-/** The paper's rule: out of balance if more than this above or below the fair share. */
+/** As in the paper, a node is out of balance if its load differs from its fair share by more than this fraction. */
 export const BALANCE_RULE = 0.15;
-/** `world.planAt` uses the same seed. */
+/** The seed for a joining node's tokens. `world.planAt` uses the same seed, so both show the same plan. */
 const NEWCOMER_SEED = 1;
 const EVEN_KEYS_MAX = 100_000;
 
@@ -40,34 +40,34 @@ export interface NodeShare {
   readonly first: number;
   /** The share of all copies that the node owns. The sum over all nodes is 1. */
   readonly held: number;
-  /** The fair share by capacity. */
+  /** The share that the node would own if copies were distributed in proportion to capacity. */
   readonly fair: number;
 }
 
 export interface NewcomerMoves {
   readonly plan: Plan;
-  /** Partitions, keys and bytes that must be copied. A key counts once for each copy. */
+  /** The numbers of partitions, keys and bytes that must be copied. A key counts once for each copy. */
   readonly copies: number;
   readonly keys: number;
   readonly bytes: number;
-  /** Copies that go to nodes other than the new one. */
+  /** The number of partition copies that go to existing nodes instead of the new node. */
   readonly forOthers: number;
 }
 
 export interface ComparedPlacement {
   readonly placement: PlacementStrategy;
   readonly parameters: ClusterParameters;
-  /** The cluster uses this placement. */
+  /** Whether this is the placement that the cluster currently uses. */
   readonly isPresent: boolean;
   /** For each partition, the first node on its preference list. */
   readonly firsts: readonly NodeId[];
-  /** In the order of the members. */
+  /** Each node's share of the ring, in the order of the view's members. */
   readonly shares: readonly NodeShare[];
-  /** How far the most loaded node is above its fair share; 0.2 is a fifth. */
+  /** How far the most loaded node is above its fair share; 0.2 means 20% above. */
   readonly worst: number;
-  /** The mean load divided by the highest, by capacity: the efficiency of the paper, at best 1. */
+  /** The paper's load balancing efficiency: mean load divided by highest load, weighted by capacity. At best 1. */
   readonly efficiency: number;
-  /** Nodes that are out of balance by BALANCE_RULE. */
+  /** The number of nodes that are out of balance according to BALANCE_RULE. */
   readonly outOfBalance: number;
   readonly newcomer: NewcomerMoves;
   /**
@@ -78,15 +78,15 @@ export interface ComparedPlacement {
 }
 
 export interface Compared {
-  /** As some node of the cluster sees it. */
+  /** The membership view of any one node in the cluster. */
   readonly view: View;
   readonly keys: readonly StoredKey[];
   readonly newcomer: { readonly capacity: number; readonly zone: string };
-  /** Seeds the tokens of placements 1 and 2. */
+  /** The seed from which the tokens of placements 1 and 2 are generated. */
   readonly seed: number;
 }
 
-/** Empty if no node in the view has capacity. */
+/** Returns one result per placement, or an empty array if no node in the view has capacity. */
 export function comparePlacements(compared: Compared): ComparedPlacement[] {
   const { view } = compared;
   if (!view.members.some((member) => stays(member) && member.capacity > 0)) return [];
@@ -96,7 +96,7 @@ export function comparePlacements(compared: Compared): ComparedPlacement[] {
   });
 }
 
-/** The parameters of a cluster of the same nodes with this placement. */
+/** The parameters that a cluster of the same nodes would have with the given placement. */
 export function parametersWith({ parameters, members }: View, placement: PlacementStrategy): ClusterParameters {
   if (parameters.placement === placement) return parameters;
   const capacity = members.reduce((sum, member) => sum + (stays(member) ? member.capacity : 0), 0);
@@ -115,7 +115,7 @@ export function evenKeys(count: number, bytes: number): StoredKey[] {
   return Array.from({ length }, (_, i) => ({ key: `keys/${i}` as Key, bytes }));
 }
 
-/** The keys of several disks, each once, with its largest size on any of them. */
+/** Merges the key lists of several disks. Each key appears once, with its largest size on any disk. */
 export function keysOf(disks: readonly (readonly StoredKey[])[]): StoredKey[] {
   const bytes = new Map<Key, number>();
   for (const disk of disks)

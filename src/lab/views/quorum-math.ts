@@ -15,7 +15,7 @@ export interface QuorumChoice {
 export interface QuorumVerdict {
   /** Copies of each key: N, or the number of nodes if there are fewer. */
   readonly copies: number;
-  /** R + W > N: every read quorum contains a node that has acknowledged the write. */
+  /** Whether R + W > N, so that every read quorum contains a node that has acknowledged the write. */
   readonly overlaps: boolean;
   /** How many owners of a key can be down, in the worst case, when no fallback nodes are used. */
   readonly readsStand: number;
@@ -39,7 +39,7 @@ export function choose(n: number, k: number): number {
   return Math.round(ways);
 }
 
-/** `nodes` is the cluster size. With fewer than N nodes, quorums shrink to fit the cluster. */
+/** Evaluates a choice of N, R and W for a cluster of size `nodes`. With fewer than N nodes, quorums shrink to fit. */
 export function verdictOf({ n, r, w }: QuorumChoice, nodes: number): QuorumVerdict {
   const copies = Math.min(n, nodes);
   const [reads, writes] = [Math.min(r, copies), Math.min(w, copies)];
@@ -54,7 +54,7 @@ export function verdictOf({ n, r, w }: QuorumChoice, nodes: number): QuorumVerdi
   };
 }
 
-/** The measured share with its 95 percent confidence interval (Wilson). */
+/** The proportion `hits / of`, with its 95% Wilson confidence interval. */
 export function shareOf(
   hits: number,
   of: number,

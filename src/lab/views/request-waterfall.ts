@@ -29,7 +29,7 @@ export interface RequestLeg {
   /** Why the message, or its reply, was lost. */
   readonly lostBy?: string;
   readonly replyLostBy?: string;
-  /** A replica's reply that came after its coordinator had answered. */
+  /** Whether this is a replica's reply that arrived after the coordinator had already responded. */
   readonly isLate: boolean;
 }
 
@@ -48,13 +48,13 @@ export interface RequestStory {
   readonly node: NodeId;
   readonly askedAt: Millis;
   readonly answeredAt: Millis | undefined;
-  /** ok, none, or the code of the failure; undefined while the request is running. */
+  /** "ok", the error code, or "none" if no response will come; undefined while the request is in flight. */
   readonly outcome: string | undefined;
   readonly values: readonly (string | undefined)[];
   readonly report: RequestReport | undefined;
-  /** The nodes that asked the replicas: more than one after a retry or a hedge. */
+  /** The nodes that coordinated the request. There can be several after a retry or a hedged request. */
   readonly coordinators: readonly NodeId[];
-  /** When the coordinator that gave the answer reached R or W. */
+  /** When the coordinator that produced the response reached its quorum of R or W replies. */
   readonly quorumAt: Millis | undefined;
   /** When each coordinator had the write on its own disk. */
   readonly ownCopies: readonly {
@@ -62,7 +62,7 @@ export interface RequestStory {
     readonly storedAt: Millis;
     readonly hintFor: NodeId | undefined;
   }[];
-  /** In the order of sending. */
+  /** The request's messages with their replies, in the order they were sent. */
   readonly legs: readonly RequestLeg[];
   readonly hints: readonly KeptHint[];
   /** Trace events that the nodes emitted for the request: forwarded, hedged, stand-in (fallback), read-repair, ... */
@@ -72,7 +72,7 @@ export interface RequestStory {
 /** A leg that is being filled in. */
 type Draft = { -readonly [Name in keyof RequestLeg]: RequestLeg[Name] };
 
-/** Undefined if the trace does not contain the request's beginning, or no longer does. */
+/** Builds the waterfall of one request. Returns undefined if the start of the request is not in the trace. */
 export function storyOf(trace: readonly TraceRecord[], request: RequestId): RequestStory | undefined {
   const asked = trace.find((record) => record.request === request && record.event.what === "asked");
   if (asked?.event.what !== "asked" || asked.node === undefined || asked.key === undefined) return undefined;
@@ -206,7 +206,7 @@ export function requestsIn(trace: readonly TraceRecord[]): RequestId[] {
   return trace.flatMap(({ event, request }) => (event.what === "asked" && request !== undefined ? [request] : []));
 }
 
-/** Whether the message was sent to reach the quorum. */
+/** Whether a message with this role goes from a coordinator to a replica to perform the read or write. */
 function isReplicaRole(role: Role): boolean {
   return role === "counted" || role === "joining" || role === "fallback" || role === "hint";
 }

@@ -28,11 +28,12 @@ export interface Environment {
 type Trials = Readonly<{ waitMs: Millis; trials: number; seed: number; coordinators: "apart" | "owners" }>;
 
 /**
- * `waitMs`: the time from the acknowledgement of the write to the read.
+ * Predicts the number of stale reads with the model. `waitMs` is the time from the write's acknowledgement to the start
+ * of the read.
  *
- * `coordinators`: "apart" places both coordinators outside the N replicas, as in the paper, with the clients
- * beside them. "owners" is how this store works: owners coordinate and reach their own copy without a
- * message. Clients are at random nodes; one that is not at an owner reaches the first owner by a message.
+ * `coordinators` selects where requests are coordinated. "apart" places both coordinators and their clients outside the
+ * N replicas, as in the paper. "owners" is how this store works: an owner coordinates, and accesses its own copy
+ * without a message. Clients are then at random nodes, and a node that is not an owner forwards to the first owner.
  */
 export function predict(
   { n, r, w }: QuorumChoice,
@@ -44,7 +45,7 @@ export function predict(
   const [reads, writes] = [Math.min(r, copies), Math.min(w, copies)];
   const nodes = slowness.map((_, node) => node);
   const tick = (span: Millis): Millis => random.below(span * 4 + 1) / 4;
-  /** Within a trial each latency stays the same, except for the jitter of each message. */
+  /** The latency of each link, fixed within a trial. Each message adds its own jitter. */
   let ways = new Map<number, Millis>();
   const way = (from: number, to: number): Millis => {
     if (from === to) return 0;
@@ -67,7 +68,7 @@ export function predict(
     const apart = [slowness.length, slowness.length + 1] as const;
     const [put, get] = coordinators === "apart" ? apart : [at(writer), at(reader)];
     const toPut = coordinators === "apart" ? 0 : way(writer, put);
-    // The dot is minted before anything is sent.
+    // An owner that coordinates a put reads its own record to generate the dot before it sends anything.
     const sent = toPut + (coordinators === "apart" ? 0 : readMs);
     const stored = owners.map((owner) => sent + way(put, owner) + (owner === put ? 0 : readMs) + commitMs);
     const replied = owners.map((owner, i) => stored[i]! + way(owner, put));
@@ -88,9 +89,9 @@ export function predict(
 export const TRIALS_PER_WORLD = 50;
 
 export interface MeasurementPlan {
-  /** Includes the N, R and W to measure. */
+  /** The options of the simulated worlds, including the N, R and W to measure. */
   readonly options: LabOptions;
-  /** The names of slow nodes. */
+  /** The slow nodes by name, each with the factor by which its messages are slower. */
   readonly slowness: readonly { readonly node: string; readonly factor: number }[];
   readonly waitMs: Millis;
   readonly trials: number;
@@ -107,7 +108,7 @@ export interface Measured {
 
 type Answer = Extract<TraceRecord["event"], { what: "answered" }>;
 
-/** Each call of `next` runs one trial, so that the caller can do other things in between. */
+/** Measures stale reads with real nodes. Each call to `next` runs one trial, so the caller can yield between trials. */
 export class Measurement {
   readonly #plan: MeasurementPlan;
   readonly #random: Prng;
@@ -130,7 +131,7 @@ export class Measurement {
     };
   }
 
-  /** Runs one more trial; false if all are done. */
+  /** Runs one more trial. Returns false if all trials were already done. */
   next(): boolean {
     const { trials, waitMs } = this.#plan;
     if (this.#begun >= trials) return false;

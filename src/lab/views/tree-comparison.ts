@@ -38,22 +38,22 @@ import { sizeOf } from "./byte-fields.ts";
 import { standingView } from "../worlds/preformed-view.ts";
 import type { Flight, LabWorld, PartitionTree } from "../worlds/world.ts";
 
-/** One node of the tree, in both trees. */
+/** One position in the Merkle tree, with the digest that each side has there. */
 export interface Branch {
-  /** 0 is the root, DEPTH a leaf. */
+  /** The depth in the tree: 0 for the root, DEPTH for a leaf. */
   readonly level: number;
   /** The index among all nodes of this level, over the whole ring. */
   readonly index: number;
-  /** 0 for an empty subtree. */
+  /** The digests of the two sides; 0 for an empty subtree. */
   readonly left: Digest;
   readonly right: Digest;
-  /** Empty for leaves, and where both sides are equal: an exchange does not look further there. */
+  /** Empty for a leaf, and when both digests are equal, because an exchange does not descend into equal subtrees. */
   readonly children: readonly Branch[];
 }
 
 /**
- * lacks: this side has no record. older: the other side has all of this side's versions, and more. diverged: each side
- * has a version that the other lacks.
+ * How one side's record of a key compares with the other side's. lacks: this side has no record. older: the other side
+ * has all of this side's versions, and more. diverged: each side has a version that the other lacks.
  */
 export type Standing = "has" | "lacks" | "older" | "diverged" | "damaged";
 
@@ -68,7 +68,7 @@ export interface TreeComparison {
   readonly root: Branch;
   /** The leaves that differ, in order. */
   readonly leaves: readonly Leaf[];
-  /** The keys in these leaves whose records differ, by leaf and then by name. */
+  /** The keys in these leaves whose records differ, sorted by leaf and then by key. */
   readonly keys: readonly KeyDifference[];
 }
 
@@ -78,7 +78,7 @@ export function partitionOfKey(key: Key, partitions: number): Partition {
   return partitionOf(positionOf(key), partitions);
 }
 
-/** `count` keys of the partition, whose names begin with `prefix`. */
+/** Generates `count` keys that begin with `prefix` and hash to the given partition. */
 export function keysIn(partition: Partition, partitions: number, prefix: string, count: number): Key[] {
   const keys: Key[] = [];
   for (let i = 1; keys.length < count; i++) {
@@ -107,7 +107,7 @@ export function lonelyWrites(node: string, others: readonly string[], keys: read
   ];
 }
 
-/** Both trees must belong to the same partition of the same ring. */
+/** Finds where two trees differ. Both must belong to the same partition of the same ring. */
 export function compareTrees(left: PartitionTree, right: PartitionTree): TreeComparison {
   const [mine, theirs] = [forestOf(left), forestOf(right)];
   const leaves: Leaf[] = [];
@@ -181,14 +181,14 @@ export interface ExchangeCosts {
   /** The naive alternative: each side sends all its records. */
   readonly sendingAll: Cost;
   readonly outcome: "settled" | "failed" | "unfinished";
-  /** After the exchange both sides have the same records. */
+  /** Whether both sides have the same records after the exchange. */
   readonly evened: boolean;
 }
 
 const ASKER = "1".repeat(32) as NodeId;
 const ANSWERER = "2".repeat(32) as NodeId;
 const EPOCH = 1;
-/** Far more than one partition needs. An exchange that does not end is reported as unfinished. */
+/** The step limit of a dry run, far more than one partition needs. A longer exchange is reported as unfinished. */
 const STEPS_MAX = 1_000_000;
 
 /** The cost of fully synchronizing both sides, in an exchange that the left side starts. */
@@ -213,7 +213,7 @@ function costOf(messages: readonly Message[]): Cost {
   };
 }
 
-/** A request for each leaf that is not empty on both sides, and the right side's reply. */
+/** The cost of listing every leaf that has records on either side: one request each, and the right side's reply. */
 function costOfListing(left: PartitionTree, right: PartitionTree): Cost {
   const [here, there] = [byLeaf(left), byLeaf(right)];
   const leaves = [...new Set([...here.keys(), ...there.keys()])];
@@ -228,7 +228,7 @@ function costOfListing(left: PartitionTree, right: PartitionTree): Cost {
   );
 }
 
-/** All records of one side, page by page, like a transfer. */
+/** The messages needed to send all records of one side page by page, as in a partition transfer. */
 function pagesOf({ partition, records }: PartitionTree): Message[] {
   const bytesMax = defaultConfig.transferPageBytesMax;
   const sound = records.flatMap(({ key, set }) => (set === undefined ? [] : [{ key, set }]));
@@ -258,13 +258,13 @@ function digestOf(key: Key, set: DvvSet | undefined): Digest {
 
 // The dry run
 
-/** What both sides share. Messages and disk operations run one after the other, in the order of `queue`. */
+/** The event loop that both sides share. Messages and disk operations run one at a time, in the order of `queue`. */
 interface Stage {
   readonly queue: (() => void)[];
   deliver(message: Message): void;
 }
 
-/** One side: the parts of a node that an exchange needs, with a copy of its disk. */
+/** One side of a dry run: the parts of a node that an exchange needs, with a copy of the node's disk. */
 class Side implements Environment {
   readonly self: NodeId;
   readonly config: Config = defaultConfig;
@@ -367,7 +367,7 @@ function readOf(set: DvvSet | undefined): ReadRecord {
 
 type Rehearsed = Pick<ExchangeCosts, "outcome" | "evened"> & { readonly sent: readonly Message[] };
 
-/** An exchange of one partition between two otherwise idle nodes. */
+/** Dry-runs a tree exchange for one partition between two otherwise idle nodes. */
 function rehearse(left: PartitionTree, right: PartitionTree): Rehearsed {
   const parameters = parametersFrom({ n: 2, r: 1, w: 1, partitions: left.partitions });
   const members = [ASKER, ANSWERER].map((node) => ({ node, capacity: 1, zone: node }));
@@ -411,7 +411,7 @@ export interface Talk {
   readonly bytes: number;
   /** How many of the messages did not arrive. */
   readonly lost: number;
-  /** By kind, the most frequent first. */
+  /** The number of messages of each kind, the most frequent kind first. */
   readonly kinds: readonly { readonly kind: Message["kind"]; readonly count: number }[];
   /** The number of records transferred. */
   readonly records: number;
@@ -421,8 +421,8 @@ const TALK_PAUSE_MS: Millis = 1_000;
 const ABOUT_TREES = /^(tree|leaf|fetch|recent)-(request|reply)$/;
 
 /**
- * Tree exchanges and catch-ups from the log of recent writes, with the records that they transferred. The
- * latest comes first.
+ * Finds the anti-entropy traffic between two nodes: tree exchanges, catch-ups from the log of recent writes, and the
+ * records that they transferred. The latest burst comes first.
  */
 export function talksBetween(world: LabWorld, one: NodeId, other: NodeId): Talk[] {
   const between = world.flights.filter(
@@ -460,7 +460,10 @@ export function talksBetween(world: LabWorld, one: NodeId, other: NodeId): Talk[
   });
 }
 
-/** `pushed`: the sender and request of each record that an exchange sent, to recognize the replies. */
+/**
+ * Whether the message is anti-entropy traffic. `pushed` collects the sender and request id of each record that an
+ * exchange sent, so that the replies can be recognized.
+ */
 function belongs(flight: Flight, message: Message | undefined, pushed: Set<string>): boolean {
   if (ABOUT_TREES.test(flight.kind)) return true;
   // Messages for a client's request are not part of an exchange.

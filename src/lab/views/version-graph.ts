@@ -27,25 +27,25 @@ export const VERSIONS_MAX = 200;
 export interface Version {
   readonly operation: OperationId;
   readonly dots: readonly Dot[];
-  /** The node that minted the first dot. */
+  /** The node that generated the version's first dot. */
   readonly writer: NodeId;
-  /** Undefined for a tombstone. */
+  /** The written value, or undefined for a tombstone. */
   readonly value: string | undefined;
   /** When the client sent the write; undefined if the trace no longer contains it. */
   readonly askedAt: Millis | undefined;
   /**
-   * Everything that its writer knew, including this version: the clock that the paper's figure shows beside
-   * it. Undefined if the trace no longer contains the write.
+   * The writer's context merged with this version's dots. This is the clock that the paper's figure shows beside a
+   * version. Undefined if the trace no longer contains the write.
    */
   readonly clock: Clock | undefined;
-  /** No current version has replaced it. */
+  /** Whether this version is still current, meaning that no other version has replaced it. */
   readonly isSibling: boolean;
   /** True if this version replaced at least two concurrent versions. */
   readonly isJoin: boolean;
 }
 
 export interface VersionGraph {
-  /** In the order of writing, as far as it is known. */
+  /** The versions in the order they were written, as far as that order is known. */
   readonly versions: readonly Version[];
   readonly edges: readonly { readonly from: OperationId; readonly to: OperationId }[];
 }
@@ -65,7 +65,7 @@ export function versionsIn(world: LabWorld, key: Key): VersionGraph {
   return versionGraph(world.trace, key, sets);
 }
 
-/** `sets`: all current records and hints of the key. */
+/** Builds the version graph of a key. `sets` holds the key's current records and hints from all nodes. */
 export function versionGraph(trace: readonly TraceRecord[], key: Key, sets: readonly DvvSet[]): VersionGraph {
   const asked = new Map<OperationId, { readonly at: Millis; readonly context: Clock }>();
   const drafts = new Map<OperationId, Draft>();
@@ -80,7 +80,7 @@ export function versionGraph(trace: readonly TraceRecord[], key: Key, sets: read
       drafts.set(sibling.operation, { sibling, askedAt: at, context, replaces: new Set() });
     }
   };
-  /** The previous record at each place. */
+  /** The last stored value of each record and hint, keyed by node and hint target. */
   const before = new Map<string, DvvSet>();
   for (const { key: of, event, at, node } of trace) {
     if (of !== key) continue;

@@ -21,9 +21,12 @@ interface Actions {
   get: { node: string; key: string; r?: number | undefined };
   /** Configures a bucket at this node, which propagates the change to the others. */
   bucket: { node: string; bucket: string; policy: BucketPolicy; r?: number | undefined; w?: number | undefined };
-  /** A new node or light client, introduced by `via`. A light client has no capacity or zone. */
+  /** Adds a node or light client, introduced by the node `via`. A light client has no capacity or zone. */
   join: { name: string; capacity: number; zone: string; via: string; light: boolean };
-  /** `planned` identifies the plan that the user saw. The action is rejected if the ring has changed since. */
+  /**
+   * The node leaves the cluster. `planned` identifies the plan that the user saw; the action is rejected if the ring
+   * has changed since.
+   */
   leave: { node: string; planned?: RingDigest | undefined };
   /** An operator at `node` removes `target`. `force` proceeds even if the last copies of some data would be lost. */
   remove: { node: string; target: string; force: boolean; planned?: RingDigest | undefined };
@@ -36,7 +39,7 @@ interface Actions {
   thaw: { node: string };
   /** The node and its disk are lost; `successor` is a new node on the same computer. */
   wipe: { node: string; successor: string };
-  /** A network partition between the two sides. Earlier partitions remain. */
+  /** Creates a network partition between the two sides, in addition to any earlier partitions. */
   cut: { side: readonly string[]; other: readonly string[] };
   /** Messages from one side to the other are lost; the opposite direction works. */
   "cut-one-way": { from: readonly string[]; to: readonly string[] };
@@ -66,8 +69,9 @@ interface Actions {
   /** Injects a fault into the next message of this kind, for worlds whose messages are too fast to select. */
   catch: { from: string; to: string; kind: CatchableKind; how: Catch; byMs: Millis };
   /**
-   * Clients at random nodes read and write keys of a bucket; `perSecond` 0 ends it. `readsPercent` are gets, all others
-   * puts. `zipf`: the key of rank k is requested in proportion to 1/k; otherwise all keys equally.
+   * Starts a load generator: clients at random nodes read and write the keys of a bucket. A `perSecond` of 0 stops it.
+   * `readsPercent` percent of the requests are gets, and the rest are puts. With `zipf`, the key of rank k is requested
+   * in proportion to 1/k; otherwise all keys are equally likely.
    */
   load: {
     bucket: string;
@@ -78,7 +82,7 @@ interface Actions {
     seed: number;
     forMs: Millis;
   };
-  /** An operator at `node` swaps the owners of tokens. `planned`: the plan that the user saw. */
+  /** An operator at `node` swaps the owners of tokens. `planned` identifies the plan that the user saw. */
   move: { node: string; swaps: readonly TokenSwap[]; planned: RingDigest };
   /** An operation that both a bucket and a table support; see `calls.ts`. A read has an empty `value`. */
   call: { node: string; store: (typeof STORES)[number]; how: (typeof CALL_HOWS)[number]; key: string; value: string };
@@ -88,7 +92,9 @@ export type LabAction = { [Kind in keyof Actions]: { readonly do: Kind } & Reado
 
 export type CallAction = Extract<LabAction, { do: "call" }>;
 export const STORES = ["bucket", "table"] as const;
-/** read-any: one copy is enough. That is R = 1 in a bucket, and an eventual read in a table. */
+/**
+ * The kinds of call. "read-any" reads a single copy: R = 1 in a bucket, or an eventually consistent read in a table.
+ */
 export const CALL_HOWS = ["write", "write-if-absent", "read", "read-any"] as const;
 
 /** A function for each kind of action. */
@@ -145,7 +151,7 @@ export function isWriteCall({ how }: CallAction): boolean {
   return how === "write" || how === "write-if-absent";
 }
 
-/** The short name of a node: a lower-case letter, then letters and digits. */
+/** Whether the string is a valid node name: a lowercase letter followed by lowercase letters and digits. */
 export function isNodeName(text: string): boolean {
   return text.length <= NAME_LENGTH_MAX && /^[a-z][a-z0-9]*$/.test(text);
 }
@@ -232,7 +238,7 @@ function validateNumber(what: string, given: number, min: number, max: number): 
     : `${what} is ${given}, but must be a whole number from ${min} to ${max}`;
 }
 
-/** `min` and `max` are numbers of characters. */
+/** Returns an error message unless the string is valid Unicode and has `min` to `max` characters. */
 export function validateText(what: string, text: string, min: number, max: number): string | undefined {
   if (text.length < min || text.length > max)
     return `${what} has ${text.length} characters, but must have ${min} to ${max}`;

@@ -37,7 +37,7 @@ export class LoadGenerator {
   readonly #env: LoadEnvironment;
   readonly #random: Prng;
   readonly #choose: () => number;
-  /** By key; bounded by the number of keys of the load. */
+  /** The merged context of each key. The load's number of keys bounds the size of the map. */
   readonly #contexts = new Map<Key, Clock>();
   /** Keys with siblings that no client has read yet. */
   readonly #unread = new Set<Key>();
@@ -45,7 +45,7 @@ export class LoadGenerator {
   #stopped = false;
   readonly counts = { asked: 0, answered: 0, failed: 0 };
 
-  /** The first request comes after a pause. */
+  /** Starts the load. The first request is sent after a random pause. */
   constructor(load: Load, env: LoadEnvironment) {
     this.load = load;
     this.#env = env;

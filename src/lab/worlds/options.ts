@@ -17,7 +17,7 @@ export interface StartingNode {
 export interface LabOptions {
   /** A 32-bit number. */
   readonly seed: number;
-  /** In join order. The first node bootstraps the cluster. */
+  /** The starting nodes, in join order. The first node bootstraps the cluster. */
   readonly nodes: readonly StartingNode[];
   readonly parameters: ClusterParameters;
   /**
@@ -25,9 +25,9 @@ export interface LabOptions {
    */
   readonly latencyMs: { readonly min: Millis; readonly max: Millis };
   readonly jitterMs: Millis;
-  /** A node is removed after being silent for this long; undefined: never. */
+  /** A node that has been silent for this long is removed. Undefined disables automatic removal. */
   readonly removeAfterMs: Millis | undefined;
-  /** Tombstones are reaped after this long; undefined: never. */
+  /** Tombstones are garbage-collected after this long. Undefined keeps them forever. */
   readonly reapAfterMs: Millis | undefined;
 }
 

@@ -24,12 +24,12 @@ export interface KeyState extends Omit<RecordsOfKey, "hints"> {
   readonly hints: ReadonlyMap<NodeId, DvvSet>;
 }
 
-/** A node that has appeared in the recording, by its own report or in the view of another. */
+/** A node that has appeared in the recording, either through its own reports or in another node's view. */
 export interface KnownTab {
   readonly id: NodeId;
   readonly name: string;
   readonly metAt: Millis;
-  /** Empty: it has never reported. silent: it has stopped reporting. */
+  /** The history of the tab's phase; empty if the tab has never reported. "silent" means it has stopped reporting. */
   readonly phases: Moment<TabPhase | "silent">[];
   readonly snapshots: Moment<Snapshot>[];
   readonly faults: Moment<TabFaults>[];
@@ -122,12 +122,12 @@ export class RecordedWorld implements LabWorld {
     return { ...state, hints: [...state.hints].map(([target, set]) => ({ target, set })) };
   }
 
-  /** Tabs do not report their whole disk. */
+  /** Always undefined, because tabs do not report their whole disk. */
   treeOf(): undefined {
     return undefined;
   }
 
-  /** Tabs do not report what is needed to encode a message. */
+  /** Always undefined, because tabs do not report everything that is needed to encode a message. */
   letterOf(): undefined {
     return undefined;
   }
@@ -169,7 +169,7 @@ export class RecordedWorld implements LabWorld {
     };
   }
 
-  /** Messages to a frozen node wait there. */
+  /** Marks a message in flight as held if its receiver is frozen. */
   #heldBack(flight: Flight): Flight {
     const to = this.#tabs.get(flight.to);
     if (flight.endedAt !== undefined || to === undefined || this.#stateOf(to) !== "frozen") return flight;

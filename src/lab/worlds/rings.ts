@@ -1,4 +1,7 @@
-/** Preference lists and plans from a view of the members, for both worlds. Each view's ring is built once. */
+/**
+ * Computes preference lists and plans from a membership view, for both simulated and recorded worlds. Each view's ring
+ * is built only once.
+ */
 
 import { Prng } from "../../base/prng.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
@@ -10,12 +13,15 @@ export function listIn(view: View | undefined, key: Key): PreferenceList | undef
   return view === undefined ? undefined : ringOf(view).listOf(key);
 }
 
-/** For each partition, in order; empty without a view. */
+/** The preference list of each partition, in order; empty if there is no view. */
 export function listsIn(view: View | undefined): readonly PreferenceList[] {
   return view === undefined ? [] : view.claims.map((_, partition) => ringOf(view).preferenceList(partition));
 }
 
-/** In placements 1 and 2, this generates tokens for the new node. The real node will generate different ones. */
+/**
+ * Previews a membership change. In placements 1 and 2, the preview generates its own tokens for a new node, so they
+ * differ from those that the real node will generate.
+ */
 export function planIn(view: View | undefined, change: PlannedChange): Plan | undefined {
   return view === undefined ? undefined : planOf(view, change, Prng.fromNumber(1));
 }

@@ -23,7 +23,7 @@ export class SeedWorld extends WatchedWorld {
   readonly #run: SeedRun;
   readonly #recordsFrom: Millis;
 
-  /** Throws `LabError` if there is no such seed. */
+  /** Throws `LabError` if the seed is out of range. */
   constructor(seed: number, variant: SeedVariant = {}, recordsFrom: Millis = 0) {
     if (!Number.isInteger(seed) || seed < 1 || seed > SWARM_SEED_MAX)
       throw new LabError("invalid", `The seed is ${seed}, but must be a whole number from 1. No world was created.`);
@@ -39,7 +39,7 @@ export class SeedWorld extends WatchedWorld {
     return this.#run.seed;
   }
 
-  /** The cluster and its faults in one line. */
+  /** A one-line description of the cluster and its faults. */
   get shape(): string {
     return this.#run.shape;
   }
@@ -48,7 +48,7 @@ export class SeedWorld extends WatchedWorld {
     return this.#run.parameters;
   }
 
-  /** Which invariant broke, and how; undefined if none has so far. */
+  /** Which invariant was violated, and how; undefined if all have held so far. */
   get failure(): SeedRun["failure"] {
     return this.#run.failure;
   }
@@ -75,7 +75,7 @@ export class SeedWorld extends WatchedWorld {
     this.#pass(() => this.#run.runUntil(at));
   }
 
-  /** Runs the next event. False if the run is over. */
+  /** Runs the next event. Returns false if the run is over. */
   step(): boolean {
     let goesOn = false;
     this.#pass(() => (goesOn = this.#run.step()));

@@ -40,16 +40,22 @@ import type { MembershipChange } from "../../core/membership/membership-change.t
 export const NODES_EVER_MAX = 512;
 const FORMING_MS_MAX: Millis = 600_000;
 const FORMING_STEP_MS: Millis = 250;
-/** The cluster must be stable for this long, because tokens are distributed some time after a view change. */
+/**
+ * The cluster counts as formed once it has been stable for this long. The wait is needed because tokens are distributed
+ * some time after a view change.
+ */
 const REST_MS: Millis = 4_000;
-/** Replaces REST_MS when the tokens are already distributed. */
+/** Used instead of REST_MS when the cluster starts preformed, with its tokens already distributed. */
 const REST_AT_START_MS: Millis = 1_000;
 export const JOIN_IN_TURN_MAX = 8;
 /** The maximum number of client contexts to keep. */
 const CONTEXTS_MAX = 10_000;
 const OPERATIONS_SEED = 0x1ab;
 
-/** `catch` is unnecessary here, because users can act on messages in flight. Not every world has a server. */
+/**
+ * The actions that every simulated world supports. `catch` is unnecessary, because users can act on messages in flight.
+ * `server` and `call` are added only in worlds that have a server or tables.
+ */
 const ABILITIES = ACTION_KINDS.filter((kind) => kind !== "catch" && kind !== "server" && kind !== "call");
 
 /** What a client at a node last read or wrote for a key. */
@@ -59,7 +65,7 @@ interface Seen {
 }
 
 export class SimulatedWorld extends WatchedWorld {
-  /** Includes the actions on a server if there is one, and calls if the nodes have tables. */
+  /** The supported actions. Includes `server` if the world has a server, and `call` if the nodes have tables. */
   readonly abilities: ReadonlySet<LabAction["do"]>;
   readonly #simulator: Simulator;
   readonly #config: Config;
@@ -68,7 +74,7 @@ export class SimulatedWorld extends WatchedWorld {
   protected readonly partitions: number;
   readonly #nodes = new Map<string, NodeId>();
   readonly #servers: readonly NodeId[];
-  /** By node and key. */
+  /** The contexts from the last get and the last put, keyed by node and key. */
   readonly #got = new LatestMap<string, Seen>(CONTEXTS_MAX);
   readonly #put = new LatestMap<string, Seen>(CONTEXTS_MAX);
   readonly #calls: Calls | undefined;
@@ -77,8 +83,8 @@ export class SimulatedWorld extends WatchedWorld {
   #load: LoadGenerator | undefined;
 
   /**
-   * Throws `LabError` if the options are invalid. Without `WithCalls` the nodes have no tables, whose code is large;
-   * a run without calls is the same either way.
+   * Throws `LabError` if the options are invalid. Without `WithCalls` the nodes have no tables, which avoids loading
+   * the large table code. A run without calls behaves the same either way.
    */
   constructor(options: LabOptions, WithCalls?: typeof Calls) {
     const fault = validateOptions(options);
@@ -88,7 +94,7 @@ export class SimulatedWorld extends WatchedWorld {
     this.#network = { ...calmNetwork, latencyMs, jitterMs };
     this.#config = {
       ...defaultConfig,
-      // The lab shows the paper, in which every node has a link to every other.
+      // The lab demonstrates the paper's design, in which every node is connected to every other node.
       linksMax: 2 * MEMBERS_MAX,
       removeAfterMs: options.removeAfterMs ?? Infinity,
       reapAfterMs: options.reapAfterMs ?? Infinity,
@@ -130,7 +136,7 @@ export class SimulatedWorld extends WatchedWorld {
     return this.watch.nextAt;
   }
 
-  /** How many of a thousand messages are lost. */
+  /** The current message loss rate, per thousand messages. */
   get perMilleLost(): number {
     return this.#perMilleLost;
   }
@@ -151,7 +157,7 @@ export class SimulatedWorld extends WatchedWorld {
     this.#simulator.runUntil(at + this.watch.beganAt);
   }
 
-  /** Runs the next event. False if there is none. */
+  /** Runs the next event. Returns false if there is none. */
   step(): boolean {
     return this.#simulator.step();
   }
@@ -203,7 +209,7 @@ export class SimulatedWorld extends WatchedWorld {
   }
 
   #add(node: Omit<Parameters<Simulator["add"]>[0], "id" | "disk">, view?: View): void {
-    // The node must be known before its first step is reported.
+    // Register the node first, because the observer must know it before its first step is reported.
     const id = nodeIdOf(node.name);
     this.#nodes.set(node.name, id);
     this.watch.recorder.added(id);

@@ -42,8 +42,8 @@ export class SimulationObserver {
   #beganAt: Millis = 0;
 
   /**
-   * `findsRequests`: requests come from other clients and are recorded when a node gets them. Otherwise the
-   * world calls `tellAsked` first.
+   * Set `findsRequests` if client requests do not come from the lab; the observer then records each request when a node
+   * receives it. Otherwise the world must call `tellAsked` before each request.
    */
   constructor(findsRequests: boolean) {
     this.#findsRequests = findsRequests;
@@ -51,7 +51,7 @@ export class SimulationObserver {
     this.#tracer = new Tracer(this.recorder, this.#nameOf);
   }
 
-  /** Must be called before any message is sent. */
+  /** Connects the observer to the simulator's network. Must be called before any message is sent. */
   attach(simulator: Simulator): void {
     this.#simulator = simulator;
     simulator.network.watch({
@@ -103,16 +103,14 @@ export class SimulationObserver {
     this.recorder.record(undefined, { label, key: undefined, request: undefined, event: { what: "world" } });
   }
 
-  /** Call this before the node gets the request: it may answer within the same call. */
+  /** Records a client request. Call this before passing the request to the node, which may reply synchronously. */
   tellAsked(node: NodeId, request: RequestId, key: Key, asked: Asked, by = ""): void {
     const underWay = { node, request, key, by };
     this.#asked.set(request, underWay);
     this.#tracer.asked(underWay, asked);
   }
 
-  /**
-   * Does nothing if the request has been answered.
-   */
+  /** Records the response to a request. Does nothing if a response has already been recorded. */
   #tellAnswer(request: RequestId, result: ClientResult | undefined, why?: string): void {
     const asked = this.#asked.get(request);
     if (asked === undefined) return;

@@ -95,7 +95,7 @@ export abstract class WatchedWorld implements LabWorld {
     return this.watch.recorder.trace;
   }
 
-  /** The number of records since the beginning, and a hash over all of them that is equal for equal runs. */
+  /** The number of trace records since the beginning, including dropped ones. `traceHash` covers the same records. */
   get traceCount(): number {
     return this.watch.recorder.count;
   }
@@ -111,7 +111,7 @@ export abstract class WatchedWorld implements LabWorld {
     return this.watch.simulator.statisticsOf(node);
   }
 
-  /** Undefined if the disk is lost or was deleted. */
+  /** The node's disk, or undefined if it was lost or deleted. */
   #diskOf(node: NodeId): VirtualStorage | undefined {
     const state = this.watch.stateOf(node);
     return state === "wiped" || state === "gone" ? undefined : this.watch.simulator.diskOf(node);

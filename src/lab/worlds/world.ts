@@ -42,7 +42,7 @@ export interface LabWorld {
   readonly flights: readonly Flight[];
   /** Flights that have not ended. Views draw them in every frame. */
   readonly flightsUnderWay: readonly Flight[];
-  /** The latest records, by number. The first one has a number above 1 if earlier ones were dropped. */
+  /** The latest trace records, in order. The first record's number is above 1 if earlier records were dropped. */
   readonly trace: readonly TraceRecord[];
   /** The state of a running node; undefined if it is not running. */
   viewOf(node: NodeId): NodeView | undefined;
@@ -52,11 +52,11 @@ export interface LabWorld {
   recordsOf(node: NodeId, key: Key): RecordsOfKey;
   /** The keys on the node's disk, excluding hints. Not every world supports this. */
   storedAt?(node: NodeId): readonly StoredKey[];
-  /** The load that is running. */
+  /** The status of the load generator, if it is running. */
   readonly load?: LoadStatus | undefined;
   /** The key's preference list in this node's view; undefined if the node is not running or has no view. */
   preferenceListAt(node: NodeId, key: Key): PreferenceList | undefined;
-  /** The lists of all partitions, in order; empty if the node has no view. */
+  /** The preference lists of all partitions in this node's view, in order; empty if the node has no view. */
   listsAt(node: NodeId): readonly PreferenceList[];
   /** What a membership change would move, as this node sees the ring; undefined if it has no view. */
   planAt(node: NodeId, change: PlannedChange): Plan | undefined;
@@ -80,12 +80,12 @@ export interface LabNode {
   readonly state: NodeState;
   readonly zone: string;
   readonly capacity: number;
-  /** The node's tab is in the background. */
+  /** Whether the node's tab is in the background. */
   readonly hidden: boolean;
   /** The offset of the node's wall clock. */
   readonly clockSkewMs: Millis;
   readonly isLight: boolean;
-  /** A member without data that introduces nodes to each other. */
+  /** Whether the node is a server: a member without data that introduces nodes to each other. */
   readonly isServer: boolean;
   readonly diskFull: boolean;
   /** Slowdown factors for the node's disk and messages; normally 1. */
@@ -103,32 +103,32 @@ export const isServing = ({ state, isLight }: LabNode): boolean => state === "ru
 
 export interface RecordsOfKey {
   readonly record: DvvSet | undefined;
-  /** The node does not report to the lab, so it is unknown whether it has the key. */
+  /** True if the node does not report to the lab, so it is unknown whether the node has the key. */
   readonly isUnknown?: boolean;
-  /** The record is corrupt: its checksum does not match. */
+  /** Whether the record is corrupt, meaning that its checksum does not match. */
   readonly damaged: boolean;
   readonly hints: readonly { readonly target: NodeId; readonly set: DvvSet }[];
-  /** The latest dot that this node itself minted, which its record also contains. */
+  /** The actor of the last dot that this node itself generated for the key; see `StoredRecord.minted`. */
   readonly minted?: StoredRecord["minted"] | undefined;
 }
 
-/** A message with what is needed to encode it. */
+/** A message together with the parameters needed to encode it. */
 export interface Letter {
   readonly message: Message;
   /** The receiver's epoch. */
   readonly epoch: Epoch;
-  /** The newest protocol version that the receiver reads, if it is older than ours. */
+  /** The newest protocol version that the receiver supports, if it is older than the sender's. */
   readonly protocol: number | undefined;
 }
 
-/** The records of one partition on a disk, and the sums of the leaves of its Merkle tree. */
+/** The records of one partition on a disk, and the leaf digests of the partition's Merkle tree. */
 export interface PartitionTree {
   readonly partition: Partition;
   /** The number of partitions in the whole ring. */
   readonly partitions: number;
-  /** Leaves that are not 0, in order. */
+  /** The leaves with a nonzero digest, in order. */
   readonly leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[];
-  /** In storage order. `set` is undefined if the record is corrupt. */
+  /** The records in storage order. `set` is undefined if the record is corrupt. */
   readonly records: readonly { readonly key: Key; readonly set: DvvSet | undefined }[];
 }
 
@@ -149,8 +149,8 @@ export interface LoadStatus {
 export const LOAD_LABEL = "load: ";
 
 /**
- * held: blocked by a network partition or queued at a frozen node. late: arrived later than it should have. unseen: the
- * outcome was not reported.
+ * The state or outcome of a message. held: blocked by a network partition or queued at a frozen node. late: arrived
+ * later than it should have. unseen: the outcome was not reported.
  */
 export type Fate = "under-way" | "held" | "arrived" | "late" | "lost" | "dropped" | "unseen";
 
@@ -164,7 +164,7 @@ export interface Flight {
   readonly key: Key | undefined;
   readonly label: string;
   readonly sentAt: Millis;
-  /** Undefined if it is unknown. */
+  /** When the message arrives, or undefined if that time is unknown. */
   readonly arrivesAt: Millis | undefined;
   readonly fate: Fate;
   readonly endedAt: Millis | undefined;
@@ -172,7 +172,7 @@ export interface Flight {
   readonly lostBy: string | undefined;
   /** The flight that this one duplicates. */
   readonly copyOf: number | undefined;
-  /** The client request that it belongs to. */
+  /** The client request that the message belongs to, if any. */
   readonly request: RequestId | undefined;
   readonly role: Role | undefined;
   /** The number of the trace record for the send; 0 if the message was sent before the trace began. */
@@ -187,7 +187,7 @@ export type Role = "coordinator" | "counted" | "joining" | "fallback" | "hint" |
 
 /** One event at a node, or a world-level event if there is no node. */
 export interface TraceRecord {
-  /** Counts from 1, without gaps. */
+  /** The record's sequence number, starting at 1 and without gaps. */
   readonly number: number;
   readonly at: Millis;
   readonly node: NodeId | undefined;
@@ -196,7 +196,7 @@ export interface TraceRecord {
   /** The vector clock, with one entry per node in the order of `nodes`. Empty for world-level events. */
   readonly clock: CausalClock;
   readonly key: Key | undefined;
-  /** The client request that it belongs to. */
+  /** The client request that the event belongs to, if any. */
   readonly request: RequestId | undefined;
   readonly event: TraceEvent;
 }
@@ -208,14 +208,14 @@ interface MessageTold {
   readonly role: Role | undefined;
   /** The node for which the receiver should keep a hint. */
   readonly hintFor: NodeId | undefined;
-  /** Pairs a reply with its request, between these two nodes. */
+  /** The id that pairs a reply with its request between these two nodes. */
   readonly exchange: RequestId | undefined;
   /** The result in a reply: "stored", "found", ... */
   readonly outcome: string | undefined;
 }
 
 export interface CallAnswer {
-  /** taken: nothing was written, because the key has a value. */
+  /** "taken" means that a write-if-absent wrote nothing, because the key already has a value. */
   readonly outcome: "written" | "taken" | "read" | "refused";
   /** The values read; `undefined` for a tombstone. A successful table write reads nothing. */
   readonly values: readonly (string | undefined)[];
@@ -234,7 +234,7 @@ export type TraceEvent =
       /** The number of the trace record for the send; 0 if the message was sent before the trace began. */
       readonly sentRecord: number;
     })
-  | /** Lost on the way. Neither end knows, so this is an event of the world. */ {
+  | /** A message was lost in transit. Neither end knows, so this is a world-level event. */ {
       readonly what: "lost";
       readonly kind: Message["kind"];
       readonly from: NodeId;
@@ -256,19 +256,19 @@ export type TraceEvent =
     }
   | {
       readonly what: "answered";
-      /** ok, the code of the failure, or none if the node ended first. */
+      /** "ok", the error code, or "none" if the node stopped before responding. */
       readonly outcome: string;
       /** The values that a get found; `undefined` for a tombstone. */
       readonly values: readonly (string | undefined)[];
       readonly report: RequestReport | undefined;
     }
-  | /** The new record or hint on its disk; undefined if it was deleted. */ {
+  | /** A record or hint changed on the node's disk. `set` is undefined if it was deleted. */ {
       readonly what: "stored";
       readonly store: "records" | "hints";
       readonly target: NodeId | undefined;
       readonly set: DvvSet | undefined;
     }
-  | /** `call` counts the calls of a world. */ {
+  | /** A call began. `call` is its sequence number in this world. */ {
       readonly what: "called";
       readonly call: number;
       readonly act: CallAction;
@@ -290,7 +290,7 @@ export type LabErrorCode =
   | "too-many"
   | "bad-run";
 
-/** The action was refused, and the world has not changed. */
+/** Thrown when the lab rejects an action. The world is unchanged. */
 export class LabError extends TabringError {
   override readonly name: string = "LabError";
   override readonly code: LabErrorCode;

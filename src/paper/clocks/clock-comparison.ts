@@ -23,22 +23,25 @@ import {
   truncate,
 } from "./vector-clock.ts";
 
-/** The kind of clock and how it is used. Plain clocks do not specify who increments; these are the variants tried. */
+/**
+ * The kind of clock and how it is used. Plain clocks leave open how counters are incremented, so they have variants.
+ */
 export type Method =
   | {
       readonly clocks: "dots";
       /**
-       * fresh: a replica that lost its disk continues under a new name (core/replica/replica.ts). kept: it
-       * continues under the old one.
+       * The actor name of a replica after it loses its disk. fresh: it takes a new name (see core/replica/replica.ts).
+       * kept: it reuses its old name.
        */
       readonly actors: "fresh" | "kept";
     }
   | {
       readonly clocks: "plain";
       /**
-       * count-on-context: one more than the client had read. count-on-node: one more than the coordinator
-       * has. one-for-the-record: all siblings share one clock, and a put whose context does not cover it
-       * replaces none of them (Riak before dots).
+       * How a put is versioned. count-on-context: the new counter is one more than in the client's context.
+       * count-on-node: it is one more than the highest that the coordinator has seen. one-for-the-record: all siblings
+       * share one clock, and a put whose context does not cover that clock replaces none of them (as in Riak before
+       * dots).
        */
       readonly handling: "count-on-context" | "count-on-node" | "one-for-the-record";
       /** Whether the counters belong to coordinators or to clients. */
@@ -48,7 +51,7 @@ export type Method =
     };
 
 type Deed =
-  /** The client reads the node, and takes the context of this read. */
+  /** The client reads from the node and keeps the returned context. */
   | { readonly does: "get"; readonly client: string; readonly node: string }
   /**
    * put: writes with the context of the client's last get, if any. reconcile: a get, followed by a merging put if
@@ -57,7 +60,7 @@ type Deed =
   | { readonly does: "put" | "reconcile"; readonly client: string; readonly node: string; readonly write: string }
   /** `to` merges the versions of `from` into its own. */
   | { readonly does: "replicate"; readonly from: string; readonly to: string }
-  /** Both merge the other's versions. */
+  /** Each of the two nodes merges the other node's versions into its own. */
   | { readonly does: "exchange"; readonly between: readonly [string, string] }
   /** The node restarts with an empty disk. */
   | { readonly does: "lose-disk"; readonly node: string };
@@ -85,20 +88,20 @@ export interface ShownVersion {
 
 export interface ShownReplica {
   readonly node: string;
-  /** Everything that the replica has seen. */
+  /** The replica's overall clock, which covers every write that the replica has seen. */
   readonly clock: readonly ShownEntry[];
-  /** Sorted by the name of the write. Several versions are siblings. */
+  /** The replica's versions, sorted by write name. If there is more than one, they are siblings. */
   readonly versions: readonly ShownVersion[];
 }
 
 /** The state after a step. */
 export interface Frame {
   readonly step: LessonStep;
-  /** In the order of the schedule's nodes. */
+  /** The state of each replica, in the order of the schedule's nodes. */
   readonly replicas: readonly ShownReplica[];
-  /** The versions that the client got, if it read. */
+  /** The versions that the client read, or undefined if the step has no read. */
   readonly got: readonly string[] | undefined;
-  /** Nodes whose data has changed. */
+  /** The nodes whose data changed in this step. */
   readonly changed: readonly string[];
   /** Entries that were truncated from a clock in this step, oldest first. */
   readonly cut: readonly ShownEntry[];
@@ -111,14 +114,14 @@ export interface Frame {
 export interface LessonRun {
   readonly method: Method;
   readonly frames: readonly Frame[];
-  /** At the end; see `Frame`. */
+  /** The lost writes and false siblings after the last step; see `Frame`. */
   readonly lost: readonly string[];
   readonly falseSiblings: Frame["falseSiblings"];
-  /** The highest number of versions at a replica. */
+  /** The largest number of versions that any replica had during the run. */
   readonly siblingsMax: number;
-  /** The highest number of entries in a clock. */
+  /** The largest number of entries that any clock had during the run. */
   readonly entriesMax: number;
-  /** Replications and exchanges that changed something. */
+  /** The number of replications and exchanges that changed a replica. */
   readonly repairs: number;
   /** True if all replicas have the same writes at the end. */
   readonly agreed: boolean;
@@ -128,13 +131,13 @@ export interface LessonRun {
 interface Writing {
   readonly write: string;
   readonly node: string;
-  /** How often the node has lost its disk so far. */
+  /** How many times the node has lost its disk so far. */
   readonly losses: number;
   readonly client: string;
   readonly at: number;
 }
 
-/** What a replica stores for the key with one kind of clock. Values are immutable. */
+/** The operations of one kind of clock on a replica's state for the key (`Held`). States are immutable. */
 interface Keeping<Held, Context> {
   readonly empty: Held;
   readonly blind: Context;

@@ -7,14 +7,14 @@ import { ENTRIES_USUAL } from "./vector-clock.ts";
 import type { LessonStep, Method, Schedule } from "./clock-comparison.ts";
 
 export interface ClockLesson extends Schedule {
-  /** In lower case with hyphens. Links use it, so it never changes. */
+  /** The lesson's id, in lowercase with hyphens. Links use it, so it must never change. */
   readonly name: string;
   readonly title: string;
   /** The source of the example. */
   readonly source: string;
   /** What the lesson shows, for readers who have not run it. */
   readonly shows: string;
-  /** The last method is the one that nodes use. */
+  /** The methods to compare. The last one is the method that real nodes use. */
   readonly methods: readonly Method[];
 }
 
@@ -121,8 +121,9 @@ export function explosion(rounds: number): ClockLesson {
 }
 
 /**
- * A value is written through one more coordinator than a clock has entries, while the first one is away with its old
- * version. `rounds`: how often replicas exchange and a client reconciles after the first one has returned.
+ * A lesson in which a value is written through `entriesMax + 1` coordinators in turn, while the first coordinator is
+ * disconnected and keeps its old version. After it returns, the replicas exchange versions and a client reconciles
+ * them, `rounds` times.
  */
 export function truncation(entriesMax = ENTRIES_USUAL, rounds = 5): ClockLesson {
   const nodes = Array.from({ length: entriesMax + 1 }, (_, i) => `S${String(i + 1).padStart(2, "0")}`);

@@ -12,11 +12,11 @@
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
 
-/** The first `counter` writes of `node`; `at` is the time of the last one. */
+/** A clock entry that covers the first `counter` writes of `node`. `at` is the time of the last of those writes. */
 export interface ClockEntry {
-  /** Any name; with client counters, that of a client. */
+  /** The actor that owns the counter: a node's name, or a client's name if clients have their own counters. */
   readonly node: string;
-  /** Counts from 1. */
+  /** The number of writes, starting at 1. */
   readonly counter: number;
   readonly at: Millis;
 }
@@ -24,7 +24,7 @@ export interface ClockEntry {
 /** One entry per node, sorted by node. Values are immutable. */
 export type VectorClock = readonly ClockEntry[];
 
-/** The default maximum of entries in a clock (paper, section 4.4: "say 10"). */
+/** The default maximum number of entries in a clock (paper, section 4.4: "say 10"). */
 export const ENTRIES_USUAL = 10;
 
 export type Order = "equal" | "before" | "after" | "concurrent";
@@ -39,7 +39,7 @@ export function isAncestor(a: VectorClock, b: VectorClock): boolean {
   return a.every(({ node, counter }) => counter <= counterIn(b, node));
 }
 
-/** The order of `a` relative to `b`. Times do not matter. */
+/** The causal order of `a` relative to `b`. Timestamps are ignored. */
 export function orderOf(a: VectorClock, b: VectorClock): Order {
   const upwards = isAncestor(a, b);
   const downwards = isAncestor(b, a);
@@ -58,7 +58,7 @@ export function mergeClocks(a: VectorClock, b: VectorClock): VectorClock {
   });
 }
 
-/** The clock after another write of `node` at time `at`. `counter`: by default one more than before. */
+/** Returns the clock after another write by `node` at time `at`. `counter` defaults to the node's counter plus one. */
 export function increment(
   clock: VectorClock,
   node: string,

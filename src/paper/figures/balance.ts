@@ -40,19 +40,19 @@ export interface Spread {
 }
 
 export interface Point extends Setting {
-  /** The maximum number of entries or bytes. */
+  /** The metadata budget for this point, in entries or bytes. */
   readonly size: number;
   readonly entries: number;
-  /** For the cluster of the first seed. */
+  /** The actual size of the metadata, measured in the cluster of the first seed. */
   readonly bytes: number;
-  /** Rounding to slots distorts this point; see TOKENS_FOR_A_SLOT. */
+  /** Whether rounding tokens to slots distorts this point; see TOKENS_FOR_A_SLOT. */
   readonly coarse: boolean;
   readonly efficiency: Spread;
 }
 
 export interface Figure8 {
   readonly seeds: number;
-  /** By size, then by placement. A placement is missing if even its smallest metadata does not fit. */
+  /** The points, sorted by size and then by placement. A placement is omitted if its smallest metadata does not fit. */
   readonly byEntries: readonly Point[];
   readonly byBytes: readonly Point[];
 }
@@ -65,7 +65,7 @@ export interface Verdict {
   readonly sizes: readonly number[];
 }
 
-/** A cluster that 30 nodes of equal capacity joined one after the other. */
+/** Builds the view of a cluster of 30 nodes of equal capacity that joined one by one. */
 export function clusterOf(placement: PlacementStrategy, partitions: number, tokensPerNode: number, seed: number): View {
   const parameters = parametersFrom({ n: N, partitions, placement, tokensPerNode });
   const random = Prng.fromNumber(seed);
@@ -105,7 +105,7 @@ export function metadataBytes({ parameters, members, claims }: View): number {
   return length(true, true) - length(false, false);
 }
 
-/** The mean load over the highest, if all partitions get equally many requests and each goes to N nodes. */
+/** The mean load divided by the highest load, assuming that requests are uniform over partitions and go to N nodes. */
 export function efficiencyOf(view: View): number {
   const placement = placementOf(view);
   const loads = new Map<NodeId, number>();
@@ -123,14 +123,14 @@ function spreadOf(values: readonly number[]): Spread {
 interface Setting {
   readonly placement: PlacementStrategy;
   readonly partitions: number;
-  /** 0 in placement 3. */
+  /** Always 0 in placement 3. */
   readonly tokensPerNode: number;
 }
 
 const entriesOf = ({ placement, partitions, tokensPerNode }: Setting) =>
   placement === 3 ? partitions : NODES * tokensPerNode;
 
-/** From the smallest to the largest. */
+/** The settings to try for a placement, from the smallest metadata to the largest. */
 function settingsOf(placement: PlacementStrategy): Setting[] {
   if (placement === 3) {
     const all = [32, 64, 128, 256, 512, 1_024, 2_048, PARTITIONS_MAX];
@@ -188,7 +188,7 @@ export function verdictOf(points: readonly Point[]): Verdict {
 
 const KEYS = 20_000;
 const WINDOWS = 12;
-/** Requests in a period of low load; as in the paper, an eighth of the peak. */
+/** The number of requests in a measurement window at low load. As in the paper, this is an eighth of the peak. */
 const LOW_REQUESTS = 4_000;
 const PEAK = 8;
 /** A node is out of balance if its load differs from the mean by more than this share. */
@@ -198,7 +198,7 @@ const COMPARED_BYTES = 1_024;
 
 export interface Imbalance extends Setting {
   readonly keys: "uniform" | "zipf";
-  /** The share of nodes out of balance, over all periods of a cluster, with its spread over the clusters. */
+  /** The share of nodes out of balance at low and high load, averaged over windows, with its spread across clusters. */
   readonly low: Spread;
   readonly high: Spread;
 }
@@ -247,7 +247,8 @@ const PLOT_LEAST = 0.3;
 const COLUMN_WIDTH = 7;
 
 /**
- * Efficiency is the vertical axis, size the horizontal one. A digit is the placement's number; `=` marks equal points.
+ * Plots efficiency (vertical) against metadata size (horizontal) as text. Each digit is a placement's number, and `=`
+ * marks points that overlap.
  */
 export function plotOf(points: readonly Point[]): string[] {
   const sizes = [...new Set(points.map((point) => point.size))];

@@ -1,4 +1,4 @@
-/** Aligns columns for a terminal: the first to the left, all others to the right. */
+/** Formats rows as a table for a terminal. The first column is left-aligned, and the others are right-aligned. */
 
 export function alignedColumns(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));

@@ -1,15 +1,14 @@
 /**
- * Compares client-driven with server-driven coordination, like table 2 of the paper (section 6.4), with real
- * nodes on virtual time.
+ * Compares client-driven with server-driven coordination, like table 2 of the paper (section 6.4), with real nodes on
+ * virtual time.
  *
- *   server-driven   a client's request goes to a random member, as through a load balancer that costs
- *                   nothing. The member coordinates it if it is a quorum member for the key, and otherwise
- *                   forwards it
+ *   server-driven   a client's request goes to a random member, as if through a load balancer with no overhead. The
+ *                   member coordinates the request if it is a quorum member for the key, and otherwise forwards it
  *   client-driven   the client is a light client and sends the request directly to a quorum member
  *
- * Clients take turns in reading a random key and writing it with the context of that read. Nothing fails.
- * Only the direction and the ratio can be compared with the paper: the milliseconds follow from the chosen
- * distributions.
+ * Each client repeatedly reads a random key and writes it with the context of that read. No faults are injected. Only
+ * which mode is faster, and by what ratio, can be compared with the paper, because the absolute latencies depend on the
+ * chosen distributions.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -28,7 +27,7 @@ const CALLERS = 8;
 const KEYS = 500;
 const PARTITIONS = 64;
 const SETTLE_MS: Millis = 90_000;
-/** The longest pause between an answer and the next request. */
+/** The longest pause between a response and the client's next request. */
 const THINK_MS: Millis = 10;
 const LEAST_MS = 0.25;
 const DOUBLINGS_MAX = 8;
@@ -47,7 +46,7 @@ export interface CoordinationFigures {
   readonly writes: Latencies;
   /** The number of completed requests. If any request fails, the measurement throws. */
   readonly requests: number;
-  /** Messages that members sent for one request, to each other or to clients. */
+  /** The mean number of messages that members sent per request, to each other or to clients. */
   readonly messagesPerRequest: number;
 }
 
@@ -58,9 +57,9 @@ export const PAPER_TABLE_2: Readonly<Record<Coordination, Record<"reads" | "writ
 };
 
 /**
- * The latency of one message: 0.25 ms x 2^k x u, with u uniform from 1 to 2. k grows by one with probability
- * 1/4, up to 8. The mean is 0.56 ms, and one message in a thousand takes at least 8 ms, like queues and
- * pauses in a data centre. The values are exact in binary.
+ * Samples the latency of one message: 0.25 ms x 2^k x u, with u uniform from 1 to 2. k starts at 0 and is repeatedly
+ * incremented with probability 1/4, up to 8. The mean is 0.56 ms, and one message in a thousand takes at least 8 ms,
+ * which models queues and pauses in a data centre. The values are exact in binary floating point.
  */
 export function sampleWay(prng: Prng): Millis {
   let ms = LEAST_MS;

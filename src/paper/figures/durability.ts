@@ -1,16 +1,16 @@
 /**
- * What durable writes cost, and what is lost without them (paper, section 6.1 and figure 5: a memory buffer
- * lowers the 99.9th percentile of latencies fivefold at peak traffic, but a crash can lose the buffered
- * writes). Four modes run on equal simulated disks:
+ * Measures what durable writes cost, and what is lost without them (paper, section 6.1 and figure 5: a memory buffer
+ * lowers the 99.9th percentile of latencies fivefold at peak traffic, but a crash can lose the buffered writes). Four
+ * modes run on identical simulated disks. A strict commit waits for the flush to disk; a relaxed commit does not.
  *
  *   write-through    every replica commits strictly before it acknowledges
- *   one strict of N  the default of this store: relaxed commits, one of N flushed within 100 ms, but the client
- *                    does not wait for that
+ *   one strict of N  the default of this store: commits are relaxed, and one of the N copies is flushed within 100 ms,
+ *                    but the client does not wait for the flush
  *   dw = 1           all replicas commit strictly, and the client waits until one of the W has done so
- *   buffered         replicas acknowledge from memory; one of N is flushed as by default
+ *   buffered         replicas acknowledge from memory; one of the N copies is flushed, as in the default mode
  *
- * Losses are acknowledged puts that are on no disk after all tabs crash, or all machines lose power, at the
- * same time under load. A single crashed tab loses nothing that the others have.
+ * A put counts as lost if it was acknowledged but is on no disk after all tabs crash, or all machines lose power, at
+ * the same time under load. If a single tab crashes, the copies on the other tabs survive.
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
@@ -27,9 +27,9 @@ import { type StorageProfile, calmStorage } from "../../sim/world/virtual-storag
 
 const NODES = 5;
 const WARM_UP_MS: Millis = 6_000;
-/** The mean time between two puts of the whole cluster. Clients do not wait for each other. */
+/** The mean interval between puts across the whole cluster. Clients do not wait for each other. */
 const PUT_EVERY_MS: Millis = 2;
-/** The points of the curve over time in figure 5. */
+/** The number of points in each latency curve of figure 5. */
 const INTERVALS = 10;
 
 export const modes = ["write-through", "one strict of N", "dw = 1", "buffered"] as const;
@@ -43,9 +43,9 @@ const MODE_OF: Record<Mode, { readonly durability: Durability; readonly dw: numb
 };
 
 /**
- * How long a commit takes, in milliseconds. Relaxed: 0.5 to 2, and one in 100 stalls for 20 to 60. Strict: 4
- * to 12, and one in 50 stalls for 40 to 200. The values are chosen, not measured; `npm run bench` measures
- * real disks. Commits of one disk finish in order, as with one log, so that a stalled one delays the next.
+ * Samples the duration of a commit, in milliseconds. A relaxed commit takes 0.5 to 2, and one in 100 stalls for 20 to
+ * 60. A strict commit takes 4 to 12, and one in 50 stalls for 40 to 200. These values are assumptions; `npm run bench`
+ * measures real disks. Commits on one disk finish in order, as with a single log, so a stalled commit delays the next.
  */
 export function commitDelay(prng: Prng, strict: boolean): Millis {
   const span = (least: number, most: number): Millis => least + prng.below((most - least) * 4 + 1) / 4;
@@ -73,7 +73,7 @@ export interface Loss {
   readonly trials: number;
   readonly acknowledged: number;
   readonly lost: number;
-  /** The highest loss of a single trial. */
+  /** The largest number of puts lost in a single trial. */
   readonly lostMax: number;
   /** How many nodes reported at their next start that writes may be lost. */
   readonly reported: number;

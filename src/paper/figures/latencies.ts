@@ -1,12 +1,13 @@
 /**
- * Latencies of reads and writes over several days, like figure 4 of the paper (section 6.1): they follow the time of
- * day, writes are slower than reads, and the 99.9th percentile is an order of magnitude above the mean.
+ * Measures read and write latencies over several days, like figure 4 of the paper (section 6.1): latencies follow the
+ * time of day, writes are slower than reads, and the 99.9th percentile is an order of magnitude above the mean.
  *
- * A day is compressed into DAY_MS: an hour lasts 10 seconds, with fewer requests at the real rate. A customer reads a
- * cart and writes it with the context of that read; customers do not wait for each other. Nothing fails.
+ * A day is compressed into DAY_MS, so an hour lasts 10 seconds. The request rate is not scaled up, so a day has fewer
+ * requests. A customer reads a cart and writes it with the context of that read; customers do not wait for each other.
+ * No faults are injected.
  *
- * Only the request rate changes over the day, so changes of latency come from queues. Two controls show that:
- * the same load spread evenly, and a quarter of the load, for which disks are never busy.
+ * Only the request rate changes over the day, so any change in latency comes from queueing. Two control runs confirm
+ * this: the same load spread evenly over the day, and a quarter of the load, at which the disks are never busy.
  */
 
 import { Histogram } from "../../base/histogram.ts";
@@ -21,10 +22,10 @@ import { calmStorage } from "../../sim/world/virtual-storage.ts";
 
 const MEMBERS = 6;
 const CARTS = 2_000;
-/** Each node stores about a thousand records. */
+/** The size of each node's record cache. For comparison, each node stores about a thousand records. */
 const CACHED_RECORDS = 64;
 const DAY_MS: Millis = 240_000;
-/** Requests a second in the busiest hour. */
+/** Requests per second in the busiest hour. */
 const BUSIEST = 200;
 /**
  * The request rate in each hour of the day, relative to the busiest: an invented curve for the customers of a shop.
@@ -33,16 +34,16 @@ export const HOURS = [
   0.35, 0.25, 0.2, 0.2, 0.2, 0.25, 0.35, 0.5, 0.65, 0.8, 0.9, 0.95, 1, 1, 0.95, 0.9, 0.9, 0.9, 0.9, 0.95, 1, 0.9, 0.7,
   0.5,
 ] as const;
-/** The mean over a day. */
+/** The mean of HOURS, which is the relative request rate in the "even load" control run. */
 const EVEN = HOURS.reduce((sum, share) => sum + share, 0) / HOURS.length;
-/** The hours in one point of the figure. */
+/** The number of hours that one point of the figure covers. */
 export const PART_HOURS = 4;
 export const PARTS_OF_DAY = HOURS.length / PART_HOURS;
 const AFTERWARDS_MS: Millis = 6_000;
 
 /**
- * How long one disk operation takes, in milliseconds, like a commodity disk of that time: 5 to 15, and one in
- * 200 takes 60 to 180. A disk does one operation at a time; commits that wait together share one.
+ * Samples the duration of one disk operation in milliseconds, modelled on a commodity disk of the paper's time: 5 to
+ * 15, and one in 200 takes 60 to 180. A disk performs one operation at a time, and queued commits share one operation.
  */
 export function armTurn(prng: Prng): Millis {
   return prng.below(200) === 0 ? 60 + prng.below(121) : 5 + prng.below(41) / 4;
@@ -76,9 +77,9 @@ export interface DaysServed {
   readonly world: World;
   readonly days: number;
   readonly failed: number;
-  /** In order of time. */
+  /** The results for each part of each day, in chronological order. */
   readonly parts: readonly PartOfDay[];
-  /** The same parts of all days, merged. */
+  /** The results by time of day, merged across all days. */
   readonly byHour: readonly PartOfDay[];
 }
 
@@ -87,7 +88,7 @@ export interface LatencyFigures {
   readonly dayMs: Millis;
   readonly partHours: number;
   readonly served: DaysServed;
-  /** One day for each control. */
+  /** The control runs, which last one day each. */
   readonly controls: readonly DaysServed[];
 }
 
@@ -101,7 +102,7 @@ class Part {
     return this;
   }
 
-  /** `ofMs`: the total length of the days that this part was measured in. */
+  /** Summarizes this part of the day. `ofMs` is the total length of the days on which it was measured. */
   figures(fromHour: number, ofMs: Millis): PartOfDay {
     const seconds = ofMs / PARTS_OF_DAY / 1_000;
     const perSecond = tenths((this.reads.count + this.writes.count) / seconds);
@@ -112,13 +113,13 @@ class Part {
 function tenths(value: number): number {
   return Math.round(value * 10) / 10;
 }
-/** The histogram counts microseconds. */
+/** Summarizes a histogram of microseconds, in milliseconds. */
 function waitedOf(histogram: Histogram): Waited {
   const [meanMs, p999Ms] = [tenths(histogram.mean / 1_000), tenths(histogram.percentile(99.9) / 1_000)];
   return { requests: histogram.count, meanMs, p999Ms };
 }
 
-/** `dayMs`: a shorter day has fewer requests, at the same rates. */
+/** Simulates the shop for `days` days. A smaller `dayMs` gives fewer requests at the same rates. */
 export function serveDays(seed: number, world: World, days: number, dayMs: Millis = DAY_MS): DaysServed {
   const shop = new Shop(seed, {
     members: MEMBERS,

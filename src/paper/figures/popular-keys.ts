@@ -1,6 +1,6 @@
 /**
- * Chooses the next key of a workload: all equally, or the key of rank k in proportion to 1/k (zipf). Keys are
- * numbers from 0; the first one is the most popular.
+ * Returns a function that samples the next key of a workload, either uniformly or with the key of rank k chosen in
+ * proportion to 1/k (Zipf). Keys are numbered from 0, and under Zipf key 0 is the most popular.
  */
 
 import type { Prng } from "../../base/prng.ts";

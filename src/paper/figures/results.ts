@@ -12,9 +12,9 @@ import { type LatencyFigures, measureLatencies } from "./latencies.ts";
 import { PAPER_VERSIONS, type VersionFigures, measureVersions } from "./versions-read.ts";
 
 export interface PaperParameters {
-  /** For figure 4. */
+  /** The number of days to simulate for figure 4. */
   readonly days: number;
-  /** For the version counts of section 6.3. */
+  /** The simulated seconds over which versions are counted for section 6.3. */
   readonly watchedSeconds: number;
   /** The number of clusters for each placement. */
   readonly clusters: number;
@@ -22,7 +22,7 @@ export interface PaperParameters {
   /** For figure 5: seconds of simulated load, and the number of trials in which everything crashes. */
   readonly seconds: number;
   readonly trials: number;
-  /** For table 2. */
+  /** The number of requests to measure for table 2. */
   readonly requests: number;
 }
 
@@ -70,7 +70,7 @@ export function measurePaperResults(parameters: PaperParameters): PaperResults {
   };
 }
 
-/** The same data with all numbers rounded to thousandths. */
+/** Returns a copy of the data with all numbers rounded to three decimal places. */
 export function rounded<Data>(data: Data): Data {
   const round = (_: string, value: unknown): unknown =>
     typeof value === "number" ? Math.round(value * 1_000) / 1_000 : value;

@@ -23,7 +23,7 @@ import { formatVersions, measureVersions } from "./versions-read.ts";
 const RESULTS = "app/lab/paper/paper-results.json";
 const [figure = "", ...words] = process.argv.slice(2);
 
-/** Reads `--name 5` and `--json` from the command line. `numbers`: the default and the maximum of each name. */
+/** Parses `--json` and numeric flags such as `--seed 5`. `numbers` gives each flag's default and maximum. */
 function readFlags<Name extends string>(
   numbers: Readonly<Record<Name, readonly [usual: number, max: number]>>,
 ): Record<Name, number> & { readonly json: boolean } {

@@ -1,9 +1,9 @@
 /**
- * A shop on a simulated cluster, for figures that count what clients see. Clients read a cart, change it and write it
- * with the context of that read. Each request goes to a random running member, as through a load balancer that costs
- * nothing. A write prefers the node that answered the read first, as in the paper (section 5).
+ * A shop on a simulated cluster, for figures that measure what clients see. Clients read a cart, change it and write it
+ * with the context of that read. Each request goes to a random running member, as if through a load balancer with no
+ * overhead. A write prefers the node that replied first to the read as its coordinator, as in the paper (section 5).
  *
- * Limits: failed requests are reported, not repeated.
+ * Limits: failed requests are reported, not retried.
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
@@ -63,7 +63,7 @@ export class Shop {
     while (filled < carts.length) this.simulator.step();
   }
 
-  /** Calls `answered` once, with undefined if the read failed or no node is running. */
+  /** Reads a cart. Calls `answered` once, with undefined if the read failed or no node is running. */
   read(cart: Key, answered: (got: Got | undefined, tookMs: Millis) => void): void {
     const from = this.simulator.now;
     const member = this.prng.pick(this.simulator.running);
@@ -74,7 +74,7 @@ export class Shop {
       );
   }
 
-  /** Writes the cart that was read, and calls `answered` as `read` does. Returns the id of the write. */
+  /** Writes a cart with the context of the read `seen`. Calls `answered` as `read` does. Returns the operation id. */
   write(cart: Key, seen: Got | undefined, answered: (put: Put | undefined, tookMs: Millis) => void): OperationId {
     const from = this.simulator.now;
     const operation = this.prng.hex(16) as OperationId;
@@ -90,7 +90,9 @@ export class Shop {
     return operation;
   }
 
-  /** A random time from zero to twice the mean, in sixteenths of a millisecond: exact on every machine. */
+  /**
+   * Samples a pause from zero to twice the mean, in sixteenths of a millisecond so that it is exact on every machine.
+   */
   gap(meanMs: Millis): Millis {
     return this.prng.below(2 * Math.round(meanMs * 16) + 1) / 16;
   }

@@ -1,16 +1,16 @@
 /**
- * How many versions reads of a shopping cart see, and why (paper, section 6.3). In the paper 99.94% of the
- * requests saw one version; more came mainly from concurrent writers, usually "busy robots (automated client
- * programs) and rarely humans", and not from failures. Here each cause has a cluster of its own
- * (POPULATIONS), and one more combines them:
+ * Measures how many versions the reads of a shopping cart return, and why (paper, section 6.3). In the paper 99.94% of
+ * the requests saw one version. Multiple versions came mainly from concurrent writers, usually "busy robots (automated
+ * client programs) and rarely humans", and not from failures. Here each cause runs in its own cluster (POPULATIONS),
+ * and one more cluster combines them:
  *
- *   people     read the cart, look at it for a second or two, write it with the context of that read, and
- *              pause. Every second visit only looks
- *   robots     do the same without pauses, several at one cart
- *   failures   a node crashes for some seconds, or two of six nodes are cut off for a while
+ *   people     read the cart, look at it for a second or two, write it with the context of that read, and pause. Half
+ *              of the visits only read
+ *   robots     do the same almost without pauses, and several robots share one cart
+ *   failures   a node crashes for some seconds, or a network partition isolates two of the six nodes for a while
  *
- * The numbers of robots and failures are chosen, so only the effects of the causes can be compared with the
- * paper. Limits: after a failed request a client starts again with a read; a day lasts minutes.
+ * The numbers of robots and failures are assumptions, so only the effect of each cause can be compared with the paper.
+ * Limits: after a failed request a client starts again with a read; a simulated day lasts only minutes.
  */
 
 import { defaultConfig } from "../../core/protocol/config.ts";
@@ -23,7 +23,7 @@ import { calmNetwork } from "../../sim/world/virtual-network.ts";
 import { calmStorage } from "../../sim/world/virtual-storage.ts";
 
 const MEMBERS = 6;
-/** Mean times: a person looks at a cart; a person pauses; a robot pauses. */
+/** Mean durations: how long a person looks at a cart, how long a person pauses, and how long a robot pauses. */
 const LOOK_MS: Millis = 1_500;
 const PAUSE_MS: Millis = 15_000;
 const ROBOT_PAUSE_MS: Millis = 10;
@@ -44,7 +44,7 @@ export interface Population {
   readonly peopleEach: number;
   readonly robotCarts: number;
   readonly robotsEach: number;
-  /** Robots are active during this first part of the time. */
+  /** The fraction of the run, from its start, during which robots are active. */
   readonly robotShare: number;
   readonly fails: "nothing" | "a node, now and then" | "the network, now and then" | "a node once, the network once";
 }
@@ -87,9 +87,9 @@ export interface VersionCounts {
   readonly population: string;
   readonly requests: number;
   readonly failed: number;
-  /** Reads by the number of versions they saw: one, two, three, four or more. */
+  /** The number of reads that saw one, two, three, and four or more versions. */
   readonly saw: readonly number[];
-  /** The same, as counted by the nodes. */
+  /** The same counts as `saw`, taken from the nodes' own statistics. */
   readonly counted: readonly number[];
   /** Reads that saw several versions, by cause. */
   readonly because: Readonly<Record<Cause, number>>;
@@ -111,23 +111,23 @@ export const PAPER_VERSIONS = [99.94, 0.00057, 0.00047, 0.00009] as const;
 
 /** A write whose version a read may see. */
 interface Written {
-  /** When its writer began to read. */
+  /** When the client began the read that preceded this write. */
   readonly readAt: Millis;
   /** When the write was acknowledged; undefined if it never was. */
   doneAt: Millis | undefined;
 }
 
 /**
- * "at once": the writes were concurrent, because each writer read before the other's write was acknowledged. "missed":
- * the later writer read after the earlier write was acknowledged, but did not see it. "unanswered": one of the writes
- * was never acknowledged.
+ * Classifies why two writes became siblings. "at once": the writes were concurrent, because each writer read before the
+ * other's write was acknowledged. "missed": the later writer read after the earlier write was acknowledged, but did not
+ * see it. "unanswered": one of the writes was never acknowledged.
  */
 export function causeOf(a: Written, b: Written): Cause {
   if (a.doneAt === undefined || b.doneAt === undefined) return "unanswered";
   return a.readAt < b.doneAt && b.readAt < a.doneAt ? "at once" : "missed";
 }
 
-/** The strongest cause among all pairs: unanswered, then missed, then at once. */
+/** The highest-priority cause among all pairs of versions: "unanswered", then "missed", then "at once". */
 function causeOfAll(versions: readonly Written[]): Cause {
   const found = new Set(versions.flatMap((a, i) => versions.slice(i + 1).map((b) => causeOf(a, b))));
   return found.has("unanswered") ? "unanswered" : found.has("missed") ? "missed" : "at once";
@@ -191,7 +191,8 @@ class Crowd {
   }
 
   /**
-   * Repeats after each pause: read the cart, look at it, and write it. People write only every second time.
+   * Runs one client in a loop: pause, read the cart, look at it, and write it. People write on only half of their
+   * visits.
    */
   #visit(cart: Key, pauseMs: Millis, lookMs: Millis, until: Millis): void {
     const { simulator } = this.#shop;
@@ -270,7 +271,7 @@ class Crowd {
   }
 }
 
-/** `seconds` is multiplied by the `times` of the population. */
+/** Runs one population for `seconds` multiplied by its `times`, and counts the versions that reads saw. */
 export function countVersions(seed: number, population: Population, seconds: number): VersionCounts {
   return new Crowd(seed, population).run(seconds);
 }
