@@ -1,4 +1,6 @@
-/** The lab is accessible: in both themes, on a phone and on a desk, by keyboard alone, and without motion. */
+/**
+ * Tests the lab's accessibility: in both themes, at phone and desktop widths, by keyboard alone, and without motion.
+ */
 
 import { expect } from "@playwright/test";
 import { PAUSED_LAB, PLACES, assertNoViolations, assertWidth, look, test } from "../support/lab-page.ts";
@@ -8,7 +10,7 @@ for (const width of [360, 1280])
     const page = await openLab({ viewport: { width, height: 900 }, reducedMotion: "reduce" });
     await page.goto("/#/");
     const check = async (what: string, within?: string) => {
-      // The width changes no colours.
+      // Colours do not depend on the width, so the dark theme is checked at one width only.
       await assertNoViolations(page, what, within, width === 360 ? ["light"] : ["dark", "light"]);
       await assertWidth(page, width, what);
     };
@@ -32,7 +34,7 @@ for (const width of [360, 1280])
     await page.getByTestId("lab-put").click();
     await page.getByTestId("lab-step").click();
     await check("lab");
-    // Trees, Bytes and Figures are checked by their own tests, which fill them first.
+    // The Trees, Bytes and Figures panels are checked by their own tests, which first fill them with data.
     for (const panel of Object.values(PLACES)
       .flat()
       .filter((each) => !/Trees|Bytes|Figures/.test(each))) {
@@ -100,13 +102,13 @@ test("a whole lesson can be done by keyboard alone", async ({ openLab }) => {
   await enter("predict");
   for (const then of ["predict", "over"]) {
     await reach("[data-choice] >> nth=0");
-    // The focus moves to the next button and stays there.
+    // The focus moves to the Next button and stays there, so Enter alone advances through the steps.
     for (const step of ["do", "compare", then]) await enter(step);
   }
-  // The focus is where the text continues.
+  // At the end of the lesson, the focus moves to the heading of the new text.
   await expect(page.locator("#lesson-title")).toBeFocused();
 
-  // The keys of the bench: a second, panels, the list of keys, and arrows from node to node.
+  // Keyboard shortcuts: skip a second, switch panels, show the list of shortcuts, and move between nodes with arrows.
   const clock = () => page.getByTestId("lab-clock").innerText();
   const before = await clock();
   await page.keyboard.press("f");

@@ -1,19 +1,22 @@
-/** A visitor who reads nothing, never scrolls, and presses whatever stands out most. */
+/** Simulates a visitor who reads nothing, never scrolls, and always presses the most prominent control. */
 
 import type { Page } from "@playwright/test";
 
 export interface Sight {
-  /** The most prominent control and its centre. */
+  /** The label of the most prominent control, and the coordinates of its centre. */
   readonly words: string;
   readonly x: number;
   readonly y: number;
-  /** For the test's records only: where the visitor is, the card's text, and the drawings without the pause sign. */
+  /**
+   * The remaining fields are only for assertions: the current lesson and step, the card's text, and the markup of the
+   * drawings without the pause sign.
+   */
   readonly place: string;
   readonly step: string;
   readonly text: string;
   readonly picture: string;
   readonly outcome: { readonly answer?: string; readonly right?: string };
-  /** How many pixels of the card are out of sight. */
+  /** How many pixels of the card's content are hidden by scrolling. */
   readonly hiddenPx: number;
 }
 
@@ -23,7 +26,7 @@ export async function nextSight(page: Page, before: Sight | undefined): Promise<
   return (await found.jsonValue())!;
 }
 
-/** Runs in the page. Prominence is the contrast of a control's fill with the page, and among equals its area. */
+/** Runs in the page. Controls are ranked by the contrast between their background and the page, then by area. */
 function see(textBefore: string | undefined): Sight | undefined {
   const card = document.querySelector<HTMLElement>(".task, [data-testid=lessons]");
   if (card === null || card.innerText === textBefore) return undefined;

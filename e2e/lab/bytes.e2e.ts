@@ -1,6 +1,6 @@
 /**
- * The inspector of bytes: the drawn bytes, joined and decoded here, are the record on the disk and the
- * message on its way.
+ * Tests the Bytes panel. The test decodes the displayed bytes and compares the result with the record on the disk or
+ * the message in flight.
  */
 
 import { type Page, expect } from "@playwright/test";
@@ -9,7 +9,7 @@ import { decodeMessage } from "../../src/wire/codec.ts";
 import { decodeRecord } from "../../src/wire/record.ts";
 import { chooseNode, assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
 
-/** The bytes of a dump. Its fields must follow one another without a gap and cover all bytes. */
+/** Returns the bytes of a hex dump, after checking that its fields are contiguous and cover every byte. */
 async function drawnBytes(page: Page, section: string): Promise<Uint8Array> {
   const within = `[data-testid=${section}]`;
   await expect(page.locator(`${within} [data-testid=lab-fields]`)).toBeVisible();

@@ -1,6 +1,6 @@
 /**
- * Carts in the lab: the page shows what each strategy makes of the versions in the nodes, and a chosen cart
- * replaces them.
+ * Tests the Carts panel: it shows how each strategy would merge the stored versions, and choosing a result replaces
+ * those versions.
  */
 
 import { type Page, expect } from "@playwright/test";
@@ -17,7 +17,7 @@ const itemsOf = (strategy: string) => outcome(strategy).locator("[data-items]").
 const shopper = (by: string) => page.locator(`[data-shopper="${by}"]`);
 const found = () => page.getByTestId("lab-carts-found");
 
-/** The books of each version on the disks of the nodes, such as "emma:1", sorted. */
+/** The contents of each cart version on the nodes' disks, such as "emma:1", sorted. */
 function onDisks(): Promise<string[]> {
   return page.evaluate(() => {
     const { world, nodes } = window.tabringLab!.scene;
@@ -42,7 +42,7 @@ test("the story ends in two versions, each strategy shows its outcome, and a cho
   await expect(page.getByTestId("lab-carts")).toBeVisible();
   expect(await isLoaded()).toBe(true);
 
-  // In one step, because the second button goes when the story ends by itself.
+  // Click both buttons in one task, because the second button disappears once the story finishes playing.
   await page.getByTestId("lab-carts-story").evaluate(async (story: HTMLElement) => {
     story.click();
     await Promise.resolve();

@@ -1,4 +1,4 @@
-/** The live figures: each bar, share and mark shows what the nodes have counted. */
+/** Tests that the live metrics in the Figures panel match the nodes' own statistics. */
 
 import { expect } from "@playwright/test";
 import { assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";

@@ -1,13 +1,14 @@
 /**
- * Groups by dragging: a node dragged out of the ring is cut off, one dragged back is healed, and the drawing
- * agrees with the world.
+ * Tests creating network partitions by dragging. A node dragged out of the ring is cut off, a node dragged back is
+ * reconnected, and the drawing matches the state of the simulated network.
  */
 
 import { type Page, devices, expect } from "@playwright/test";
 import { test } from "../support/lab-page.ts";
 
 /**
- * The groups as drawn. Checks that two nodes are cut from each other exactly if they are drawn in different groups.
+ * Returns the group in which each node is drawn. Also checks that two nodes are partitioned from each other if and only
+ * if they are drawn in different groups.
  */
 async function picture(page: Page): Promise<Record<string, string>> {
   const drawn = Object.fromEntries(
@@ -29,7 +30,7 @@ async function picture(page: Page): Promise<Record<string, string>> {
   return drawn;
 }
 
-/** The shelf and the middle of the ring, on the screen. */
+/** The screen coordinates of the two drop targets: the shelf for cut-off nodes, and the centre of the ring. */
 async function spots(page: Page) {
   const box = (await page.getByTestId("lab-ring").boundingBox())!;
   const scale = Math.min(box.width / 620, box.height / 740);
@@ -66,13 +67,13 @@ test("two nodes dragged out of the ring form a group, and hear all others again 
   await drag(page, "d", "shelf");
   expect(await picture(page)).toEqual({ a: "0", b: "1", c: "0", d: "1", e: "0" });
   await expect(page.locator('[data-node="d"]')).toHaveAccessibleName(/cut off from the ring/);
-  // A dragged node is not chosen by the drag.
+  // Dragging a node does not select it.
   expect(await page.locator('[data-node="d"]').getAttribute("aria-pressed")).toBe("false");
   await drag(page, "b", "ring");
   expect(await picture(page)).toEqual({ a: "0", b: "0", c: "0", d: "1", e: "0" });
   await drag(page, "d", "ring");
   expect(await page.evaluate(() => window.tabringLab!.scene.cuts.length)).toBe(0);
-  // A click still chooses a node.
+  // Clicking a node still selects it.
   await page.locator('[data-node="c"]').click();
   await expect(page.locator('[data-node="c"]')).toHaveAttribute("aria-pressed", "true");
 });

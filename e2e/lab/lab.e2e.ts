@@ -1,5 +1,6 @@
 /**
- * The lab in the simulated world, from static files alone: it draws what happened, and each button does what it says.
+ * Tests the lab's simulated world, served from static files alone: the drawings match the simulation, and each button
+ * has the effect that its label describes.
  */
 
 import { gzipSync } from "node:zlib";
@@ -10,7 +11,7 @@ import { chooseNode, look, pass, test } from "../support/lab-page.ts";
 
 declare global {
   interface Window {
-    /** The lab session on the page. */
+    /** The lab session, which the page exposes for tests. */
     tabringLab?: {
       readonly frame: { readonly now: number };
       readonly scene: {
@@ -26,7 +27,7 @@ declare global {
   }
 }
 
-/** The gzipped size of the page, with the whole node and the simulator, which are more than half of it. */
+/** The limit on the page's gzipped size. The node and the simulator make up more than half of the page. */
 const PAGE_BYTES_MAX = 175_000;
 
 let page: Page;
@@ -167,8 +168,8 @@ test("each fault button has its effect, and hints are kept until their owner is 
   await pass(page, 2);
   await look(page, "Hints");
   await expect(page.getByTestId("lab-hints")).toHaveAttribute("data-count", "1");
-  // The box of the hint names keeper and owner and the time since it is kept, and shows that delivery was not
-  // tried yet. It disappears when c has the write.
+  // The hint's box shows the node that stores the hint, the target and the hint's age, and that no delivery has been
+  // attempted yet. The box disappears once c has the write.
   const box = page.locator("[data-hint]");
   await expect(box).toHaveCount(1);
   await expect(box).toHaveAttribute("data-hint", /^[a-z] c carts\/ada$/);
@@ -237,7 +238,7 @@ test("if a node leaves during a cut, the two sides see different rings until the
   await pass(page, 60);
   await look(page, "Gossip");
   await expect(page.getByTestId("lab-views")).toHaveAttribute("data-views", "1");
-  // All remaining nodes have heard the news; b may have told it itself.
+  // All four remaining nodes have seen the membership change. The count may also include b, which announced it.
   await expect(page.getByTestId("lab-spread")).toHaveAttribute("data-nodes", /^[45]$/);
   await expect(page.getByTestId("lab-spread")).toContainText(/\d rounds? of gossip, \d+ messages/);
   expect(await page.evaluate(() => window.tabringLab!.scene.nodes.find(({ name }) => name === "b")!.state)).toBe(
@@ -311,7 +312,7 @@ test("a broken link is reported, and an impossible world is refused", async () =
   await page.getByTestId("lab-w").fill("1");
   await page.getByTestId("lab-size").fill("0");
   await page.getByTestId("lab-begin").click();
-  // The form itself refuses values outside of its limits.
+  // The form's own validation rejects values that are out of range.
   expect(await page.getByTestId("lab-size").evaluate((field: HTMLInputElement) => field.checkValidity())).toBe(false);
   await page.getByTestId("lab-size").fill("6");
   await page.getByTestId("lab-begin").click();

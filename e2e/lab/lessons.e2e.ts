@@ -1,6 +1,7 @@
 /**
- * The tour and all lessons, as a beginner takes them. `npm test` takes them on a phone and without motion, where they
- * jump from event to event. The full run plays them at normal speed, at both widths, and prints the times.
+ * Runs the tour and all lessons the way a beginner would. `npm test` uses a phone viewport with reduced motion, in
+ * which lessons jump from event to event. The full run plays them at normal speed, at both widths, and prints the
+ * durations.
  */
 
 import { expect } from "@playwright/test";
@@ -10,7 +11,7 @@ import { type Sight, nextSight } from "./beginner.ts";
 import { FULL } from "../support/full.ts";
 import { test } from "../support/lab-page.ts";
 
-/** What the browser's own bars leave of a phone and of a laptop. */
+/** The viewports of a phone and a laptop, excluding the browser's own toolbars. */
 const [PHONE, DESK] = [
   { width: 390, height: 664 },
   { width: 1280, height: 720 },
@@ -33,7 +34,7 @@ for (const viewport of FULL ? [PHONE, DESK] : [PHONE])
       await page.mouse.click(before.x, before.y);
       sight = await nextSight(page, before);
       seconds.set(before.place, (seconds.get(before.place) ?? 0) + (performance.now() - pressedAt) / 1_000);
-      // Every press has changed the text. One that lets something happen changes the picture, too.
+      // `nextSight` has already seen the text change. A press that advances the simulation must change the picture too.
       if (before.place === "tour" || ["predict", "do"].includes(before.step))
         expect(sight.picture !== before.picture, `the picture changes after: ${before.text}`).toBe(true);
     }

@@ -1,4 +1,4 @@
-/** The paper's results: the drawings and tables show exactly the committed figures. */
+/** Tests that the charts and tables on the page of the paper's results match the committed `paper-results.json`. */
 
 import { readFileSync } from "node:fs";
 import { type Page, expect } from "@playwright/test";
@@ -9,7 +9,7 @@ const results = JSON.parse(
   readFileSync(new URL("../../app/lab/paper/paper-results.json", import.meta.url), "utf8"),
 ) as PaperResults;
 
-/** Figure 4: each point, each number by time of day, and the controls, which have no wave. */
+/** Checks figure 4: every plotted point, the table by time of day, and the control runs, which have no daily cycle. */
 async function assertLatencies(page: Page): Promise<void> {
   const { served, controls } = results.figure4;
   const drawn = (name: string) =>
@@ -34,7 +34,7 @@ async function assertLatencies(page: Page): Promise<void> {
   await expect(page.getByTestId("paper-figure-4")).toContainText("3 days instead of 30, and a day takes 4 minutes");
 }
 
-/** Section 6.3: the paper's shares, then each population with its own. */
+/** Checks the table for section 6.3: the paper's percentages, followed by one row for each simulated population. */
 async function assertVersions(page: Page): Promise<void> {
   const section = page.getByTestId("paper-versions");
   for (const share of results.paperVersions)

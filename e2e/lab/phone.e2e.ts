@@ -1,6 +1,6 @@
 /**
- * The lab on a phone of 360 by 740 px, by touch: the ring on top, a sheet for the rest, and room for a finger
- * at every control.
+ * Tests the lab by touch on a 360 by 740 px phone: the ring is at the top, everything else is in a bottom sheet, and
+ * every control is large enough to tap.
  */
 
 import { expect, type Page } from "@playwright/test";
@@ -15,8 +15,8 @@ const PHONE = {
 } as const;
 
 /**
- * Controls that are too small for a finger. Links within a sentence are as high as its lines, and a checkbox
- * has the room of its label.
+ * Returns the controls that are too small to tap. Links within a sentence are exempt, because the line height limits
+ * them. A checkbox or radio button is measured by its label.
  */
 async function smallTargets(page: Page): Promise<string[]> {
   return page.evaluate((least) => {
@@ -27,7 +27,7 @@ async function smallTargets(page: Page): Promise<string[]> {
         element.tagName === "A" &&
         getComputedStyle(element).display === "inline" &&
         element.parentElement?.textContent.trim() !== element.textContent.trim();
-      // The nodes of the ring are checked by touching beside them.
+      // The ring's nodes are SVG elements. A separate test checks them by tapping near their edges.
       if (inSentence || element instanceof SVGElement) return [];
       const isBox = element instanceof HTMLInputElement && ["checkbox", "radio"].includes(element.type);
       const { width, height } = ((isBox ? element.closest("label") : null) ?? element).getBoundingClientRect();
@@ -38,8 +38,8 @@ async function smallTargets(page: Page): Promise<string[]> {
 }
 
 /**
- * Checks that nothing is wider than the page, every control has room for a finger, and the whole ring is
- * above the sheet.
+ * Checks that nothing is wider than the page, every control is large enough to tap, and the whole ring is above the
+ * sheet.
  */
 async function assertPhone(page: Page, what: string): Promise<void> {
   expect(await smallTargets(page), what).toEqual([]);
@@ -56,7 +56,7 @@ async function assertRing(page: Page, what: string): Promise<void> {
         return seen !== null && node.contains(seen) ? [] : [node.getAttribute("data-node")];
       }),
     );
-  // When the sheet has its height, the ring makes room for it, and the page scrolls to the ring.
+  // Poll, because the ring resizes and scrolls into view only after the sheet has reached its height.
   await expect.poll(hidden, { message: `${what}: nodes of the ring that are covered` }).toEqual([]);
 }
 
@@ -103,9 +103,9 @@ test("the sheet opens by a press or a drag, and the page can scroll out from und
   await expect(page.getByTestId("lab-list")).toBeVisible();
   await page.getByTestId("lab-as-list").tap();
 
-  // This comes last: for some milliseconds after a drag, the browser takes a tap for its end.
+  // Drags come last, because for a few milliseconds after a drag the browser treats a tap as the end of that drag.
   const session = await page.context().newCDPSession(page);
-  /** Drags the handle to this height of the window. */
+  /** Drags the handle to the given y coordinate in the window. */
   const drag = async (to: number) => {
     const box = (await handle.boundingBox())!;
     const at = (y: number) => ({ touchPoints: [{ x: box.x + 40, y }] });
@@ -147,7 +147,7 @@ test("arrows, digits and Escape move the sheet, and the focus is never lost", as
   await page.keyboard.press("Escape");
   expect(await height(page)).toBe("low");
   await expect(handle).toBeFocused();
-  // A digit opens a panel and makes it visible.
+  // A digit key selects a panel and opens the sheet to show it.
   await page.keyboard.press("9");
   expect(await height(page)).toBe("half");
   await expect(page.locator("#tab-trace")).toBeFocused();

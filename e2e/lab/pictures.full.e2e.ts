@@ -1,4 +1,6 @@
-/** Every page of the lab, in both themes and at both widths: axe checks it, and test-results/lab gets a picture. */
+/**
+ * Checks every page of the lab with axe, in both themes and at both widths, and saves screenshots in test-results/lab.
+ */
 
 import { expect } from "@playwright/test";
 import { PLACES, assertNoViolations, assertWidth, look, pass, test } from "../support/lab-page.ts";

@@ -1,4 +1,4 @@
-/** The placements of the paper side by side: the page shows what the pure comparison gives for the same world. */
+/** Tests that the Placements panel shows the same results as `comparePlacements` computes for the same world. */
 
 import { type Page, expect } from "@playwright/test";
 import { defaultLabOptions } from "../../src/lab/worlds/options.ts";
@@ -12,7 +12,7 @@ test.beforeEach(async ({ openLab }) => {
 });
 
 test("for a chosen number of keys, shares, balance and the cost of a join are those of the nodes", async () => {
-  // The same options make the same world here and on the page.
+  // The simulation is deterministic, so the same options give the same world here and in the page.
   const world = new SimulatedWorld(defaultLabOptions);
   const { view } = world.viewOf(world.idOf("a"))!;
   const expected = comparePlacements({

@@ -1,6 +1,6 @@
 /**
- * Quorums, load and moved tokens in the lab: the page says what the pure functions give, and measures what
- * the nodes do.
+ * Tests the lab's quorum panel, load generator and token moves. The page's predictions must match the underlying
+ * functions, and its measurements must match what the nodes do.
  */
 
 import { type Page, expect } from "@playwright/test";
@@ -42,7 +42,7 @@ test("the verdict on each N, R and W agrees with counting", async () => {
     const counted = (await page.getByTestId("lab-stale-counted").locator("td").first().innerText()).replace("%", "");
     expect(Math.abs(Number(counted) - 100 * verdict.missChance)).toBeLessThanOrEqual(0.5);
   }
-  // R and W go down with N, because a request cannot wait for more than N owners.
+  // Lowering N also lowers R and W, because a request cannot wait for more than N owners.
   await slide("lab-quorum-n", 2);
   await expect(page.getByTestId("lab-quorum-r")).toHaveValue("2");
   await expect(page.getByText("What R + W > N does not promise")).toBeVisible();

@@ -1,6 +1,6 @@
 /**
- * A seed of the simulator in the lab: it opens by its link, runs to the simulator's own verdict, and can go
- * back in time.
+ * Tests viewing a simulator seed in the lab: the seed opens from a link, reaches the same result as in the simulator,
+ * and can be rewound.
  */
 
 import { type Page, expect } from "@playwright/test";
@@ -8,7 +8,7 @@ import { runSeed, SeedRun } from "../../src/sim/swarm.ts";
 import { linkOfSeed } from "../../src/sim/seed-link.ts";
 import { assertAccessible, look, test } from "../support/lab-page.ts";
 
-/** A small seed. */
+/** A seed with a small run. */
 const SEED = 5;
 
 async function openSeed(openLab: () => Promise<Page>, link: string): Promise<Page> {
@@ -33,7 +33,7 @@ test("a seed opens by its link, runs to the simulator's own verdict, and can go 
   await page.getByTestId("lab-scrub").fill("20000");
   await expect(page.getByTestId("lab-seed-verdict")).toHaveCount(0);
   expect(await page.evaluate(() => window.tabringLab!.scene.world.trace.at(-1)!.label)).toBe(then);
-  // The page cannot act in a seed.
+  // A seed is read-only, so the page offers no actions.
   await look(page, "World");
   await expect(page.getByTestId("lab-no-run")).toBeVisible();
   await expect(page.getByTestId("lab-cut")).toHaveCount(0);

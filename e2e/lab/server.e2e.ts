@@ -1,6 +1,6 @@
 /**
- * A simulated world with a server outside of the ring. It stops and starts again; some new nodes wait for it,
- * others do not. Also tests added latency.
+ * Tests a simulated world with a server outside the ring. While the server is down, a new node can join through a
+ * member, but has to wait if it knows only the server. Also tests added latency.
  */
 
 import { expect } from "@playwright/test";

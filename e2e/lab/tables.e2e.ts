@@ -1,9 +1,9 @@
-/** A bucket and a table side by side, and the lessons about tables: the page shows what the nodes did. */
+/** Tests the panel that compares a bucket with a table, and the lessons about tables, against what the nodes did. */
 
 import { type Page, expect } from "@playwright/test";
 import { PAUSED_LAB, assertAccessible, look, pass, test } from "../support/lab-page.ts";
 
-/** Of one half: bucket and table for the read, then for the write. */
+/** The verdicts in one half of the panel, in order: bucket read, table read, bucket write, table write. */
 const verdicts = (page: Page, half: number) =>
   page
     .locator(`[data-half="${half}"] [data-cell]`)
@@ -13,7 +13,7 @@ test("the story shows what each store gives up, also in its link and not before 
   const page = await openLab();
   await look(page, "Side by side");
   await expect(page.getByTestId("lab-seats")).toContainText("There is no table yet");
-  // The second press skips to the end. In one step, because the story also ends by itself.
+  // The second click skips to the end. Click twice in one task, because the story could otherwise finish in between.
   await page.getByTestId("lab-sides-story").evaluate(async (story: HTMLElement) => {
     story.click();
     await Promise.resolve();

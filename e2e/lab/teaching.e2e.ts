@@ -1,4 +1,4 @@
-/** Big type, a presenter's keys, and the table of answers for the teacher. */
+/** Tests the features for teachers: large text, the keys of a presentation remote, and the table of answers. */
 
 import { expect } from "@playwright/test";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
@@ -43,7 +43,7 @@ test.describe("in the lab, without a server", () => {
     await expect(page.getByText(lesson.rounds[1]!.question)).toBeVisible();
     await page.keyboard.press("PageUp");
     await expect(page.getByText(lesson.rounds[0]!.question)).toBeVisible();
-    // One step back leads to the same world.
+    // Going back one step restores exactly the same world.
     expect(await page.evaluate(() => window.tabringLab!.hash)).toBe(begun);
     for (const round of lesson.rounds) {
       await expect(page.getByText(round.question)).toBeVisible();

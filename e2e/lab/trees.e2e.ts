@@ -1,6 +1,6 @@
 /**
- * Two Merkle trees side by side: the open branches are those that differ, the keys are those of a full
- * comparison of both disks, and the exchange is the real one.
+ * Tests the panel that compares two Merkle trees: only differing branches are expanded, the listed keys match a full
+ * comparison of both disks, and the displayed exchange matches the messages that the nodes sent.
  */
 
 import { expect } from "@playwright/test";
@@ -13,7 +13,7 @@ test("the open branches have exactly the keys that differ, and after healing not
   await look(page, "Trees");
   await expect(page.getByTestId("lab-trees")).toHaveAttribute("data-keys", "0");
 
-  /** Compares both disks, record by record and checksum by checksum, without a tree. */
+  /** Compares all records and leaf digests of both disks directly, without walking the trees. */
   const fullDiff = async () => {
     const [left, right, partition] = await Promise.all([
       page.getByTestId("lab-tree-left").inputValue(),
@@ -77,7 +77,7 @@ test("the open branches have exactly the keys that differ, and after healing not
   );
   await assertAccessible(page, "#panel");
 
-  // A key at a leaf becomes the key of the whole lab.
+  // Clicking a key at a leaf selects that key in every panel of the lab.
   await page.locator(`[data-tree-key="${keys[0]!}"]`).click();
   await look(page, "Key");
   await expect(page.getByTestId("lab-key")).toHaveValue(keys[0]!);

@@ -1,6 +1,6 @@
 /**
- * The log of messages: its filters alone and together, its counts, its use by keyboard, and the way from a
- * message to its bytes.
+ * Tests the message log: its filters alone and combined, its counts, keyboard use, and navigating from a message to its
+ * bytes.
  */
 
 import { type Page, expect } from "@playwright/test";
@@ -17,7 +17,7 @@ interface Told {
   readonly fate: string;
 }
 
-/** The messages as the world itself knows them. */
+/** Reads the messages directly from the simulated world, bypassing the UI. */
 async function told(page: Page): Promise<Told[]> {
   return page.evaluate(() => {
     const { world, nodes } = window.tabringLab!.scene;
@@ -40,7 +40,7 @@ async function assertShown(page: Page, fits: (flight: Told) => boolean): Promise
   return wanted;
 }
 
-/** Makes a put that arrives, one that loses a message, and one while a node is cut off. */
+/** Performs three puts: one without faults, one that loses a message, and one while a node is cut off. */
 async function makeHistory(page: Page): Promise<void> {
   await page.getByTestId("lab-put").click();
   await pass(page, 1);

@@ -1,4 +1,4 @@
-/** Plays one minute of the faults that `npm run e2e:chaos` plays for as long as you like. */
+/** Runs one minute of the fault injection that `npm run e2e:chaos` can run for any duration. */
 
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@playwright/test";

@@ -1,13 +1,13 @@
 /**
- * The members change while the cluster works. Three tabs have 1,500 keys. Three more join, one leaves, and
- * one dies, is removed and returns. Reads and writes continue all the time.
+ * Tests membership changes under load. Three tabs start with 1,500 keys. Three more tabs join, one leaves, and one
+ * crashes, is removed and returns. Reads and writes continue throughout.
  */
 
 import { expect, test } from "@playwright/test";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { type Cluster, type Tab, openCluster, waitUntil } from "../support/cluster.ts";
 
-/** Enough for copies that take a while. */
+/** Enough keys that transferring partitions takes a noticeable time. */
 const KEYS = 1_500;
 
 let cluster: Cluster;
@@ -42,7 +42,7 @@ function fill(tab: Tab, first: number, count: number): Promise<void> {
   );
 }
 
-/** Reads and writes without end and collects failures. The same tab reads back what it has written. */
+/** Reads and writes until `stopLoad` is called, and collects failures. The tab reads back each of its own writes. */
 function startLoad(tab: Tab, name: string): Promise<void> {
   return tab.page.evaluate(
     ({ name, keys }) => {
@@ -62,7 +62,7 @@ function startLoad(tab: Tab, name: string): Promise<void> {
         if (text(back.values[0]) !== written) load.failures.push(`${written} was not read back`);
       };
       load.ended = (async () => {
-        // A caller pauses between its requests, because the cluster's two cores have to serve the joins as well.
+        // Pause between requests, because the cluster shares two CPU cores and must also process the joins.
         const think = () => new Promise((resolve) => setTimeout(resolve, 150));
         while (load.running)
           await round()
@@ -84,7 +84,7 @@ async function stopLoad(tab: Tab): Promise<{ reads: number; written: number; fai
   });
 }
 
-/** Those of these keys that this tab does not read as they were put. */
+/** Reads the given [key, value] pairs through this tab, and returns the keys that do not have exactly that value. */
 function missing(tab: Tab, keys: readonly (readonly [string, string])[]): Promise<string[]> {
   return tab.page.evaluate(async (keys) => {
     const { store } = window.tabring!;
@@ -101,9 +101,7 @@ function missing(tab: Tab, keys: readonly (readonly [string, string])[]): Promis
   }, keys);
 }
 
-/**
- * Those of these keys that are not on exactly the disks of their owners, according to the databases of these nodes.
- */
+/** Inspects the databases of the given nodes, and returns the keys that are not stored on exactly their owners. */
 function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]): Promise<string[]> {
   return tab.page.evaluate(
     async ({ keys, nodes }) => {
@@ -146,8 +144,8 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
 
 // Paper: D12, D36.
 test("while members change under load, no read fails, no write is lost, and keys end on their owners", async () => {
-  // Copying gives way to callers, down to a fiftieth of its speed if the disk is slow. That may take minutes,
-  // and is correct.
+  // Partition transfers yield to client requests, and slow down to a fiftieth of their speed if the disk is slow. They
+  // can therefore take minutes without anything being wrong.
   test.setTimeout(1_080_000);
   const [first, second, third] = cluster.tabs as [Tab, Tab, Tab];
   const share = Math.ceil(KEYS / 3);
@@ -159,7 +157,7 @@ test("while members change under load, no read fails, no write is lost, and keys
   for (let i = 0; i < 3; i++) others.push(await cluster.openTab());
   await cluster.settled({ members: 6, timeoutMs: 420_000 });
 
-  // One tab leaves. Before that, its plan says how much data will move.
+  // One tab leaves. It first asks for a plan, which reports how much data will move.
   const plan = await third.page.evaluate(async () => {
     const { moves: _, ...plan } = await window.tabring!.store.plan({ kind: "leave" });
     return { keys: plan.keys, bytes: plan.bytes, partitions: plan.partitions, refused: plan.refusal !== undefined };
@@ -171,7 +169,7 @@ test("while members change under load, no read fails, no write is lost, and keys
   await cluster.closeTab(third);
   await cluster.settled({ members: 5, timeoutMs: 420_000 });
 
-  // One tab dies without notice, and is removed.
+  // One tab crashes and is then removed.
   const dead = others[1]!;
   const deadNode = await dead.node();
   const refused = await first.page.evaluate(
@@ -225,8 +223,8 @@ test("while members change under load, no read fails, no write is lost, and keys
       `the leaver had ${plan.keys} keys to give (${plan.bytes} bytes)`,
   );
 
-  // The dead tab is opened again. It learns that it was removed, hands over its data and leaves; after a
-  // reload it is a new node.
+  // Reopen the crashed tab. It learns that it was removed, hands over its data and leaves. After a reload it joins as a
+  // new node.
   const back = await cluster.openTab();
   await waitUntil(async () => (await back.status())?.reason.includes("it was removed from the cluster") === true, {
     what: "the removed node hears of it and has given what it had",

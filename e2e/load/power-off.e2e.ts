@@ -1,24 +1,24 @@
 /**
- * Tabs die in the middle of their writes and folds: first some of them, finally all at once. Afterwards every
- * acknowledged write must be there, nothing may be torn or made up, and no hint may be left (Amazon DynamoDB,
- * ATC 2022, section 6: power-off tests).
+ * Kills tabs in the middle of writes and checkpoints: first some tabs, and finally all at once. Afterwards every
+ * acknowledged write must be present, no value may be torn or spurious, and no hint may remain (Amazon DynamoDB, ATC
+ * 2022, section 6: power-off tests).
  *
- * A renderer that crashes loses its memory and leaves transactions unfinished. It does not lose the caches of
- * the operating system; the simulator covers that.
+ * A crashed renderer loses its memory and leaves transactions unfinished. The operating system's caches survive, so
+ * losing those is tested in the simulator instead.
  */
 
 import { expect, test } from "@playwright/test";
 import { type Cluster, type Tab, idsOf, openCluster, waitUntil } from "../support/cluster.ts";
 
 const TABS = 5;
-/** Puts under way at each tab. */
+/** The number of concurrent puts in each tab. */
 const LANES = 8;
-/** Acknowledgements between one death and the next. */
+/** The number of acknowledged writes to wait for before and after killing tabs. */
 const WRITES = 200;
 
 declare global {
   interface Window {
-    /** Tells the test, which outlives the page. */
+    /** Reports an acknowledged write to the test process, which survives when the page is killed. */
     acknowledged?: (key: string) => Promise<void>;
     writing?: boolean;
   }
@@ -35,14 +35,15 @@ test.beforeEach(async () => {
 });
 test.afterEach(() => cluster.close());
 
-/** Writes without end through this tab, and reports each acknowledgement. */
+/** Writes continuously through this tab, and reports each acknowledgement. */
 async function writeOn(tab: Tab): Promise<void> {
   const run = `run-${++runs}`;
   await tab.page.evaluate(
     ({ run, lanes }) => {
       const { store } = window.tabring!;
       window.writing = true;
-      // A few rows stay in the journal, and the others are folded all the time. Only the disk has their bodies.
+      // Lower the journal's limits, so that only a few entries stay in it and checkpoints run constantly. Payloads are
+      // kept only on disk, not in memory.
       const bodies = { bodyFromBytes: 300, bodiesKeptBytes: 0 };
       Object.assign(window.journal!.limits, { foldAboveBytes: 20_000, bytesMax: 60_000, foldWrites: 16, ...bodies });
       const lane = async (first: number): Promise<void> => {
@@ -52,7 +53,7 @@ async function writeOn(tab: Tab): Promise<void> {
             await store.put(key, new TextEncoder().encode(`value of ${key}`));
             await window.acknowledged!(key);
           } catch {
-            // The outcome is unknown, because other tabs die. The next write has another key.
+            // The write may or may not have taken effect, because other tabs are being killed. Move on to the next key.
           }
         }
       };
@@ -71,7 +72,7 @@ async function killAll(tabs: readonly Tab[]): Promise<void> {
   await Promise.all(tabs.map((tab) => cluster.killTab(tab)));
 }
 
-/** How many records were folded, and how many rows wait for that, in all databases. */
+/** Counts the checkpointed records, and the journal entries that await a checkpoint, across all databases. */
 function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>> {
   return tab.page.evaluate(async () => {
     const done = <T>(request: IDBRequest<T>) =>
@@ -80,7 +81,7 @@ function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>>
     for (const { name = "" } of await indexedDB.databases()) {
       if (!/\/\d+$/.test(name)) continue;
       const database = await done(indexedDB.open(name));
-      // From row 2 on, to leave out the sentinels and the marker of the index by key.
+      // Start at journal entry 2, to skip the sentinels and the marker of the key index.
       const range = IDBKeyRange.lowerBound(2 * 65_536);
       for (const store of ["records", "journal"] as const)
         counts[store] += await done(database.transaction(store).objectStore(store).count(range));
@@ -90,7 +91,7 @@ function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>>
   });
 }
 
-/** The highest acknowledged number of each run. */
+/** The highest acknowledged key number for each call of `writeOn`. */
 function runsOf(keys: Iterable<string>): Map<string, number> {
   const highest = new Map<string, number>();
   for (const key of keys) {
@@ -142,7 +143,7 @@ test("after tabs were killed while writing, every acknowledged write is there an
   expect(await idsOf(cluster.tabs), "the same nodes, with their disks").toEqual(ids);
   await waitUntil(async () => (await cluster.hints()) === 0, { what: "all hints are handed over" });
 
-  // Writes that were under way when their tab died must also be there as a whole, or not at all.
+  // Also check the writes that were in flight when their tab was killed. Each must be either complete or absent.
   const keys = [...runsOf(acknowledged)].flatMap(([run, highest]) =>
     Array.from({ length: highest + 4 * LANES }, (_, n) => `power/${run}-${n}`),
   );
@@ -155,7 +156,7 @@ test("after tabs were killed while writing, every acknowledged write is there an
   expect(acknowledged.size).toBeGreaterThan(5 * WRITES - 1);
 });
 
-/** Opens one more tab, and waits until its store knows its cluster. */
+/** Opens one more tab, and waits until its store is ready. */
 async function opened(): Promise<Tab> {
   const tab = await cluster.openTab();
   await tab.opened();

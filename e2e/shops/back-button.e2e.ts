@@ -1,7 +1,7 @@
 /**
- * The user leaves the page and returns by the back button. The browser has cached the page with everything
- * typed in it, and its store opens again by itself. Playwright switches that cache off, so the browser starts
- * without Playwright's flag.
+ * Tests leaving the page and returning with the back button. The back/forward cache restores the page with everything
+ * typed in it, and the store reopens automatically. Playwright disables that cache by default, so the browser is
+ * launched without Playwright's flag.
  */
 
 import { mkdtemp } from "node:fs/promises";
@@ -14,7 +14,7 @@ import { serveStaticFiles, type StaticFiles } from "../support/static-files.ts";
 
 declare global {
   interface Window {
-    /** What the browser and the store reported, in a page that must never be loaded again. */
+    /** The `pageshow` events and store states seen so far. A reload would erase this array. */
     told?: string[];
   }
 }
@@ -53,19 +53,19 @@ async function typeAndLeave(tab: Tab): Promise<void> {
         .list()
         .catch(() => undefined);
     };
-    // It captures, so it runs before the store's listener. The page then freezes in the middle of transactions.
+    // A capturing listener runs before the store's own, so the page freezes with transactions in progress.
     addEventListener("pagehide", work, { capture: true });
     work();
   });
   await tab.page.goto(elsewhere.address);
 }
 
-/** Returns from the cache. The typed text is still there, and the store works. */
+/** Goes back to the cached page, and checks that the typed text is still there and the store is ready. */
 async function comeBack(tab: Tab): Promise<void> {
   const session = await tab.page.context().newCDPSession(tab.page);
   session.on("Page.backForwardCacheNotUsed", (why) => console.log("The browser dropped the page:", why));
   await session.send("Page.enable");
-  // The page was loaded long ago, so no load event comes.
+  // A page restored from the back/forward cache fires no load event.
   await tab.page.goBack({ waitUntil: "commit" });
   await expect(tab.page.getByTestId("shopper-input")).toHaveValue("Half a na");
   await tab.page.evaluate(() => window.tabring!.store.ready());
@@ -115,7 +115,7 @@ test("a busy member whose node another tab has taken over returns as a new node"
   const node = await member.node();
   await member.put("carts/taken", "kept");
   await typeAndLeave(member);
-  // The page frees its node after it was left.
+  // After the user navigates away, the page releases the lock on its node.
   const held = (): Promise<number> =>
     other.page.evaluate(async () => {
       const { held = [] } = await navigator.locks.query();

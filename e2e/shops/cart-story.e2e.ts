@@ -1,7 +1,7 @@
 /**
- * The purpose of the shop, tried by its own buttons: carts survive a cut network, conflicts are seen and
- * merged, and adding to a cart never fails. When data cannot be read or stored, the shop says so, and never that there
- * is none. The situations are real: closed tabs, full disks, a deleted database.
+ * Tests the shop's main promises through its UI: carts survive a network partition, conflicts are shown and merged, and
+ * adding to a cart never fails. When data cannot be read or stored, the shop reports that instead of showing the data
+ * as empty. The tests close real tabs, fill their disks and delete a database.
  */
 
 import { expect, type Locator, test } from "@playwright/test";
@@ -82,7 +82,7 @@ test("a cart changed on both sides of a cut has two siblings in every tab, until
   await emil.page.bringToFront();
   await assertAccessible(emil.page, "[data-testid=siblings]");
 
-  // The paper's union brings the removed book back; the default does not.
+  // The paper's union strategy brings the removed book back; the default strategy does not.
   const outcome = (strategy: string): Locator =>
     emil.page.locator(`[data-testid=outcome][data-strategy=${strategy}] .items`);
   await expect(outcome("union").locator(`[data-book="${first}"]`)).toHaveCount(1);
@@ -139,7 +139,7 @@ async function openCart(tab: Tab, id: string): Promise<void> {
   await expect(tab.page.getByTestId("cart")).toHaveAttribute("data-opened", "true");
 }
 
-/** Whether the tab owns the key. With three copies among five tabs, two do not. */
+/** Whether the tab's node is an owner of the key. With N = 3 and five tabs, two tabs are not. */
 async function owns(tab: Tab, key: string): Promise<boolean> {
   const self = await tab.node();
   return (await tab.preferenceList(key)).some(({ node, role }) => role === "owner" && node === self);
@@ -151,17 +151,17 @@ async function cartThatIs(owned: boolean, tab: Tab): Promise<string> {
 }
 
 test("with one of five tabs open no cart looks empty or free, and all is there when others return @full", async () => {
-  // A former owner keeps its copy, and answers for it, until the new owners have everything.
+  // A former owner keeps and serves its copy until the new owners have all the data, so wait for transfers to finish.
   const haveLetGo = async (): Promise<boolean> => {
     const all = await Promise.all(cluster.tabs.map((tab) => tab.status()));
     return all.every((status) => status?.partitionsHeld === status?.partitionsOwned);
   };
   await waitUntil(haveLetGo, { what: "each tab holds only what it owns" });
-  // The tab that does not have the list of shelves.
+  // Find a tab that does not own the catalogue's list of shelves.
   const left = (await Promise.all(cluster.tabs.map((tab) => owns(tab, "catalogue/edition-1")))).indexOf(false);
   const tab = cluster.tabs[left]!;
   const { page } = tab;
-  // It drops the records of a partition only after it has given it up. Until then it would show the books.
+  // A node deletes a partition's records only after giving the partition up. Until then the tab would show the books.
   const hasDropped = (): Promise<boolean> =>
     page.evaluate(async () => {
       const { record, hints } = await window.tabring!.store.inspector.recordsOf("catalogue/edition-1");
@@ -178,7 +178,7 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   }
   const total = await page.getByTestId("cart-total").textContent();
   for (const other of cluster.tabs.filter((each) => each !== tab)) await cluster.closeTab(other);
-  // As on a device that has never seen these carts or the books.
+  // Delete the local caches, to simulate a device that has never seen these carts or the books.
   await page.evaluate(async () => {
     for (const name of ["tabring-device", `tabring/${window.tabring!.store.status.cluster}/device`])
       await new Promise((done) => (indexedDB.deleteDatabase(name).onsuccess = () => done(true)));
@@ -188,7 +188,8 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   await expect(page.getByTestId("cart-id")).toHaveText(theirs);
   await expect(page.getByTestId("cart-unread")).toContainText("no tab that has this data answers");
   await expect(page.getByTestId("cart-empty")).toHaveCount(0);
-  // This tab may keep a hint for the cart. It shows the hint, but not as the whole cart.
+  // This tab may hold a hint for the cart. It may show the hint's contents, but must not present them as the whole
+  // cart.
   await expect(page.getByTestId("cart")).not.toContainText("€");
   await expect(page.locator("[data-testid=check-out]:enabled")).toHaveCount(0);
   await expect(page.getByTestId("catalogue-unread")).toBeVisible();
@@ -218,7 +219,8 @@ test("with all disks full the page says so, keeps what was added, and stores it 
     Promise.all(
       cluster.tabs.map((each) => each.page.evaluate((isFull) => window.tabring!.store.faults.fillDisk(isFull), full)),
     );
-  // A tab that does not own the cart would notice only with its next write that its disk has room again.
+  // Use a cart that this tab owns. Otherwise the tab would not notice that its disk has room again until its next
+  // write.
   await openCart(tab, await cartThatIs(true, tab));
   await fill(true);
   await addFirstBook(tab);

@@ -1,4 +1,7 @@
-/** A lesson from the QR code to the next morning, with phones on plain http; and links as people pass them on. */
+/**
+ * Tests a class from scanning the QR code to the next morning, with phones on plain HTTP. Also tests class links that
+ * were mangled while being shared.
+ */
 
 import { type Page, expect as plainExpect, test } from "@playwright/test";
 import { fragmentOf, parseInvite } from "../../app/shared/invite.ts";
@@ -75,7 +78,8 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     expect(await linkOfCode(ada)).toBe(link);
     await expect(ada.getByTestId("invite-link")).toHaveValue(link);
 
-    // A stop keeps half-typed text, and reaches a pupil who has cut the shop off on purpose.
+    // Stopping the class preserves half-typed text, and also reaches a pupil who has deliberately disconnected the
+    // shop.
     await namesake.evaluate(() => window.tabring!.store.faults.cutOff());
     await ada.getByTestId("search").fill("half a wo");
     await stopAndContinue(teacher, phones, async () => {
@@ -122,7 +126,7 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
       });
     await expect.poll(keepers).toEqual(right);
 
-    // The next morning.
+    // The next morning: all pages have been closed, and the server restarts.
     for (const page of [teacher, ...phones]) await page.close();
     await room.restartServer();
     teacher = await teacher.context().newPage();
@@ -143,7 +147,7 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     await expect(teacher.locator('[data-right="false"] th')).toHaveText("Ada (2)");
     console.log(`${names.length} answers under ${new Set(names).size} names, after ${MISHAPS} interruptions`);
 
-    // A second tab is in the class by itself, while the first is frozen.
+    // A pupil's second tab joins the class automatically, even while the first tab is frozen.
     await freezeAfter(back, "");
     const second = await ada.context().newPage();
     await second.goto(`${room.forPhones}#/lab/lessons`);
@@ -156,14 +160,14 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     await hasArrived(second);
     await expect(teacher.getByTestId("teach-roster")).toHaveAttribute("data-answered", "1");
 
-    // Teacher and pupil are told of a newer version in the cluster. Only the server can pretend to be one.
+    // Teacher and pupil are notified of a newer build in the cluster. This test can fake one only through the server.
     if (keeper !== "server") return;
     const builds = room.server.store.channel<string>("shop-build");
     const notices = () => Promise.all([teacher, second].map((page) => page.getByTestId("newer-version").isVisible()));
     expect(await notices()).toEqual([false, false]);
     await expect
       .poll(() => {
-        // A channel may lose messages.
+        // Send on every poll, because a channel may lose messages.
         builds.send(`the-next-build ${Date.now()}`);
         return notices();
       })
@@ -232,7 +236,7 @@ test("a class link that was passed on leads to the class or says why not, pasted
     };
     await paste(text);
     await assertOutcome();
-    // Other texts never reach this page through an address bar.
+    // Only text that still starts with the page's address can also be opened through the address bar.
     if (!text.startsWith(room.forPhones)) continue;
     await page.goto("about:blank");
     await page.goto(text);

@@ -1,4 +1,7 @@
-/** A server that phones reach by another name, over plain http and under a path; and the devices of a class. */
+/**
+ * Test fixtures for a class: the devices, and a server that phones reach over plain HTTP, under a different host name
+ * and a path prefix.
+ */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -33,7 +36,8 @@ export class Classroom {
     const folder = await mkdtemp(join(tmpdir(), "tabring-class-"));
     const browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${HOST} 127.0.0.1`));
     const room = new Classroom(browser, folder, await startServer({ port: 0, capacity: 1, dataFolder: folder }));
-    // Only now is its port known, which is part of its address.
+    // The address for phones includes the port, which is known only after the first start, so restart with that
+    // address.
     await room.restartServer();
     return room;
   }
@@ -70,7 +74,10 @@ export class Classroom {
   }
 }
 
-/** Takes WebRTC from a device, so that the server is its only way. Returns the switch for that way. */
+/**
+ * Removes WebRTC from a device, so that it can only communicate through the server. Returns a function that switches
+ * the server connection on or off.
+ */
 export async function weakWifi(page: Page): Promise<(isOn: boolean) => Promise<void>> {
   const sockets: WebSocketRoute[] = [];
   let works = true;
@@ -85,7 +92,7 @@ export async function weakWifi(page: Page): Promise<(isOn: boolean) => Promise<v
   };
 }
 
-/** Runs the script, and stops all scripts of the page in the same turn. Returns what lets them go on. */
+/** Runs the script and then, in the same task, pauses all scripts in the page. Returns a function that resumes them. */
 export async function freezeAfter(page: Page, script: string): Promise<() => Promise<unknown>> {
   const session = await page.context().newCDPSession(page);
   await session.send("Debugger.enable");
@@ -95,7 +102,7 @@ export async function freezeAfter(page: Page, script: string): Promise<() => Pro
   return () => Promise.all([session.send("Debugger.disable"), done]);
 }
 
-/** Lets axe check the page. At full size it does so at both widths, and saves pictures in both themes. */
+/** Checks the page with axe. A full run checks both widths, and saves screenshots in both themes. */
 export async function inspect(page: Page, name: string): Promise<void> {
   const own = page.viewportSize()!;
   for (const size of FULL ? [PHONE, WALL] : [own]) {

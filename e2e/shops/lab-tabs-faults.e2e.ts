@@ -1,4 +1,4 @@
-/** The lab sets faults in real tabs. Each fault has its effect there, and ends. */
+/** Tests injecting faults into real tabs from the lab. Each fault must take effect in the tab, and can be cleared. */
 
 import { type Page, expect, test } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
@@ -7,7 +7,7 @@ import { type Cluster, type Tab, openCluster, waitUntil } from "../support/clust
 import { chooseNode } from "../support/lab-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
-// The tests share a cluster. Each has a lab and a key of its own.
+// The tests share a cluster. Each test has its own lab page and its own key.
 let cluster: Cluster;
 let tabsLab: TabsLab;
 let lab: Page;
@@ -30,12 +30,12 @@ test.afterEach(async () => {
 const faultsOf = (tab: Tab): Promise<readonly FaultName[]> =>
   tab.page.evaluate(() => window.tabring!.store.status.faults);
 
-/** Ends the faults of all tabs by the button at the top of the lab. */
+/** Clears the faults of all tabs with the button at the top of the lab. */
 async function endFaults(): Promise<void> {
   const button = lab.getByTestId("lab-end-faults");
   await waitUntil(
     async () => {
-      // The button goes as soon as the lab hears that the last fault has ended, perhaps just before the click.
+      // The button disappears once the lab learns that the last fault has ended, which may be just before the click.
       if ((await button.count()) > 0) await button.click({ timeout: 1_000 }).catch(() => undefined);
       return (await Promise.all(cluster.tabs.map(faultsOf))).every((faults) => faults.length === 0);
     },
@@ -43,7 +43,7 @@ async function endFaults(): Promise<void> {
   );
 }
 
-/** Two owners of the key, with their names in the lab. */
+/** The tabs that own the key, with their names in the lab. */
 async function ownersOf(key: string): Promise<readonly { readonly tab: Tab; readonly name: string }[]> {
   const list = await cluster.tabs[0]!.preferenceList(key);
   const owners = list.filter(({ role }) => role === "owner");
@@ -89,7 +89,7 @@ test("added latency shows in the waterfall until the line at the top of the page
   await tabsLab.look("Request");
   await expect(lab.getByTestId("lab-outcome")).toContainText(`put ${cart}`);
   await expect(lab.getByTestId("lab-outcome")).toHaveAttribute("data-outcome", "ok");
-  // 300 ms on the way there and on the way back, at one end of the link.
+  // The writer's end of the link adds 300 ms in each direction.
   expect((await lastAnswer(cart))?.tookMs).toBeGreaterThanOrEqual(590);
   const stored = async (): Promise<number[]> =>
     [...(await lab.getByTestId("lab-waterfall").innerText()).matchAll(/stored after (\d+) ms/g)].map(([, ms]) =>
@@ -132,7 +132,7 @@ test("a full disk refuses writes that others keep, and the last write wins even 
   await choose(sick!.name);
   await press("disk-full");
   await expect.poll(() => faultsOf(sick!.tab)).toEqual(["disk-full"]);
-  // The same button ends the fault, once the lab knows about it.
+  // The same button clears the fault, but only once the lab knows about the fault, so wait for that.
   await expect(lab.getByTestId("lab-faults-on")).toContainText("has a full disk");
   await act(lab, { do: "put", node: writer!.name, key: cart, value: "elsewhere", context: "none" });
   await waitUntil(async () => (await lastAnswer(cart))?.outcome === "ok", { what: "the put is answered" });
@@ -154,7 +154,7 @@ test("a full disk refuses writes that others keep, and the last write wins even 
     timeoutMs: 60_000,
   });
 
-  // Sets the clock back an hour.
+  // Set the node's clock back by an hour.
   await press("skew");
   await expect.poll(() => faultsOf(sick!.tab)).toEqual(["clock"]);
   await act(lab, { do: "bucket", node: writer!.name, bucket: "last", policy: "last-write-wins" });
@@ -239,7 +239,7 @@ test("the tabs work without the server and find it again, and one button ends al
   await act(lab, { do: "latency", nodes: [a, b], byMs: 50 });
   await act(lab, { do: "disk-full", node: b, full: true });
   await act(lab, { do: "skew", node: c, byMs: 1_000 });
-  // A frozen node asks for no comparison, so no node answers one.
+  // Node `a` is frozen and sends no tree requests, so no reply triggers this fault and it stays pending.
   await act(lab, { do: "catch", from: d, to: a, kind: "tree-reply", how: "drop", byMs: 0 });
   await act(lab, { do: "cut", side: [d], other: [c] });
   await act(lab, { do: "loss", perMille: 10 });
@@ -278,7 +278,7 @@ test("a cut leaves a hint that is delivered after the heal, and the lab closes a
     timeoutMs: 60_000,
   });
 
-  // Actions that are not possible are grey, with a reason.
+  // Actions that real tabs do not support are disabled, with an explanation.
   await tabsLab.look("Node");
   await chooseNode(lab, names[0]!);
   await expect(lab.locator('[data-act="crash"]')).toBeDisabled();

@@ -1,6 +1,6 @@
 /**
- * The lab on real tabs: it shows what the tabs report, its actions happen in the tabs, and one scenario ends
- * the same in both of its worlds.
+ * Tests the lab with real tabs: it shows what the tabs report, its actions take effect in the tabs, and one scenario
+ * has the same result in real tabs and in the simulation.
  */
 
 import { type Locator, type Page, expect, test } from "@playwright/test";
@@ -9,7 +9,7 @@ import { type Cluster, type Tab, inviteParts, openCluster, waitUntil } from "../
 import { PAUSED_LAB, chooseNode, look as lookAt, assertAccessible } from "../support/lab-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
-// The tests share a cluster. Each has a lab and a key of its own, and leaves three open tabs.
+// The tests share a cluster. Each test has its own lab page and its own key, and must leave three tabs open.
 let cluster: Cluster;
 let tabsLab: TabsLab;
 let lab: Page;
@@ -45,7 +45,7 @@ test("the lab shows the owners that the tabs see, draws every message of a put, 
     expect(seen).toEqual(lists.map((list) => list.filter(({ role }) => role === "owner").map(({ node }) => node)));
   }
 
-  // Remembers every message that is drawn from now on.
+  // Record the id of every message that is drawn from now on.
   await lab.evaluate(() => {
     const drawn = new Set<number>();
     (window as unknown as { drawn: Set<number> }).drawn = drawn;
@@ -81,7 +81,7 @@ test("the lab shows the owners that the tabs see, draws every message of a put, 
   expect(drawn.sent).toBeGreaterThan(0);
   expect(drawn.all).toBe(true);
 
-  // Pauses the recording, goes back to before the put, and returns to the present.
+  // Pause the recording, go back to before the put, and then return to the present.
   await lab.getByTestId("lab-scrub").evaluate((range: HTMLInputElement, to) => {
     range.value = String(to);
     range.dispatchEvent(new Event("change", { bubbles: true }));
@@ -109,7 +109,7 @@ test("writes on both sides of a cut leave the same siblings in real tabs and in 
   await simulated.getByTestId("lab-begin").click();
   await expect(simulated.locator("[data-node]")).toHaveCount(3);
 
-  /** Plays the same actions in either world. `pass` waits for what the next action needs. */
+  /** Runs the same actions in either world. `pass` lets time advance until the given condition holds. */
   const play = async (
     page: Page,
     names: readonly string[],
@@ -189,7 +189,7 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
   const [more] = await Promise.all([cluster.context.waitForEvent("page"), lab.getByTestId("lab-open-tab").click()]);
   cluster.adopt(more);
   await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "4", { timeout: 30_000 });
-  // Each tab has the letter and the colour that its own shop shows, also the one that came later.
+  // Each tab, including the new one, has the same letter and colour in the lab as in its own shop page.
   for (const tab of cluster.tabs) {
     const inLab = lab.getByTestId("lab-walk").locator(`[data-name="${await tabsLab.nameOf(tab)}"]`);
     const inShop = tab.page.getByTestId("node-id").locator("[data-name]");
@@ -203,7 +203,7 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
 test("the seats and the messages of the tables are those of the tabs", async () => {
   await look("Side by side");
   await cluster.tabs[0]!.page.evaluate(() => window.tabring!.store.setTable("lab", { partition: "key" }));
-  // The tabs of one browser get no votes beside a server. One of them keeps a copy, and the lab sees its entries.
+  // When a server is present, the tabs of one browser get no votes. One tab is a learner, and the lab shows its log.
   const seats = (await namesOfTabs()).map((name) => `[data-seat="${name}"][data-votes="0"] [data-term]`);
   await expect(lab.locator(seats.join()).first()).toBeVisible();
   await expect(lab.locator('[data-seat][data-votes="1"]')).toHaveCount(1);

@@ -1,6 +1,6 @@
 /**
- * The tabs of a browser reuse the nodes that they find there. A node with data comes before a new one, and if
- * storing data is not allowed, the page says so.
+ * Tests that a tab reuses the nodes stored in its browser, preferring a node with data to a new one. Also tests that
+ * the page shows an error if the browser does not allow storing data.
  */
 
 import { mkdir, mkdtemp, writeFile } from "node:fs/promises";

@@ -1,4 +1,7 @@
-/** The shop's rare book in three browsers and a phone on plain http. Each test continues the last. */
+/**
+ * Tests selling the shop's rare book to three browsers and a phone on plain HTTP. Each test continues from the state
+ * that the previous test left.
+ */
 
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,14 +16,14 @@ import { seated } from "../support/table-seats.ts";
 
 const CUTS_WITH_SERVER = FULL ? 10 : 1;
 const CUTS_WITHOUT = FULL ? 10 : 2;
-/** Leads to this computer, but is no secure origin. */
+/** A host name that resolves to this computer but is not a secure origin. */
 const PLAIN_HOST = "laptop.test";
 
 let browser: Browser;
 let cluster: Cluster;
 let phone: Tab;
 let server: NodeId;
-/** The copy that is for sale next. */
+/** The number of the copy that is for sale next. */
 let number = 1;
 
 test.describe.configure({ mode: "serial" });
@@ -52,12 +55,15 @@ async function restock(by: Tab): Promise<void> {
   await allSay(() => `Copy ${number} is on the shelf.`);
 }
 
-/** The server goes on introducing tabs to each other. Without that they could not link again after a cut. */
+/**
+ * Cuts all tabs off from the server's node. Signaling keeps working, because tabs need it to reconnect after a network
+ * partition.
+ */
 async function cutOnlyServer(): Promise<void> {
   await Promise.all(everybody().map((tab) => tab.cut([server])));
 }
 
-/** Cuts `few`, which have too few votes, off from the other tabs. Then everybody buys at once. */
+/** Partitions the tabs in `few`, which lack a majority of votes, from the rest. Then all tabs buy simultaneously. */
 async function sellAcrossCut(title: string, few: readonly Tab[], serverIs: "few" | "many" | "away"): Promise<void> {
   const many = everybody().filter((tab) => !few.includes(tab));
   const [hiddenFromMany, hiddenFromFew] = [await idsOf(few), await idsOf(many)];
@@ -90,7 +96,8 @@ async function sellAcrossCut(title: string, few: readonly Tab[], serverIs: "few"
 }
 
 test("the case opens in all tabs, and a phone's double click and reload buy one copy @full", async () => {
-  // Each has its own disk. A tab would bring back the votes of closed tabs of its own browser.
+  // Give each tab its own browser context and disk. Otherwise a tab would restore the votes of closed tabs in its
+  // browser.
   for (let i = 0; i < 3; i++) {
     const tab = cluster.adopt(await (await browser.newContext({ serviceWorkers: "block" })).newPage());
     await tab.page.goto(cluster.invite);
@@ -134,7 +141,8 @@ test("beside the server, each copy is sold once although all buy during a cut @f
 });
 
 test("without the server, each copy is sold once although all buy during a cut @full", async () => {
-  // After a cut the server may lead before it reaches all three tabs. It then has the only vote for a moment.
+  // After a partition heals, the server may become leader before it reaches all three tabs. It is then briefly the only
+  // voter, so wait until all votes are assigned.
   await seated(cluster.tabs, { votes: 5, leader: server });
   await cutOnlyServer();
   for (let cut = 0; cut < CUTS_WITHOUT; cut++) {
@@ -150,7 +158,7 @@ test("without the server, each copy is sold once although all buy during a cut @
 test("when the tabs with most votes are gone for good, a phone is told the price and buys again @full", async () => {
   await heal();
   await seated(cluster.tabs, { votes: 5, leader: server });
-  // Cut first, so that the seats cannot move while the tabs close one after the other.
+  // Disconnect the tabs first, so that the votes cannot be reassigned while the tabs close one by one.
   await Promise.all(cluster.tabs.map((tab) => tab.cutOff()));
   await Promise.all([...cluster.tabs].map((tab) => cluster.closeTab(tab)));
 

@@ -1,6 +1,6 @@
 /**
- * A cluster without a server: the pages come from plain files, and the tabs of one browser find each other by
- * themselves.
+ * Tests a cluster without a server: the pages are static files, and the tabs of one browser discover each other
+ * directly.
  */
 
 import { expect, test } from "@playwright/test";
@@ -18,7 +18,7 @@ test.afterEach(async () => {
   await files.close();
 });
 
-/** Starts a cluster by the button on the start page, and resolves with its first tab when that is online. */
+/** Creates a cluster with the button on the start page, and resolves with the first tab once it is online. */
 async function founded(): Promise<Tab> {
   const founder = await browser.openTab(files.address);
   await expect(founder.page.getByTestId("no-server")).toBeVisible();
@@ -36,7 +36,7 @@ test("four tabs without a server share their data, through a conflict, a killed 
   expect(invite).toContain("&same-browser");
   await expect(founder.page.getByTestId("invite-reach")).toContainText("In another browser it finds nobody");
   await expect(founder.page.getByTestId("invite-code")).toHaveCount(0);
-  // Opened at the same moment.
+  // Open three more tabs simultaneously.
   await Promise.all([browser.openTab(invite), browser.openTab(invite), browser.openTab(invite)]);
   await browser.settled();
   for (const tab of browser.tabs) {
@@ -54,7 +54,7 @@ test("four tabs without a server share their data, through a conflict, a killed 
   await ada.put("carts/story", "tea and milk", { context, w: 1 });
   await dora.put("carts/story", "tea and lemon", { context, w: 1 });
   await browser.heal();
-  // Until all links are back, two quorums need not overlap.
+  // Wait until all links are restored, because read and write quorums need not overlap before then.
   await browser.settled();
   for (const tab of browser.tabs)
     await waitUntil(async () => (await tab.get("carts/story")).values.length === 2, {
@@ -65,8 +65,8 @@ test("four tabs without a server share their data, through a conflict, a killed 
   await bela.put("carts/story", "tea with either", { context: both.context });
   for (const tab of browser.tabs) expect((await tab.get("carts/story")).values).toEqual(["tea with either"]);
 
-  // The killed tab could not say goodbye. The others continue to write, and the next tab at the link takes
-  // over its node.
+  // A killed tab cannot notify its peers. The others continue to write, and the next tab that opens the invite link
+  // takes over the killed tab's node.
   const lost = await chidi.node();
   const ids = await idsOf(browser.tabs);
   await browser.killTab(chidi);

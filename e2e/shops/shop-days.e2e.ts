@@ -1,4 +1,7 @@
-/** Two days of the shop, beside a server that keeps the data. Each test continues the last. */
+/**
+ * Tests two days of using the shop with a server that keeps data. Each test continues from the state that the previous
+ * test left.
+ */
 
 import { cp, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,7 +16,7 @@ import { TEST_PAGES } from "../support/store-page/build.ts";
 
 const RELOADS = FULL ? 40 : 3;
 const TABS = FULL ? 5 : 2;
-/** Leads to this computer, but is no secure origin. */
+/** A host name that resolves to this computer but is not a secure origin. */
 const PLAIN_HOST = "laptop.test";
 
 let browser: Browser;
@@ -26,7 +29,7 @@ test.beforeAll(async () => {
   pages = join(folder, "pages");
   await cp(TEST_PAGES, pages, { recursive: true });
   browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`));
-  // Closed tabs stay in the ring, so that the next day has hints to show. `visitors.e2e.ts` tests the default.
+  // Keep closed tabs in the ring, so that writes on the next day create hints. `visitors.e2e.ts` tests the default.
   const server = await ServerProcess.start(0, join(folder, "data"), pages, ["--keep", "--dormant-after", "never"]);
   laptop = new Cluster(server, await browser.newContext({ serviceWorkers: "allow" }), [folder]);
 });

@@ -1,4 +1,4 @@
-/** What a shopper does and sees, for tests in real tabs. */
+/** Helpers that operate and inspect the shop's page, for tests in real tabs. */
 
 import { expect, type Locator } from "@playwright/test";
 import type { Tab } from "../support/cluster.ts";
@@ -11,7 +11,10 @@ export const PATIENT = { timeout: 90_000 };
 export const inCart = (tab: Tab, book: string): Locator =>
   tab.page.locator(`[data-testid=cart-item][data-book="${book}"]`);
 
-/** Clicks in the foreground. A tab behind others draws about once a second, and a click waits for two frames. */
+/**
+ * Brings the tab to the front and clicks. A background tab renders only about once per second, and a click waits for
+ * two frames.
+ */
 export async function click(tab: Tab, target: Locator | string): Promise<void> {
   await tab.page.bringToFront();
   await (typeof target === "string" ? tab.page.getByRole("button", { name: target, exact: true }) : target).click();
@@ -35,7 +38,7 @@ export async function kept(tab: Tab, how: "device" | "one" | "confirmed"): Promi
   await expect(tab.page.getByTestId("cart")).toHaveAttribute("data-kept", how, PATIENT);
 }
 
-/** In a full run: checks the page with axe, and leaves pictures in `test-results/shop`. */
+/** In a full run, checks the page with axe and saves screenshots in `test-results/shop`. Otherwise does nothing. */
 export async function portray({ page }: Tab, state: string, part = "cart"): Promise<void> {
   if (!FULL) return;
   await page.bringToFront();

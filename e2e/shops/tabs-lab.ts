@@ -1,6 +1,6 @@
 /**
- * The lab on the real tabs of a cluster, for tests. It is opened beside the tabs, performs actions, and is
- * asked what it sees.
+ * Test helpers that open the lab next to the real tabs of a cluster, perform actions through it, and query what it has
+ * recorded.
  */
 
 import { type Page, expect } from "@playwright/test";
@@ -24,7 +24,7 @@ export class TabsLab {
     lab.on("pageerror", (error) => this.#troubles.push(String(error)));
   }
 
-  /** Opens the lab beside the tabs of this cluster. Resolves when all of them report. */
+  /** Opens the lab in the same browser as the cluster's tabs. Resolves when all of them are reporting to it. */
   static async open(cluster: Cluster): Promise<TabsLab> {
     const opened = new TabsLab(cluster, await cluster.context.newPage());
     const { lab } = opened;
@@ -33,7 +33,7 @@ export class TabsLab {
     return opened;
   }
 
-  /** Closes the lab's page. Fails if it has thrown an error. */
+  /** Closes the lab's page. Fails if the page had an uncaught error. */
   async close(): Promise<void> {
     await this.lab.close();
     expect(this.#troubles).toEqual([]);
@@ -67,8 +67,8 @@ export function act(page: Page, what: LabAction): Promise<boolean> {
 }
 
 /**
- * The values of the key on the disk of each of these nodes, sorted, as the world on the page knows them;
- * undefined if there is no record.
+ * For each named node, the sorted values of the key on its disk according to the lab, or undefined if the node has no
+ * record.
  */
 export function held(page: Page, names: readonly string[], key: string): Promise<(readonly string[] | undefined)[]> {
   return page.evaluate(

@@ -1,6 +1,6 @@
 /**
- * Bad input from a caller, a peer or a stranger causes a named error for those concerned. Nothing is stored,
- * and no tab crashes.
+ * Tests that bad input from a caller, a peer or an outsider produces a named error for the parties involved, that
+ * nothing is stored, and that no tab crashes.
  */
 
 import { expect, test } from "@playwright/test";
@@ -12,7 +12,7 @@ import { Stranger, type StrangerLink } from "../support/stranger.ts";
 const VALUE_BYTES_MAX = 1_048_576;
 
 let cluster: Cluster;
-/** The tab that gets the bad input, and one that looks on. */
+/** `victim` receives the bad input; `witness` is another tab, used to check the cluster's state. */
 let victim: Tab;
 let witness: Tab;
 let strangers: Stranger[] = [];
@@ -24,7 +24,7 @@ test.beforeAll(async () => {
 test.afterAll(() => cluster.close());
 
 test.beforeEach(() => victim.listenForRefusals());
-/** Checks that every tab is still there and serves. */
+/** Checks that every tab is still running and that the cluster still serves requests. */
 test.afterEach(async () => {
   for (const stranger of strangers) stranger.close();
   strangers = [];
@@ -42,7 +42,7 @@ async function stranger(): Promise<Stranger> {
   return one;
 }
 
-/** A link to the victim's tab from a stranger that knows the secret. */
+/** Opens a link to the victim's tab from a test client that knows the cluster's secret. */
 async function linkToVictim(): Promise<StrangerLink> {
   const one = await stranger();
   const parts = inviteParts(cluster.server.invite);
@@ -155,7 +155,7 @@ test.describe("from a peer", () => {
 });
 
 test("rubbish on a data channel closes only that link, which is then made again", async () => {
-  // The next page keeps a list of its data channels, because only the page itself can reach them.
+  // Make the next page record its data channels, because the test has no other way to access them.
   await cluster.context.addInitScript(() => {
     const channels = new Set<RTCDataChannel>();
     Object.assign(window, { channels });
@@ -199,7 +199,7 @@ test("the server reports malformed signaling to its sender, and disconnects it t
   for (let i = 0; i < 3; i++) stubborn.say("no json");
   await waitUntil(() => stubborn.closed, { what: "the server closes the socket" });
 
-  // The server passes on what is addressed to a tab; the tab has to judge it.
+  // The server forwards signals without checking their payload, so the receiving tab has to validate them.
   const one = await stranger();
   const parts = inviteParts(cluster.server.invite);
   await one.join(parts.cluster);

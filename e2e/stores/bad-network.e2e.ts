@@ -1,4 +1,7 @@
-/** Tabs whose browser forbids WebRTC by a policy, and which reach their server by another name, or have none. */
+/**
+ * Tests tabs whose browser blocks WebRTC by policy. They reach their server under a different host name, or have no
+ * server.
+ */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -16,7 +19,7 @@ let tabs: Tabs;
 test.beforeAll(async () => {
   data = await mkdtemp(join(tmpdir(), "tabring-data-"));
   server = await ServerProcess.start(0, data, TEST_PAGES, ["--https"]);
-  // The headless shell and the whole browser have different names for the policy.
+  // The headless shell and the full browser use different flags for this policy.
   const policy = ["--force-", "--"].map((start) => `${start}webrtc-ip-handling-policy=disable_non_proxied_udp`);
   browser = await chromium.launch(
     briefLaunch("--host-resolver-rules=MAP school.test 127.0.0.1", "--no-proxy-server", ...policy),
@@ -50,7 +53,7 @@ test("behind a proxy with a path the demo finds its server, and replaces a socke
   const proxy = await startProxy("/year-9/shop/", server.port);
   try {
     const tab = await tabs.openTab(`https://school.test:${proxy.port}/year-9/shop/`);
-    // The server has no node in a new cluster, so no link would notice the silence.
+    // The server has no node in a newly created cluster, so no peer link can detect that the socket has gone silent.
     await tab.page.getByTestId("start-cluster").click();
     await tab.stocked();
     const connected = (sockets: number) =>

@@ -1,4 +1,4 @@
-/** Firefox beside Chromium in one ring. Without an installed Firefox there is no such test. */
+/** Tests Firefox and Chromium in one cluster. The test is only defined if Firefox is installed. */
 
 import { expect, test } from "@playwright/test";
 import { type Tab, openCluster } from "../support/cluster.ts";

@@ -1,4 +1,4 @@
-/** Servers that keep data, with real tabs. Each browser context is a device with an empty disk. */
+/** Tests servers that keep data, with real tabs. Each browser context acts as a new device with an empty disk. */
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -14,7 +14,7 @@ import { inviteLink } from "../../src/open/invite.ts";
 import { chromiumLaunch } from "../support/browser.ts";
 import { Tab } from "../support/cluster.ts";
 
-/** Leads to this computer, but is no secure origin, like an address in a home network. */
+/** A host name that resolves to this computer but is not a secure origin, like an address in a home network. */
 const PLAIN_HOST = "laptop.test";
 const KEYS = Array.from({ length: 40 }, (_, i) => `${100 + i}`);
 const PATIENT = { timeout: 90_000, intervals: [100] };
@@ -56,7 +56,7 @@ async function open(link: string, device?: BrowserContext): Promise<Tab> {
   return tab;
 }
 
-/** Names this server alone. */
+/** An invite link that lists only this server as a seed. */
 const linkTo = ({ invite, address }: TabringServer) =>
   inviteLink({ ...invite, seeds: invite.seeds.slice(0, 1) }, address).href;
 const write = ({ page }: Tab, keys: string[]) =>
@@ -72,7 +72,7 @@ test("after four tabs have closed and the server has restarted, a new browser an
   for (let i = 0; i < 4; i++) await open(linkTo(server), device);
   await expect.poll(() => server.store.status.reachable, PATIENT).toBe(5);
   await write(tabs[3]!, KEYS);
-  // Two tabs can acknowledge a write before a slow server has it.
+  // Wait for the server's copies, because two tabs can acknowledge a write before a slow server has stored it.
   for (const key of KEYS)
     await expect
       .poll(async () => (await server.store.inspector.recordsOf(`notes/${key}`)).record, PATIENT)

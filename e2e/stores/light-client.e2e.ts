@@ -1,6 +1,6 @@
 /**
- * A light client beside three members. It can shop as they do, is not a member, and continues when one of
- * them is closed (paper, section 6.4).
+ * Tests a light client with three members. The client reads and writes without becoming a member, and keeps working
+ * when one of the members is closed (paper, section 6.4).
  */
 
 import { expect, test } from "@playwright/test";
@@ -25,7 +25,7 @@ test("a light client puts and gets without being a member, also after a member i
   await expect(light.page.getByTestId("status-light")).toBeVisible();
   expect(await light.status()).toMatchObject({ role: "light", members: 3, partitionsHeld: 0, hintsOwed: 0 });
 
-  // What one side has acknowledged, the other side reads, and can replace with the context of that read.
+  // The light client and a member read each other's writes, and the member overwrites with the context of its read.
   for (let i = 0; i < KEYS; i++) {
     const put = await light.put(`carts/light-${i}`, "by the light tab");
     expect(ids).toContain(put.report.coordinator);

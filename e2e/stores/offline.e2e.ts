@@ -1,10 +1,13 @@
-/** What a page shows stays usable offline: a sixth member, and a light client on plain http, in own profiles. */
+/**
+ * Tests that the data a page shows stays usable offline, both for a sixth member and for a light client on plain HTTP.
+ * Each runs in its own browser profile.
+ */
 
 import { type Browser, chromium, expect, test } from "@playwright/test";
 import { briefLaunch } from "../support/browser.ts";
 import { type Cluster, Tab, inviteParts, openCluster } from "../support/cluster.ts";
 
-/** Leads to the test's own server, and is no secure origin. */
+/** A host name that resolves to the test's own server but is not a secure origin. */
 const PLAIN_HOST = "cards.test";
 const KEYS = Array.from({ length: 30 }, (_, i) => `card-${10 + i}`);
 
@@ -41,7 +44,8 @@ for (const role of ["light", "member"] as const)
     const withSuffix = (suffix: string) => KEYS.map((key) => key + suffix);
     await appendToAll(other, role, "");
 
-    // Without the server a page finds no peer, while its own files still load as they would from a service worker.
+    // Simulate going offline by blocking WebSockets. Without the server the page finds no peers, but its files still
+    // load, as they would from a service worker.
     let isOffline = false;
     const context = await browser.newContext();
     await context.routeWebSocket(/./, (socket) => void (isOffline ? socket.close() : socket.connectToServer()));
@@ -69,7 +73,7 @@ for (const role of ["light", "member"] as const)
     expect(await shown(other, role)).not.toContain(`${KEYS[0]}+1`);
 
     if (role === "light") {
-      // Another tab of the browser delivers the rows of a tab that has closed.
+      // Another tab in the same browser delivers the outbox entries of a tab that has closed.
       const second = await open();
       await tab.close();
       tab = second;
@@ -87,7 +91,7 @@ for (const role of ["light", "member"] as const)
     expect(stored).toEqual(withSuffix("+1+2").map((value) => [[value], 1]));
     expect([await shown(tab, role), tab.uncaught]).toEqual([withSuffix("+1+2"), []]);
 
-    // A logout delivers what is still waiting, and leaves nothing behind.
+    // Logging out delivers the pending writes and deletes all of the cluster's local databases.
     await tab.cutOff();
     expect(await appendToAll(tab, role, "+3")).toBe(0);
     const left = await tab.page.evaluate(async (name) => {

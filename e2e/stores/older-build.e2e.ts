@@ -1,6 +1,7 @@
 /**
- * Pages of the recorded build of protocol version 3 beside pages of today's, on one origin and with today's server.
- * A tab is upgraded as users do it: it loads the new page, and finds the database that the old one has left.
+ * Tests pages of the recorded build for protocol version 3 together with pages of the current build, on one origin and
+ * with the current server. A tab is upgraded as it would be for a user: it loads the new page, which opens the database
+ * that the old page left.
  */
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -46,7 +47,7 @@ test.afterEach(async () => {
 });
 test.afterAll(() => rm(folder, { recursive: true }));
 
-/** Without an invite, the page opens a cluster of this browser alone, and the server only serves its files. */
+/** The address of a page without an invite. It opens a cluster local to this browser; the server only serves files. */
 const local = (name: Build, search = ""): string => new URL(`${name}.html${search}`, server.address).href;
 const invited = (name: Build): string => inviteLink(server.invite, local(name)).href;
 
@@ -72,7 +73,7 @@ const notesAt = ({ page }: Tab) =>
 const protocolAt = ({ page }: Tab) =>
   page.evaluate(() => window.tabring!.store.nodes().find(({ self }) => self)?.protocol);
 
-/** Declares the table, as a page does at each start. Resolves with the name of whoever has the seat afterwards. */
+/** Declares the table, as a page does on every start, and tries to buy the seat. Resolves with the seat's owner. */
 const buy = ({ page }: Tab, seat: string, by: string) =>
   page.evaluate(
     async (wanted) => {
@@ -140,7 +141,7 @@ test("today's lists have the keys that the old build stored after the database h
   await write(tab, "before");
   await load(tab, local("old"));
   await write(tab, "meanwhile");
-  // A start folds the rows that it finds. Only then is the key missing from both the journal and the index.
+  // Reload, because startup checkpoints the journal. Only then is the key missing from both the journal and the index.
   await load(tab, local("old"));
   const folded = () =>
     tab.page.evaluate(async () => {

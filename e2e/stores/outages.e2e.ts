@@ -1,6 +1,6 @@
 /**
- * A tab that owns a cart dies without notice. The others continue to write, keep hints, and deliver them when
- * it is back (paper, section 4.6). Then the server dies, which a running cluster does not need.
+ * Tests two outages. First a tab that owns a cart crashes; the others continue to write, store hints, and deliver them
+ * when the tab returns (paper, section 4.6). Then the server crashes, and the running cluster continues without it.
  */
 
 import { expect, test } from "@playwright/test";
@@ -15,8 +15,8 @@ test.beforeAll(async () => {
 test.afterAll(() => cluster.close());
 
 /**
- * What the tab's own replica has. The tab reads while it is cut off from all others, so that no other replica
- * can answer.
+ * Reads the keys from the tab's own replica. The tab is cut off from all others during the reads, so that no other
+ * replica can reply.
  */
 async function ownReplica(tab: Tab, keys: readonly string[]): Promise<Map<string, readonly string[]>> {
   await tab.cutOff();
@@ -44,7 +44,7 @@ test("an owner that was killed has every newer write after its return, and no hi
     await tab.put(key, "newest", { context: contexts.get(key)! });
     acknowledged.push(key);
   }
-  // Written while the owner was away, which has never seen this key.
+  // Also write a new key, which the crashed owner has never seen.
   const [fresh] = await keysOwnedBy(writer, dead, 1, "carts/while-away-");
   await writer.put(fresh!, "newest");
   acknowledged.push(fresh!);
@@ -81,7 +81,7 @@ test("without the server, requests succeed and lost links return, and a sixth ta
     expect((await tab.get("carts/seed-loss")).values).toEqual(["before"]);
   }
 
-  // A link breaks, and only members can help to negotiate the next one.
+  // Break a link while the server is down, so that the new link must be negotiated through other members.
   const [here, there] = [await first.node(), await second.node()];
   await first.cut([there]);
   await second.cut([here]);

@@ -1,6 +1,6 @@
 /**
- * One of the owners freezes again and again, so that the store asks another node in the middle of a put. A
- * key that its caller has written twice, or written and deleted, must show only the second write.
+ * Repeatedly freezes a coordinator, so that the store retries with another node in the middle of a put. If a caller
+ * wrote a key twice, or wrote and then deleted it, only the second operation may be visible afterwards.
  */
 
 import { expect, test } from "@playwright/test";
@@ -11,7 +11,7 @@ import { type Tab, waitUntil } from "../support/cluster.ts";
 
 const KEYS = 100;
 const KEYS_A_FREEZE = 10;
-/** Longer than a store waits for a coordinator. */
+/** Longer than a store waits for a coordinator before it tries another node. */
 const FREEZE_MS = 1_500;
 
 let stage: Stage;
@@ -21,8 +21,8 @@ test.beforeEach(() => {
 test.afterEach(() => stage.close());
 
 /**
- * Puts each key, then replaces it with the context of that put, or deletes it if its number is odd. Resolves
- * when everything is acknowledged.
+ * Puts each key, then uses the context of that put to overwrite the key (even indexes) or delete it (odd indexes).
+ * Resolves when all writes are acknowledged.
  */
 function writeTwice(tab: Tab, keys: readonly string[]): Promise<void> {
   return tab.page.evaluate(async (keys) => {
@@ -38,8 +38,8 @@ function writeTwice(tab: Tab, keys: readonly string[]): Promise<void> {
 }
 
 /**
- * A coordinator, a caller that owns none of the keys, and keys for which the caller asks the coordinator to write.
- * Both own `shared`, if the ring has such a key.
+ * Picks a coordinator, a caller, and keys that the caller does not own and therefore forwards to that coordinator.
+ * `shared` is a key that both nodes own, if the ring has such a key.
  */
 async function coordinatorAndCaller(): Promise<{ coordinator: Tab; caller: Tab; keys: string[]; shared: string }> {
   const names = Array.from({ length: 50 * KEYS }, (_, n) => `keys/${n}`);
@@ -63,7 +63,7 @@ test("a version that was replaced or deleted while the coordinator was frozen do
   for (let first = 0; first < KEYS; first += KEYS_A_FREEZE) {
     await coordinator.page.evaluate((forMs) => window.tabring!.store.faults.freeze(forMs), FREEZE_MS);
     await writeTwice(caller, keys.slice(first, first + KEYS_A_FREEZE));
-    // The caller asks the coordinator first again only after it has answered some requests in time.
+    // The caller now considers the coordinator slow, and prefers it again only after some timely replies.
     const isPrompt = async (): Promise<boolean> => {
       await Promise.all(Array.from({ length: OUTCOMES }, () => caller.get(shared)));
       return (await caller.nodes()).some((info) => info.node === node && !info.slow);

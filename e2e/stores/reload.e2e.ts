@@ -31,8 +31,8 @@ test("a duplicated tab and its original have different ids, also after a reload"
 
   const [page, copied] = await Promise.all([
     cluster.context.waitForEvent("page"),
-    // With an opener, as in a browser's "duplicate tab", so that sessionStorage is copied. The copy is read
-    // at once, because the new page will change it.
+    // Open the page with an opener, so that sessionStorage is copied as by a browser's "duplicate tab". Read the copy
+    // immediately, because the new page will change it.
     original.page.evaluate(() => ({ ...window.open(location.href)!.sessionStorage })),
   ]);
   expect(copied, "the copy came along").toMatchObject(slots);
@@ -43,7 +43,7 @@ test("a duplicated tab and its original have different ids, also after a reload"
   expect(other).not.toBe(node);
   expect(await original.node()).toBe(node);
 
-  // Both write the same key and reload. They are still two nodes, and no write is lost.
+  // Both tabs write the same key and reload. They must still be two distinct nodes, and no write may be lost.
   await Promise.all([original.put("carts/twins", "by the original"), duplicate.put("carts/twins", "by the duplicate")]);
   await Promise.all([original.reload(), duplicate.reload()]);
   await cluster.settled();
@@ -53,7 +53,8 @@ test("a duplicated tab and its original have different ids, also after a reload"
 });
 
 test("a reloaded tab is the same node and reads its own disk", async () => {
-  // Not the first tab: with all others gone, a tab without its identity would take over the first one's.
+  // Avoid the first tab. A tab that lost its identity would take over the first node, so the test would pass by
+  // accident.
   const tab = cluster.tabs[4]!;
   const others = cluster.tabs.filter((other) => other !== tab);
   const node = await tab.node();

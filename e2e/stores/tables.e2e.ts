@@ -1,4 +1,4 @@
-/** Tables in real tabs: a leader whose page was frozen, and the morning after all tabs have closed. */
+/** Tests tables in real tabs: a leader whose page was frozen, and recovery after all tabs have closed. */
 
 import { expect, test } from "@playwright/test";
 import type { Got } from "../../src/api.ts";
@@ -22,13 +22,13 @@ test.afterEach(async () => {
   await cluster.close();
 });
 
-/** Opens tabs that count as separate devices, because the tabs of one browser get no votes beside a server. */
+/** Opens tabs that count as separate devices, because the tabs of one browser get no votes when a server is present. */
 async function openDevices(count: number): Promise<void> {
   while (cluster.tabs.length < count) await (await cluster.openTab(cluster.invite.replace("#", "?own-zone#"))).opened();
   await cluster.settled();
 }
 
-/** Returns the node of the server, which leads. */
+/** Opens a cluster and creates a table. Returns the id of the leader, which is the server's node. */
 async function openWithTable(tabs: number): Promise<NodeId> {
   cluster = await openCluster({ tabs: 0 });
   await openDevices(tabs);
@@ -38,7 +38,7 @@ async function openWithTable(tabs: number): Promise<NodeId> {
   return seated(cluster.tabs, { votes: 5 });
 }
 
-/** Waits long enough for a new leader. */
+/** Writes the notes, with a timeout that is long enough for a new leader to be elected. */
 async function write({ page }: Tab, notes: readonly Note[]): Promise<void> {
   await page.evaluate(async (all) => {
     const table = window.tabring!.store.table<Note>("notes");
@@ -47,13 +47,14 @@ async function write({ page }: Tab, notes: readonly Note[]): Promise<void> {
 }
 
 /**
- * Reads by the lease, and stops the page by a dialog in the same task. The next read begins as the very first thing
- * after the dialog, before any timer or message can tell the node what has happened.
+ * Performs a lease read, then freezes the page with a dialog in the same task. A second read starts immediately after
+ * the dialog closes, before any timer or message can tell the node that it is no longer the leader.
  */
 function readAroundFreeze({ page }: Tab, clockStops: boolean): Promise<{ before: Got<Note>; after: Got<Note> }> {
   return page.evaluate(async (clockStops) => {
     const table = window.tabring!.store.table<Note>("notes");
-    // A tab that wakes has lost its links, and refuses until it has new ones. Its first answer counts.
+    // After waking, the tab has no links and fails with `no-majority` until it reconnects. Retry until the first
+    // result.
     const read = (): Promise<Got<Note>> =>
       table.get({ day: "today", number: 0 }, { timeoutMs: 30_000 }).catch((error: Error & { code?: string }) => {
         if (error.code !== "no-majority") throw error;
@@ -72,11 +73,11 @@ function readAroundFreeze({ page }: Tab, clockStops: boolean): Promise<{ before:
 
 test("a leader that wakes from a freeze reads what its successor wrote, also if its clock stood still", async () => {
   const server = await openWithTable(3);
-  // The server goes on introducing tabs to each other, so that a tab that wakes can link again.
+  // Cut off only the server's node. Signaling keeps working, so that a tab can reconnect when it wakes.
   for (const tab of cluster.tabs) await tab.cut([server]);
   await write(cluster.tabs[0]!, [{ day: "today", number: 0, text: "0" }]);
 
-  // The monotonic clock of a page stands still while a Mac or a Linux computer sleeps.
+  // The second round also stops the page's monotonic clock, as happens while a Mac or a Linux computer sleeps.
   for (const [freeze, clockStops] of [false, true].entries()) {
     const node = await seated(cluster.tabs, { votes: 3 });
     const leader = await cluster.tabOf(node);
@@ -115,13 +116,13 @@ test("after all tabs have closed, at once or in turn, and the server has restart
     cluster.server = await cluster.server.restart();
   };
 
-  // At once: the votes stay on the disks of this browser.
+  // All tabs close at once, so the votes stay on this browser's disks.
   await write(cluster.tabs[1]!, notesOf("monday"));
   await Promise.all([...cluster.tabs].map((tab) => cluster.closeTab(tab)));
   await restartServer();
   await assertAll(await cluster.openTab(), "monday");
 
-  // In turn: the votes move to the server, so that even another browser finds everything.
+  // The tabs close one by one, so the votes move to the server and even another browser can read everything.
   await openDevices(3);
   await seated(cluster.tabs, { votes: 5 });
   await write(cluster.tabs[2]!, notesOf("tuesday"));

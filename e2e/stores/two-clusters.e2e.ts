@@ -1,5 +1,6 @@
 /**
- * Two clusters on one origin share no node, link, database or value, and a link without the right secret opens neither.
+ * Tests that two clusters on one origin share no node, link, database or value, and that an invite link without the
+ * right secret gives no access.
  */
 
 import { expect, test } from "@playwright/test";
@@ -24,7 +25,7 @@ test("two clusters of one origin share nothing", async () => {
   const { cluster: firstName } = inviteParts(cluster.server.invite);
   await first[0]!.put("carts/ada", "of the first");
 
-  // The plain address offers to start a new cluster. The address of the new shop is its invite link.
+  // Without an invite, the page offers to create a cluster. The new shop's address is then its invite link.
   const founder = await cluster.openTab(cluster.server.address);
   await founder.page.getByTestId("start-cluster").click();
   await waitUntil(async () => (await founder.status())?.state === "online", { what: "the new cluster is founded" });

@@ -1,4 +1,4 @@
-/** One-time visitors, each in a browser context of its own, with the default options. */
+/** Tests clusters with many one-time visitors, each in its own browser context, using the default options. */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -75,7 +75,7 @@ const stateOf = (page: Page) => page.evaluate(() => window.tabring!.store.status
 const keysAt = (page: Page) =>
   page.evaluate(async () => (await window.tabring!.store.bucket("notes").list()).map(({ key }) => key));
 
-/** Makes 100 puts in a row, which must all succeed. Returns the median time. */
+/** Performs 100 sequential puts, which must all succeed. Returns their median latency. */
 const hundredPuts = (page: Page) =>
   page.evaluate(async () => {
     const times: number[] = [];
@@ -133,7 +133,7 @@ test("`forgetCluster` at a logout hands the data over and leaves no member behin
     const { store } = window.tabring!;
     store.faults.cutOff();
     await store.put("raw/offline", new Uint8Array([7]), { w: 1 });
-    // The page has opened the store twice, and each user has to close it.
+    // The page has opened the store twice, and both handles must be closed.
     await window.closeAll!();
     return window.forgetCluster!(store.status.cluster);
   });

@@ -1,4 +1,4 @@
-/** WebKit beside Chromium in one ring. Without an installed WebKitGTK there is no such test. */
+/** Tests WebKit and Chromium in one cluster. The test is only defined if WebKitGTK is installed. */
 
 import { expect, test } from "@playwright/test";
 import { type Tab, openCluster } from "../support/cluster.ts";
