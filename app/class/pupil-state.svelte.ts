@@ -110,7 +110,7 @@ export class PupilState {
       } while (!signal.aborted && !this.#isAllIn(this.#stored));
       isSending = false;
     };
-    const hear = (message: RollMessage, from: string): void => {
+    const onMessage = (message: RollMessage, from: string): void => {
       if (message.kind === "call") {
         this.#silentCalls = 0;
         this.#see(message.now);
@@ -123,7 +123,7 @@ export class PupilState {
         if (message.stamps[0] === this.pupil.stamp) this.#nameInList = message.name;
       }
     };
-    const say = joinRollCall(store, hear, signal);
+    const say = joinRollCall(store, onMessage, signal);
     const unfollow = now.live("now").subscribe((seen) => this.#see(seen));
     this.#senders = [...this.#senders, send];
     signal.addEventListener("abort", () => {

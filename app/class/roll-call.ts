@@ -26,12 +26,12 @@ export type Say = (message: RollMessage, to?: string) => void;
 
 export function joinRollCall(
   store: Store,
-  hear: (message: RollMessage, from: string) => void,
+  onMessage: (message: RollMessage, from: string) => void,
   signal: AbortSignal,
 ): Say {
   const channel = store.channel<unknown>("class");
   channel.on((message, from) => {
-    if (v.is(messageSchema, message)) hear(message, from);
+    if (v.is(messageSchema, message)) onMessage(message, from);
   });
   signal.addEventListener("abort", () => channel.close());
   return (message, to) => {

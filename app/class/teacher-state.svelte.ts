@@ -34,7 +34,7 @@ export class TeacherState {
 
   constructor(store: Store, signal: AbortSignal) {
     this.#buckets = classBuckets(store);
-    this.#say = joinRollCall(store, (message, from) => this.#hear(message, from), signal);
+    this.#say = joinRollCall(store, (message, from) => this.#onMessage(message, from), signal);
     const { now, pupils, list } = this.#buckets;
     const all = pupils.live();
     const stops = [
@@ -89,7 +89,7 @@ export class TeacherState {
     return !this.failed;
   }
 
-  #hear(message: RollMessage, node: string): void {
+  #onMessage(message: RollMessage, node: string): void {
     if (message.kind !== "here") return;
     const { id, wantsReceipt } = message;
     const page = { id, lastCall: this.#calls, receipt: wantsReceipt ? undefined : this.#pages.get(node)?.receipt };

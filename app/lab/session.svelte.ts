@@ -74,7 +74,7 @@ export class LabSession {
   /** Whether to keep playing after the moves, because playback was running before them. */
   #playsOn = false;
   #animation: number | undefined;
-  #drawnAt = 0;
+  #renderedAt = 0;
   #sceneAt = 0;
   frame = $state.raw<Frame>({ now: 0, flights: [] });
   scene = $state.raw<Scene>() as Scene;
@@ -123,7 +123,7 @@ export class LabSession {
       this.live = of;
       this.speed = 1;
       of.listen(
-        () => this.#heard(),
+        () => this.#onReports(),
         (refusal) => (this.refusal = refusal),
       );
     }
@@ -166,7 +166,7 @@ export class LabSession {
 
   get time(): LabTime {
     const time = this.#run ?? this.live?.time ?? this.seeded?.seedTime;
-    if (time === undefined) throw new Error("A visit to the lab needs a run, tabs or a seed.");
+    if (time === undefined) throw new Error("A lab session needs a run, real tabs or a seed.");
     return time;
   }
 
@@ -191,8 +191,8 @@ export class LabSession {
     this.playing = true;
     this.#held = false;
     this.stoppedAt = undefined;
-    this.#drawnAt = performance.now();
-    this.#animation = requestAnimationFrame((at) => this.#draw(at));
+    this.#renderedAt = performance.now();
+    this.#animation = requestAnimationFrame((at) => this.#onAnimationFrame(at));
   }
 
   pause(): void {
@@ -334,16 +334,16 @@ export class LabSession {
     this.scene = { number, world, now, beginsAt, endsAt, nodes, cuts, upcoming: upcoming.length };
     this.node ??= nodes[0]?.name;
     this.#find();
-    this.#drawFrame();
+    this.#renderFrame();
   }
 
-  #drawFrame(): void {
+  #renderFrame(): void {
     const { now, world } = this.time;
     this.frame = { now, flights: this.live?.flightsShown ?? world.flightsUnderWay };
   }
 
   /** Handles new reports from the tabs. A paused recording keeps its position; only its end time grows. */
-  #heard(): void {
+  #onReports(): void {
     if (this.playing) return;
     const at = performance.now();
     if (at - this.#sceneAt < HELD_SCENES_MS) return;
@@ -379,17 +379,17 @@ export class LabSession {
     else live.time.follow();
   }
 
-  #draw(at: number): void {
-    this.#animation = requestAnimationFrame((next) => this.#draw(next));
+  #onAnimationFrame(at: number): void {
+    this.#animation = requestAnimationFrame((next) => this.#onAnimationFrame(next));
     const moves = this.performing || this.speed !== AUTOMATIC || this.frame.flights.some((each) => this.draws(each));
-    if (!moves && at - this.#drawnAt < IDLE_FRAME_MS) return;
-    this.#pass(Math.min(FRAME_MS_MAX, Math.max(0, at - this.#drawnAt)));
-    this.#drawnAt = at;
+    if (!moves && at - this.#renderedAt < IDLE_FRAME_MS) return;
+    this.#pass(Math.min(FRAME_MS_MAX, Math.max(0, at - this.#renderedAt)));
+    this.#renderedAt = at;
     this.#follow();
     if (at - this.#sceneAt >= 1_000 / SCENES_PER_SECOND) {
       this.#sceneAt = at;
       this.refresh();
-    } else this.#drawFrame();
+    } else this.#renderFrame();
   }
 
   /** Whether the ring shows this message. At the automatic speed, background work would only flicker. */

@@ -33,7 +33,7 @@ const PAGE = `${scope}index.html`;
 async function install(): Promise<void> {
   const page = await fetch(PAGE, { cache: "no-store" });
   const text = await page.text();
-  if (!text.includes(BUILD.hash)) throw new Error("The server has another build by now. Nothing was cached.");
+  if (!text.includes(BUILD.hash)) throw new Error("The server now serves a different build. Nothing was cached.");
   const cache = await caches.open(CACHE);
   await cache.addAll(BUILD.files);
   // Cache a fresh response, because some hosts redirect index.html and a navigation cannot use a redirected one.

@@ -46,7 +46,7 @@ const CARTS = {
   reconcile: (values: readonly Versions[]) => values.flat(),
   offline: "keep",
 } as const;
-const NO_ANSWER = new NotReadyError("No node has answered. The cart is as this device knows it.");
+const NO_ANSWER = new NotReadyError("No node replied. The cart shows the last state known on this device.");
 
 /** The last merge or checkout on this page. It is shown until the cart changes again. */
 export type Notice =
@@ -81,7 +81,7 @@ export class CartState {
   #context: Context | undefined;
   #discards: readonly string[] = [];
   /** A live subscription to the cart's values. It provides no context. */
-  #told: Live<Versions | undefined> | undefined;
+  #subscription: Live<Versions | undefined> | undefined;
   #unsubscribe: (() => void) | undefined;
 
   id: string = $state("");
@@ -148,8 +148,8 @@ export class CartState {
     if (id !== this.id || this.#signal.aborted) return;
     this.opened = true;
     this.#unsubscribe?.();
-    this.#told = this.#carts.live(id);
-    this.#unsubscribe = this.#told.subscribe(this.#rereader.wake);
+    this.#subscription = this.#carts.live(id);
+    this.#unsubscribe = this.#subscription.subscribe(this.#rereader.wake);
     this.#rereader.wake();
   }
 
@@ -171,11 +171,11 @@ export class CartState {
     await Promise.all([...this.#owed].map((write) => this.#pay(write)));
     const { id } = this;
     const read = await this.#read(id);
-    if (id !== this.id || !this.opened || (await this.#mend(read)) || read === undefined) return false;
+    if (id !== this.id || !this.opened || (await this.#repair(read)) || read === undefined) return false;
     if (!isFromOwner(read) || this.#owed.size > 0) return false;
     const isRead = (told: Uint8Array): boolean =>
       read.values.some(([value]) => value!.length === told.length && value!.every((byte, i) => byte === told[i]));
-    return this.#told?.state === "live" && (this.#told.current ?? []).every(isRead);
+    return this.#subscription?.state === "live" && (this.#subscription.current ?? []).every(isRead);
   }
 
   /** Changes a book's quantity. Like the next three methods, resolves once the store accepts or rejects the change. */
@@ -259,7 +259,7 @@ export class CartState {
       progress = afterPut(this.#store, result);
       this.#rereader.wake();
     } catch (error) {
-      // The nodes' disks or this device's disk are full. The page keeps the cart, and `#mend` retries the write.
+      // The nodes' disks or this device's disk are full. The page keeps the cart, and `#repair` retries the write.
       this.#given.delete(operation);
       const isRemembered = id === this.id && (await this.#remember());
       progress = { kept: isRemembered ? "device" : "page", nodes: [], error };
@@ -268,7 +268,7 @@ export class CartState {
   }
 
   /** Repairs the store by writing the visible versions that it lacks. Returns whether there was anything to write. */
-  async #mend(read: Read | undefined): Promise<boolean> {
+  async #repair(read: Read | undefined): Promise<boolean> {
     const found = read === undefined ? [] : versionsOf(read);
     // The cluster has continued without the nodes that held this cart, so this device restores it.
     const isLost =

@@ -139,18 +139,18 @@ export class CatalogueState {
     for (const shelf of shelves) {
       if ((await this.#records.shelf(shelf.id)) === undefined) {
         await overAll(shelf.books, AT_ONCE, this.#signal, async (book) => {
-          await this.#patiently(() => this.#records.putBook(book));
+          await this.#withRetries(() => this.#records.putBook(book));
           this.written += 1;
         });
         if (this.#signal.aborted) return;
-        await this.#patiently(() => this.#records.putShelf({ ...shelf, books: [...shelf.books] }));
+        await this.#withRetries(() => this.#records.putShelf({ ...shelf, books: [...shelf.books] }));
       } else this.written += shelf.books.length;
     }
     const ids = shelves.map((shelf) => shelf.id);
-    await this.#patiently(() => this.#records.putMarker({ shelves: ids, books: books.length }));
+    await this.#withRetries(() => this.#records.putMarker({ shelves: ids, books: books.length }));
   }
 
-  async #patiently(work: () => Promise<void>): Promise<void> {
+  async #withRetries(work: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
         await work();

@@ -24,7 +24,7 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
   if (own === undefined) return; // Vite's server for development
   const channel = store.channel<unknown>("shop-build");
   signal.addEventListener("abort", () => channel.close());
-  const tell = (to?: readonly string[]): void => {
+  const announce = (to?: readonly string[]): void => {
     try {
       channel.send(own, to);
     } catch {
@@ -33,7 +33,7 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
   };
   channel.on((build, from) => {
     if (isNewer(String(build), own)) found("tab");
-    else if (isNewer(own, String(build))) tell([from]);
+    else if (isNewer(own, String(build))) announce([from]);
   });
   const askServer = async (): Promise<void> => {
     const response = await fetch(location.pathname, { cache: "no-store", signal });
@@ -44,7 +44,7 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
   const look = (): void => {
     const { seed, reachable } = store.status;
     if (seed !== before.seed && seed !== "connecting") askServer().catch(() => undefined);
-    if (reachable > before.reachable) tell();
+    if (reachable > before.reachable) announce();
     before = { seed, reachable };
     const nodes = store.nodes().filter(({ state }) => state !== "dormant");
     const protocol = nodes.find(({ self }) => self)?.protocol ?? Infinity;

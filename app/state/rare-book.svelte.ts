@@ -51,7 +51,7 @@ export class RareBookState {
   readonly #signal: AbortSignal;
   #woken = new AbortController();
   /** True after a reload, because the previous page may have written and closed before notifying other tabs. */
-  #owesNews = false;
+  #mustNotify = false;
 
   isOpen = $state(false);
   /** The item as it was last read. */
@@ -70,7 +70,7 @@ export class RareBookState {
     this.#signal = signal;
     const kept = tabFact(cluster, "rare-book");
     if (kept === undefined) return;
-    this.isOpen = this.#owesNews = true;
+    this.isOpen = this.#mustNotify = true;
     this.purchase = (JSON.parse(kept) as { purchase?: Purchase }).purchase;
   }
 
@@ -92,7 +92,7 @@ export class RareBookState {
     const signal = this.#signal;
     this.#channel.on((news, from) => {
       if (news === "look") this.#openHere();
-      else if (this.isOpen) this.#tell("look", [from]);
+      else if (this.isOpen) this.#notify("look", [from]);
     });
     onReachChange(this.#store, signal, this.wake);
     signal.addEventListener("abort", this.wake);
@@ -100,7 +100,7 @@ export class RareBookState {
     while (!signal.aborted) {
       const woken = (this.#woken = new AbortController()).signal;
       if (this.isOpen) await this.#look();
-      else await pause(GATHER_MS, woken).then(() => woken.aborted || this.#tell("is-it-open"));
+      else await pause(GATHER_MS, woken).then(() => woken.aborted || this.#notify("is-it-open"));
       if (this.fault !== undefined || this.purchase?.outcome === "open") await pause(pauseMs, woken);
       else if (this.isOpen) await pause(CALM_MS, woken);
       else if (!woken.aborted) await new Promise((resolve) => woken.addEventListener("abort", resolve));
@@ -115,7 +115,7 @@ export class RareBookState {
   /** Opens the glass case in all tabs. */
   open(): void {
     this.#openHere();
-    this.#tell("look");
+    this.#notify("look");
   }
 
   /** Never rejects: `purchase` and `fault` report the outcome. */
@@ -161,8 +161,8 @@ export class RareBookState {
       const { item, version } = await this.#withTable(() => this.#table.get(KEY, { signal: this.#signal }));
       const copy = (this.copy = { ...KEY, number: 1, ...item, version });
       this.fault = undefined;
-      if (this.#owesNews) this.#tell("look");
-      this.#owesNews = false;
+      if (this.#mustNotify) this.#notify("look");
+      this.#mustNotify = false;
       if (before === undefined || before !== this.purchase) return;
       // The read started after the purchase completed, so only a recovery can have reversed its outcome.
       if (before.outcome === "won" && copy.number <= before.number && copy.sale !== before.operation)
@@ -191,7 +191,7 @@ export class RareBookState {
     try {
       const answer = await this.#withTable(() => write({ signal: this.#signal, timeoutMs: WRITE_TIMEOUT_MS }));
       this.fault = undefined;
-      this.#tell("look");
+      this.#notify("look");
       return answer;
     } catch (error) {
       this.fault = error;
@@ -219,7 +219,7 @@ export class RareBookState {
     rememberTabFact(this.#cluster, "rare-book", JSON.stringify({ purchase }));
   }
 
-  #tell(news: News, to?: readonly string[]): void {
+  #notify(news: News, to?: readonly string[]): void {
     try {
       this.#channel.send(news, to);
     } catch {

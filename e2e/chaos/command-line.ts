@@ -24,8 +24,10 @@ export function settingsOf(args: readonly string[]): Settings | string {
     const { values } = parseArgs({ args: [...args], options });
     const minutes = Number(values.minutes ?? 1);
     const seed = Number(values.seed ?? Date.now() % 1_000_000);
-    if (!/^\d+(\.\d+)?$/.test(values.minutes ?? "1") || minutes <= 0) return `--minutes cannot be ${values.minutes}.`;
-    if (!/^\d+$/.test(values.seed ?? "0") || !Number.isSafeInteger(seed)) return `--seed cannot be ${values.seed}.`;
+    if (!/^\d+(\.\d+)?$/.test(values.minutes ?? "1") || minutes <= 0)
+      return `--minutes must be a positive number, but is "${values.minutes}".`;
+    if (!/^\d+$/.test(values.seed ?? "0") || !Number.isSafeInteger(seed))
+      return `--seed must be a non-negative safe integer, but is "${values.seed}".`;
     return { minutes, seed, json: values.json ?? false, ...(values.visitors === true && { visitors: true }) };
   } catch (error) {
     return (error as Error).message;

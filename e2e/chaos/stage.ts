@@ -217,7 +217,7 @@ export class Stage {
       if (behind.length === 0) return true;
       // Read repair on all owners updates outdated copies sooner than the next round of anti-entropy would.
       await readIn(this.tabs[0]!, behind, OWNERS);
-      return `${behind.length} keys differ, ${behind[0]} among them`;
+      return `${behind.length} keys differ, including ${behind[0]}`;
     });
   }
 }

@@ -63,7 +63,7 @@ class Lab {
   }
 
   #tell(call: Parameters<typeof sealCall>[0]): void {
-    for (const reporter of this.reporters) reporter.hear(structuredClone(sealCall(call)));
+    for (const reporter of this.reporters) reporter.receive(structuredClone(sealCall(call)));
   }
 
   get world(): LabWorld {

@@ -52,7 +52,7 @@ export class CommandLine {
     const value = Number(text);
     if (text !== "" && Number.isSafeInteger(value) && value >= min && value <= max) return value;
     const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
-    return this.fail(`--${name} needs a whole number ${range}, not ${text === "" ? "nothing" : text}`);
+    return this.fail(`--${name} must be an integer ${range}, but got ${text === "" ? "nothing" : text}`);
   }
 
   #texts(name: string): readonly string[] {

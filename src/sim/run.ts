@@ -75,12 +75,12 @@ function explainFailure(seed: number, options: SeedOptions, write: (text: string
   const replay = runSeed(seed, { ...shrunk.options, trace: true });
   const { failure, shape, actions } = replay;
   write(`seed ${seed} failed after ${(replay.simulatedMs / 1_000).toFixed(1)} s, at commit ${commit()}\n  ${shape}\n`);
-  write(`faults that the failure needs, found in ${shrunk.runs} runs:\n`);
+  write(`faults needed to reproduce the failure, found in ${shrunk.runs} runs:\n`);
   const dropped = new Set(shrunk.options.dropActions);
   if (replay.faultClasses.length === 0) write("  none\n");
   else write(`  ${replay.faultClasses.join(" ")}\n`);
   for (const action of actions) write(`  ${action}\n`);
-  write(`what led to it (${dropped.size} actions left out):\n`);
+  write(`events before the failure (${dropped.size} actions omitted):\n`);
   for (const line of replay.timeline)
     write(`  ${line.length > LINE_CHARACTERS ? `${line.slice(0, LINE_CHARACTERS - 3)}...` : line}\n`);
   write(`failed: ${failure?.message ?? OTHER_TRANSCRIPT}\n`);

@@ -46,7 +46,7 @@ export class SeedTrace {
   }
 
   /** Adds a line about the simulation as a whole, rather than one node. */
-  tell(what: string): void {
+  log(what: string): void {
     const line = `${formatTime(this.#simulator.now)} -- ${what}`;
     this.#line(line);
     this.#story.add(line);

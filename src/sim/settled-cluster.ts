@@ -98,7 +98,7 @@ export class SettledCluster {
     const { simulator, checkers } = this.#env;
     const until = simulator.now + FOLLOWED_MS_MAX;
     while (checkers.followers.missing() !== undefined && simulator.now < until) yield simulator.now + 500;
-    checkers.followers.demand(checkers.followers.missing());
+    checkers.followers.assertNothingMissing(checkers.followers.missing());
     // A member keeps following for a light client until the lease expires, and may have to catch up once more.
     if (checkers.followers.end()) yield simulator.now + LEASE_MS + QUIET_MS;
   }
@@ -107,7 +107,7 @@ export class SettledCluster {
     const { simulator, checkers, plan } = this.#env;
     checkers.idle.start(simulator.now);
     yield simulator.now + QUIET_MS;
-    checkers.idle.judge(simulator.now, simulator.running.length + simulator.lights.length, plan.config.scrubMs);
+    checkers.idle.check(simulator.now, simulator.running.length + simulator.lights.length, plan.config.scrubMs);
   }
 
   /** Gets every key once, and puts and gets the first READ_BACK_KEYS of them. Then the cluster must settle again. */
@@ -137,7 +137,7 @@ export class SettledCluster {
       yield simulator.now + 5_000;
       missing = callers.unfinished > 0 ? "requests are unfinished" : checkers.convergence.unsettled();
     } while (missing !== undefined && simulator.now < until);
-    if (missing !== undefined) throw new InvariantViolation("convergence", `after it had settled, ${missing}`);
+    if (missing !== undefined) throw new InvariantViolation("convergence", `after the cluster had settled, ${missing}`);
   }
 
   /** With R + W > N and all owners up, a read at any node after an acknowledgement must return the put. */
@@ -187,14 +187,15 @@ export class SettledCluster {
     const from = simulator.now;
     while (backups.unfinished > 0 && simulator.now < Math.max(from, backups.partEndedAt) + ARCHIVE_MS_MAX)
       yield simulator.now + 1_000;
-    if (backups.unfinished > 0) throw new InvariantViolation("archive", "an export at rest does not end");
+    if (backups.unfinished > 0)
+      throw new InvariantViolation("archive", "an export in a settled cluster did not finish");
   }
 
   /** All nodes must know the buckets, and puts at any node must use their properties. */
   *#checkBuckets(): Phase {
     const { simulator, history, buckets, callers, prng } = this.#env;
     if (buckets === undefined || simulator.nodes.some((node) => simulator.stateOf(node) === "wiped")) return;
-    buckets.judge();
+    buckets.check();
     const tried = new Set<string>();
     for (const key of history.keys.keys()) {
       const name = bucketNameOf(key) ?? "";
@@ -231,8 +232,8 @@ export class SettledCluster {
     const until = simulator.now + RETURN_MS;
     while (result === undefined && simulator.now < until) yield simulator.now + 100;
     yield simulator.now + MEND_MS + this.#env.timerLatenessMs;
-    const mended = simulator.diskOf(victim).get("records", address);
-    if (result?.outcome === "got" && mended !== undefined && equal(mended.set, kept.set))
+    const repaired = simulator.diskOf(victim).get("records", address);
+    if (result?.outcome === "got" && repaired !== undefined && equal(repaired.set, kept.set))
       this.#env.sometimes.reached("read mended");
     else
       throw new InvariantViolation(

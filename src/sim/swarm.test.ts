@@ -42,9 +42,9 @@ test("stopping a seed, or running it event by event, does not change its outcome
 
 test("an exception that is not a violation ends the seed as a harness failure with a stack trace", () => {
   const applied = (): never => {
-    throw new RangeError("too much for this judge");
+    throw new RangeError("too much for this checker");
   };
   const { failure } = runSeed(205, { observer: { applied } });
   expect(failure?.invariant).toBe("harness");
-  expect(failure?.message).toMatch(/^RangeError: too much for this judge\n.*swarm\.test/);
+  expect(failure?.message).toMatch(/^RangeError: too much for this checker\n.*swarm\.test/);
 });

@@ -119,12 +119,12 @@ export class SeedRun {
   readonly #checkers: SeedCheckers;
   /** Undefined if nothing is traced. */
   readonly #trace: SeedTrace | undefined;
-  readonly #founder: NodeId;
+  readonly #bootstrapNode: NodeId;
   readonly #faultInjector: FaultInjector;
   readonly #ambushes: Prng;
-  readonly #foundings: Prng;
+  readonly #bootstrapPrng: Prng;
   /** The probability that a joining node bootstraps its own cluster instead of looking for the existing one. */
-  readonly #foundsAgainProbability: number;
+  readonly #bootstrapAgainProbability: number;
   readonly #versions: MixedVersions;
   readonly #callers: Callers;
   readonly #lightClients: LightClients;
@@ -163,9 +163,9 @@ export class SeedRun {
       whenAwake: (run) => this.#faultInjector.whenAwake(run),
     });
     this.#ambushes = Prng.fromNumber(seed ^ AMBUSHES);
-    this.#foundings = Prng.fromNumber(seed ^ FOUNDINGS);
-    const foundedApart = this.#foundings.chance(FOUNDED_AGAIN) && !this.#leavesOut("foundings");
-    this.#foundsAgainProbability = foundedApart ? 0.5 : 0;
+    this.#bootstrapPrng = Prng.fromNumber(seed ^ FOUNDINGS);
+    const foundedApart = this.#bootstrapPrng.chance(FOUNDED_AGAIN) && !this.#leavesOut("foundings");
+    this.#bootstrapAgainProbability = foundedApart ? 0.5 : 0;
     if (config.loadFromPerSecond < Infinity)
       this.#loadOperator = new RebalancingOperator(simulator, Prng.fromNumber(seed ^ LOAD_SEED).fork(), count);
     const keptBuckets = Object.keys(config.history);
@@ -180,7 +180,7 @@ export class SeedRun {
     // Tables and dormancy recognize a server by the zone "seed".
     const isServer = (tables ?? this.#plan.visitors) !== undefined && cluster.founderCapacity === 0;
     const zone = isServer ? "seed" : "zone-0";
-    this.#founder = simulator.add({
+    this.#bootstrapNode = simulator.add({
       name: "n0",
       config: this.#versions.configOf(0, { ...config, capacity: cluster.founderCapacity, zone }),
       found: parameters,
@@ -188,7 +188,7 @@ export class SeedRun {
     });
     this.#lightClients = new LightClients(simulator, lights, {
       config: { ...config, capacity: 0 },
-      seeds: [this.#founder],
+      seeds: [this.#bootstrapNode],
       count,
       asleepUntil: () => this.#faultInjector.asleepUntil,
     });
@@ -196,7 +196,7 @@ export class SeedRun {
       simulator,
       budget: this.#checkers.budget,
       plan: cluster,
-      founder: this.#founder,
+      founder: this.#bootstrapNode,
       count: (what) => {
         count(what);
         if (what !== "fault old-disk") return;
@@ -263,7 +263,7 @@ export class SeedRun {
           observer?.ended?.(node, buffered);
         },
         told: (what) => {
-          this.#trace?.tell(what);
+          this.#trace?.log(what);
           observer?.told?.(what);
         },
       },
@@ -350,9 +350,9 @@ export class SeedRun {
       const join = (): void => {
         this.#sometimes.count("fault join");
         const own = this.#versions.configOf(i + 1, { ...config, capacity, zone });
-        const found = this.#foundings.chance(this.#foundsAgainProbability) ? cluster.parameters : undefined;
+        const found = this.#bootstrapPrng.chance(this.#bootstrapAgainProbability) ? cluster.parameters : undefined;
         if (found !== undefined) this.#sometimes.count("fault founded again");
-        simulator.add({ name: `n${i + 1}`, config: own, found, seeds: [this.#founder] });
+        simulator.add({ name: `n${i + 1}`, config: own, found, seeds: [this.#bootstrapNode] });
       };
       simulator.after(at, () => this.#faultInjector.whenAwake(join));
     });
@@ -368,7 +368,7 @@ export class SeedRun {
       simulator,
       faultInjector: this.#faultInjector,
       config,
-      seed: this.#founder,
+      seed: this.#bootstrapNode,
       until: faults.endsAt,
       count: (what) => this.#sometimes.count(what),
     });
@@ -409,14 +409,14 @@ export class SeedRun {
     let waitsFor: string | undefined;
     for (;;) {
       if (this.#faultInjector.removeLost()) this.#checkers.placement.forgetPeace();
-      this.#tables?.mend();
+      this.#tables?.repair();
       yield simulator.now + 1_000;
       this.#checkers.check();
       checkLimits(simulator);
       const rest = this.#checkers.convergence.rest();
       const { sinceMs } = rest;
       const missing = rest.missing ?? this.#checkers.copies.astray() ?? this.#versions.outstanding;
-      if (missing !== waitsFor) this.#trace?.tell(`no rest yet: ${missing ?? "it must last"}`);
+      if (missing !== waitsFor) this.#trace?.log(`no rest yet: ${missing ?? "it must last"}`);
       waitsFor = missing;
       const noneOnItsWay = simulator.now - from >= (network.lateProbability > 0 ? network.lateMsMax : 0);
       if (sinceMs >= REST_MS && missing === undefined && noneOnItsWay && this.#callers.unfinished === 0) {
@@ -426,7 +426,7 @@ export class SeedRun {
       if (simulator.now - from > allowedMs)
         throw new InvariantViolation(
           "convergence",
-          `${allowedMs} ms after the last fault ${missing ?? "the cluster is not at rest"}`,
+          `${allowedMs} ms after the last fault, ${missing ?? "the cluster has not settled"}`,
         );
     }
   }

@@ -75,7 +75,7 @@
       {#if task.several}<p class="small soft">Choose all that are right, and no others.</p>{/if}
     {:else}
       <p><strong>{posed.question}</strong></p>
-      <p class="small soft" data-testid="assignment-now">Now: {task.tell(session.scene.world)}</p>
+      <p class="small soft" data-testid="assignment-now">Now: {task.describeState(session.scene.world)}</p>
     {/if}
     <div class="row next">
       <button class="primary" data-testid="assignment-check" disabled={task.by === "choosing" && chosen.length === 0}>

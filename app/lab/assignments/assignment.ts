@@ -39,7 +39,7 @@ export interface Doing {
   readonly by: "doing";
   isDone(world: LabWorld): boolean;
   /** Describes the current state. */
-  tell(world: LabWorld): string;
+  describeState(world: LabWorld): string;
   /** One solution for the teacher, as moves; `words` describes it. */
   readonly moves: readonly Move[];
   readonly words: string;

@@ -207,7 +207,7 @@ const makeVersions = assignment("make-versions", "Make versions stand side by si
         const holders = holdersOf(world, key);
         return holders.length > 0 && holders.every(({ id }) => valuesAt(world, id, key).length === wanted);
       },
-      tell: (world) => {
+      describeState: (world) => {
         const counts = holdersOf(world, key).map(({ id, name }) => `${name} has ${valuesAt(world, id, key).length}`);
         return `${counts.join(", ")} of ${wanted}.`;
       },

@@ -94,7 +94,7 @@
   function wish(book: string, copies: number): void {
     wishes = new Map([...wished, [book, copies] as const].filter(([, wanted]) => wanted > 0));
   }
-  function tell(): void {
+  function playStory(): void {
     const roles = rolesAmong(names);
     if (roles === undefined) return;
     shopsAt = roles;
@@ -125,7 +125,7 @@
 
 <div class="stack" style:--tile="13rem" data-testid="lab-carts">
   <div class="row">
-    <button class="primary" data-testid="lab-carts-story" disabled={names.length < 3} onclick={tell}>
+    <button class="primary" data-testid="lab-carts-story" disabled={names.length < 3} onclick={playStory}>
       Play the story
     </button>
     {#if session.performing}

@@ -57,7 +57,7 @@
       ({ act, node }) => act.store === store && isWriteCall(act) === isWrite && half.some(({ id }) => id === node),
     );
   }
-  function tell(): void {
+  function playStory(): void {
     session.perform(storyBegins(callerIn(halves[0]!), session.key));
     const made = cutOf(session.time.world);
     const large = scene.nodes.find(({ name, state }) => state === "running" && made?.other.includes(name));
@@ -99,7 +99,7 @@
       class="primary"
       data-testid="lab-sides-story"
       disabled={cut === undefined}
-      onclick={() => (session.performing ? session.finish() : tell())}
+      onclick={() => (session.performing ? session.finish() : playStory())}
     >
       {session.performing ? "Skip to the end" : "Play the story"}
     </button>

@@ -14,7 +14,7 @@ export class LabDoor {
     this.#host = host;
     this.#channel = openLabChannel(cluster);
     this.#channel.onmessage = ({ data }: MessageEvent<unknown>) => {
-      if (this.#reporter !== undefined) this.#reporter.hear(data);
+      if (this.#reporter !== undefined) this.#reporter.receive(data);
       else if (isListening(data)) void this.#open();
     };
     // Report on `pagehide`, because a closing page gets no later opportunity.

@@ -59,16 +59,16 @@ export class TabReporter {
   readonly #got = new LatestMap<string, Uint8Array>(CONTEXTS_MAX);
   readonly #put = new LatestMap<string, Uint8Array>(CONTEXTS_MAX);
   #observed: Observed | undefined;
-  #heardAt = -Infinity;
+  #receivedAt = -Infinity;
   #snapshotAt = -Infinity;
-  #toldView: Uint8Array | undefined;
+  #reportedView: Uint8Array | undefined;
 
   constructor(host: ReporterHost, post: (data: unknown) => void) {
     this.#host = host;
     this.#post = post;
   }
 
-  hear(data: unknown): void {
+  receive(data: unknown): void {
     const call = parseCall(data);
     if (call === undefined) return;
     if (call.kind === "listening") this.#listen(call.lab);
@@ -84,9 +84,9 @@ export class TabReporter {
   }
 
   #listen(lab: string): void {
-    this.#heardAt = performance.now();
+    this.#receivedAt = performance.now();
     if (this.#labs.get(lab) === undefined) {
-      this.#toldView = undefined;
+      this.#reportedView = undefined;
       this.#snapshotAt = -Infinity;
     }
     this.#labs.set(lab, true);
@@ -116,12 +116,12 @@ export class TabReporter {
       if (!this.#isAlone() && isCatchable(kind)) this.#writer.caught({ ...fault, kind }, message);
     });
     this.#observed = observed;
-    this.#toldView = undefined;
+    this.#reportedView = undefined;
   }
 
   /** Returns true if no lab is listening any more, in which case it also stops observing and drops buffered events. */
   #isAlone(): boolean {
-    if (performance.now() - this.#heardAt <= LISTENING_MS) return false;
+    if (performance.now() - this.#receivedAt <= LISTENING_MS) return false;
     this.#observed?.stop();
     this.#observed = undefined;
     this.#writer.take();
@@ -150,8 +150,8 @@ export class TabReporter {
     if (view === undefined) return undefined;
     this.#snapshotAt = now;
     const bytes = view.view === undefined ? undefined : viewBytes(view.view);
-    const isNews = bytes !== undefined && !sameBytes(bytes, this.#toldView);
-    this.#toldView = bytes;
+    const isNews = bytes !== undefined && !sameBytes(bytes, this.#reportedView);
+    this.#reportedView = bytes;
     return snapshotForm(view, isNews ? bytes : undefined, statistics);
   }
 

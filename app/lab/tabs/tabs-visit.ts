@@ -51,7 +51,7 @@ export class TabsVisit {
     this.#more = more;
     this.#refused = refused;
     if (this.#timer !== undefined) return;
-    this.#channel.onmessage = ({ data }: MessageEvent<unknown>) => this.#hear(data);
+    this.#channel.onmessage = ({ data }: MessageEvent<unknown>) => this.#onMessage(data);
     this.#timer = setInterval(() => this.#beat(), HEARTBEAT_MS);
     this.#beat();
   }
@@ -84,7 +84,7 @@ export class TabsVisit {
     this.#more();
   }
 
-  #hear(data: unknown): void {
+  #onMessage(data: unknown): void {
     // Ignore the results of actions that other labs asked for.
     const speech = this.#reader.read(data);
     if (speech?.kind === "done" && speech.lab !== this.#lab) return;

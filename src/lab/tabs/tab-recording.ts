@@ -215,7 +215,7 @@ export class TabRecording implements Recording {
       if (act === undefined || speech.fault === undefined) return;
       const message = `${describeAct(act)}: ${speech.fault.message}`;
       // A client request needs no entry here, because its response reports the outcome.
-      if (!isRequest(act)) this.#tellWorld(message);
+      if (!isRequest(act)) this.#recordWorldEvent(message);
       this.#port.refused(message);
     }
   }
@@ -535,8 +535,8 @@ export class TabRecording implements Recording {
   act(act: LabAction): void {
     const fault = validateAction(act);
     if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
-    const asked = this.#asked(act);
-    if (!isRequest(act)) this.#tellWorld(describeAct(act));
+    const asked = this.#toTabActions(act);
+    if (!isRequest(act)) this.#recordWorldEvent(describeAct(act));
     for (const [node, what] of asked) {
       this.#acts.set(++this.#actsDone, act);
       this.#port.ask(node, this.#actsDone, what);
@@ -544,7 +544,7 @@ export class TabRecording implements Recording {
   }
 
   /** Translates a lab action into actions for individual tabs. Throws if the action is known to be impossible. */
-  #asked(act: LabAction): readonly (readonly [node: NodeId, act: TabAct])[] {
+  #toTabActions(act: LabAction): readonly (readonly [node: NodeId, act: TabAct])[] {
     const toAll = (what: TabAct) => this.#atLeastOne([...this.#reporters.keys()].map((node) => [node, what]));
     switch (act.do) {
       case "put":
@@ -629,7 +629,7 @@ export class TabRecording implements Recording {
     return node;
   }
 
-  #tellWorld(label: string): void {
+  #recordWorldEvent(label: string): void {
     this.#recorder.record(undefined, { label, key: undefined, request: undefined, event: { what: "world" } });
     this.#version++;
   }

@@ -222,9 +222,9 @@ export interface StrangeSpeech {
 /** Collects a node's events between two reports, in the channel's format. */
 export class HappeningWriter {
   readonly #now: () => Millis;
-  #happenings: unknown[] = [];
+  #events: unknown[] = [];
   #bytes = 0;
-  #untold = 0;
+  #unreported = 0;
 
   constructor(now: () => Millis) {
     this.#now = now;
@@ -274,24 +274,24 @@ export class HappeningWriter {
 
   /** Returns and clears the events collected since the last call, with the number of dropped events. */
   take(): { readonly happenings: readonly unknown[]; readonly untold: number } {
-    const taken = { happenings: this.#happenings, untold: this.#untold };
-    this.#happenings = [];
+    const taken = { happenings: this.#events, untold: this.#unreported };
+    this.#events = [];
     this.#bytes = 0;
-    this.#untold = 0;
+    this.#unreported = 0;
     return taken;
   }
 
   #add(make: () => unknown): void {
-    if (this.#happenings.length >= HAPPENINGS_MAX || this.#bytes >= HAPPENINGS_BYTES_MAX) {
-      this.#untold++;
+    if (this.#events.length >= HAPPENINGS_MAX || this.#bytes >= HAPPENINGS_BYTES_MAX) {
+      this.#unreported++;
       return;
     }
     try {
-      this.#happenings.push(make());
+      this.#events.push(make());
     } catch (error) {
       // Skip an oversized message, which the node could not send either.
       if (!(error instanceof OversizedError)) throw error;
-      this.#untold++;
+      this.#unreported++;
     }
   }
 

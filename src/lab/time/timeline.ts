@@ -147,7 +147,10 @@ export class Timeline implements LabTime {
   act(act: LabAction): void {
     const at = tickAt(this.now);
     if (this.#done >= ACTS_MAX || at > RUN_MS_MAX)
-      throw new LabError("too-many", "This run is full. Nothing was done. Begin a new one, or go back.");
+      throw new LabError(
+        "too-many",
+        "This run has reached its action or time limit. Nothing was done. Start a new run, or rewind this one.",
+      );
     this.#world.runUntil(at);
     this.#world.act(act);
     this.fork();

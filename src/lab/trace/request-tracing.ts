@@ -118,7 +118,7 @@ export class RequestTracing {
   #causeOf(node: NodeId, event: NodeEvent): RequestId | undefined {
     if (event.kind === "client-get" || event.kind === "client-put") return this.#threads.get(event.request)?.request;
     if (event.kind !== "message-received") return undefined;
-    const asked = questionOf(event.message);
+    const asked = requestIdOf(event.message);
     if (asked !== undefined) return this.#exchanges.get(`${event.from} ${asked}`);
     const answers = answerTo(event.message);
     return answers === undefined ? undefined : this.#exchanges.get(`${node} ${answers}`);
@@ -130,7 +130,7 @@ export class RequestTracing {
 
   #remember(thread: Thread, node: NodeId, to: NodeId, message: Message): void {
     const { request } = thread;
-    const asked = questionOf(message);
+    const asked = requestIdOf(message);
     if (asked !== undefined) this.#exchanges.set(`${node} ${asked}`, request);
     if (message.kind === "replica-get" || message.kind === "coordinate-get")
       thread.asked.add(`${message.kind} ${node} ${to}`);
@@ -210,7 +210,7 @@ export class RequestTracing {
 }
 
 /** The request id that the sender assigned to this message. */
-export function questionOf(message: Message): RequestId | undefined {
+export function requestIdOf(message: Message): RequestId | undefined {
   const { kind } = message;
   const asks =
     kind === "coordinate-get" || kind === "coordinate-put" || kind === "replica-get" || kind === "replica-put";

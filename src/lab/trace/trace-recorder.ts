@@ -51,7 +51,7 @@ export class TraceRecorder {
   readonly #now: () => Millis;
   readonly #places = new Map<NodeId, number>();
   readonly #clocks = new Map<NodeId, CausalClock>();
-  readonly #underWay = new Map<number, KeptFlight>();
+  readonly #inFlight = new Map<number, KeptFlight>();
   readonly #ended: LatestMap<number, KeptFlight>;
   /** For each node, the messages that have arrived but are not yet processed, in order. */
   readonly #inbox = new Map<NodeId, number[]>();
@@ -68,7 +68,7 @@ export class TraceRecorder {
   /** Starts the trace, with `at` as time 0. Flights are tracked even before this call. */
   begin(at: Millis): void {
     this.#on = true;
-    for (const kept of this.#underWay.values()) {
+    for (const kept of this.#inFlight.values()) {
       kept.sentAt -= at;
       if (kept.arrivesAt !== undefined) kept.arrivesAt -= at;
     }
@@ -93,20 +93,20 @@ export class TraceRecorder {
   }
 
   get flights(): readonly Flight[] {
-    return [...this.#ended.values(), ...this.#underWay.values()].map(plain);
+    return [...this.#ended.values(), ...this.#inFlight.values()].map(plain);
   }
 
   get flightsUnderWay(): readonly Flight[] {
-    return [...this.#underWay.values()].map(plain);
+    return [...this.#inFlight.values()].map(plain);
   }
 
   flight(id: number): Flight | undefined {
-    return this.#underWay.get(id) ?? this.#ended.get(id);
+    return this.#inFlight.get(id) ?? this.#ended.get(id);
   }
 
   /** The message that the flight carries. A duplicate carries the same message as its original. */
   letter(flight: number): Letter | undefined {
-    return (this.#underWay.get(flight) ?? this.#ended.get(flight))?.letter;
+    return (this.#inFlight.get(flight) ?? this.#ended.get(flight))?.letter;
   }
 
   record(node: NodeId | undefined, entry: TraceEntry, heard?: CausalClock): TraceRecord | undefined {
@@ -125,7 +125,7 @@ export class TraceRecorder {
 
   /** Starts tracking a sent message. `record` is the trace record for the send, if there is one. */
   sent(flight: NewFlight, record: TraceRecord | undefined): void {
-    this.#underWay.set(flight.id, {
+    this.#inFlight.set(flight.id, {
       ...NEW_FLIGHT,
       ...flight,
       label: shortened(flight.label),
@@ -138,21 +138,21 @@ export class TraceRecorder {
 
   /** Records that the network duplicated a message. Neither end is aware of this. */
   doubled(flight: number, copyOf: number, at: Millis): void {
-    const original = this.#underWay.get(copyOf) ?? this.#ended.get(copyOf);
+    const original = this.#inFlight.get(copyOf) ?? this.#ended.get(copyOf);
     if (original === undefined) return;
     const arrivesAt = at === Infinity ? undefined : at;
-    this.#underWay.set(flight, { ...original, ...NEW_FLIGHT, id: flight, copyOf, arrivesAt });
+    this.#inFlight.set(flight, { ...original, ...NEW_FLIGHT, id: flight, copyOf, arrivesAt });
   }
 
   waits(flight: number): void {
-    const kept = this.#underWay.get(flight);
+    const kept = this.#inFlight.get(flight);
     if (kept === undefined) return;
     kept.fate = "held";
     kept.arrivesAt = undefined;
   }
 
   goesOn(flight: number, arrivesAt: Millis): void {
-    const kept = this.#underWay.get(flight);
+    const kept = this.#inFlight.get(flight);
     if (kept === undefined) return;
     kept.fate = "under-way";
     kept.arrivesAt = arrivesAt;
@@ -160,7 +160,7 @@ export class TraceRecorder {
 
   /** Records that the message is queued at the receiver. */
   arrived(flight: number, late: boolean): void {
-    const kept = this.#underWay.get(flight);
+    const kept = this.#inFlight.get(flight);
     if (kept === undefined) return;
     kept.fate = "held";
     kept.late = late;
@@ -169,18 +169,18 @@ export class TraceRecorder {
     inbox.push(flight);
   }
 
-  /** Records that the node processes its next queued message. `tell` creates the trace entry. */
-  received(node: NodeId, tell: (flight: Flight) => TraceEntry): void {
+  /** Records that the node processes its next queued message. `toEntry` creates the trace entry. */
+  received(node: NodeId, toEntry: (flight: Flight) => TraceEntry): void {
     const id = this.#inbox.get(node)?.shift();
-    const kept = id === undefined ? undefined : this.#underWay.get(id);
+    const kept = id === undefined ? undefined : this.#inFlight.get(id);
     if (kept === undefined) return;
-    if (this.#on) this.record(node, tell(kept), kept.clock);
+    if (this.#on) this.record(node, toEntry(kept), kept.clock);
     this.#end(kept, kept.late ? "late" : "arrived");
   }
 
   /** Ends a flight whose outcome is unknown because the receiver does not report to the lab. */
   unseen(flight: number): void {
-    const kept = this.#underWay.get(flight);
+    const kept = this.#inFlight.get(flight);
     if (kept !== undefined) this.#end(kept, "unseen");
   }
 
@@ -189,7 +189,7 @@ export class TraceRecorder {
    * change.
    */
   lost(flight: number, why: string, nameOf: (node: NodeId) => string): void {
-    const kept = this.#underWay.get(flight);
+    const kept = this.#inFlight.get(flight);
     if (kept === undefined) return;
     kept.lostBy = why;
     this.#end(kept, why === "dropped" ? "dropped" : "lost");
@@ -210,7 +210,7 @@ export class TraceRecorder {
   #end(kept: KeptFlight, fate: Fate): void {
     kept.fate = fate;
     kept.endedAt = this.#now();
-    this.#underWay.delete(kept.id);
+    this.#inFlight.delete(kept.id);
     if (this.#on) this.#ended.set(kept.id, kept);
   }
 

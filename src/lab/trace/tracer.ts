@@ -11,7 +11,7 @@ import type { Key, NodeId, RequestId, Millis } from "../../core/protocol/identif
 import type { ClientResult, Message, TableTopic } from "../../core/protocol/message.ts";
 import type { PreferenceList } from "../../core/ring/ring.ts";
 import { type Names, formatNote, formatResult, formatSet, formatMessage } from "../../sim/transcript.ts";
-import { answerTo, questionOf, RequestTracing } from "./request-tracing.ts";
+import { answerTo, requestIdOf, RequestTracing } from "./request-tracing.ts";
 import type { TraceRecorder } from "./trace-recorder.ts";
 import type { Flight, Role, TraceEvent, Letter } from "../worlds/world.ts";
 import { boundedNames } from "./actor-names.ts";
@@ -152,7 +152,7 @@ function factsOf(message: Message): Pick<TraceEvent & { what: "sent" }, "kind" |
   return {
     kind,
     hintFor: kind === "replica-put" ? message.hintFor : undefined,
-    exchange: questionOf(message) ?? answerTo(message),
+    exchange: requestIdOf(message) ?? answerTo(message),
     outcome: kind === "coordinate-reply" ? message.result.outcome : isOfReplica ? message.outcome : undefined,
   };
 }

@@ -75,12 +75,12 @@ export class LoadGenerator {
         this.#env.over();
         return;
       }
-      this.#ask();
+      this.#sendRequest();
       this.#next();
     });
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     const node = this.#random.pick(this.#env.callers());
     const key = `${this.load.bucket}/${this.#choose()}` as Key;
     const reads = this.#random.below(100) < this.load.readsPercent || this.#unread.has(key);

@@ -92,6 +92,6 @@ describe("a seed of the simulator in the lab", () => {
   test("accepts no actions, and needs a valid number", () => {
     const world = new SeedWorld(SEED);
     expect(() => world.act({ do: "heal" })).toThrow(LabError);
-    for (const seed of [0, -1, 1.5, Number.NaN]) expect(() => new SeedWorld(seed)).toThrow(/whole number from 1/);
+    for (const seed of [0, -1, 1.5, Number.NaN]) expect(() => new SeedWorld(seed)).toThrow(/positive integer/);
   });
 });

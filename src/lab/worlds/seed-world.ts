@@ -26,7 +26,7 @@ export class SeedWorld extends WatchedWorld {
   /** Throws `LabError` if the seed is out of range. */
   constructor(seed: number, variant: SeedVariant = {}, recordsFrom: Millis = 0) {
     if (!Number.isInteger(seed) || seed < 1 || seed > SWARM_SEED_MAX)
-      throw new LabError("invalid", `The seed is ${seed}, but must be a whole number from 1. No world was created.`);
+      throw new LabError("invalid", `The seed is ${seed}, but must be a positive integer. No world was created.`);
     const watch = new SimulationObserver(true);
     super(watch);
     this.#run = new SeedRun(seed, { ...variant, observer: watch.observer });
@@ -84,7 +84,7 @@ export class SeedWorld extends WatchedWorld {
   }
 
   act(_: LabAction): void {
-    throw new LabError("not-able", "This is a seed of the simulator: what happens in it is decided. Nothing was done.");
+    throw new LabError("not-able", "This run replays a simulator seed and cannot be changed. Nothing was done.");
   }
 
   #beginWhenDue(): void {
@@ -97,6 +97,8 @@ export class SeedWorld extends WatchedWorld {
     time();
     if (wasOver || !this.isOver) return;
     const { failure } = this;
-    this.watch.tellWorld(failure === undefined ? "the verdict: all invariants held" : `broken: ${failure.message}`);
+    this.watch.recordWorldEvent(
+      failure === undefined ? "the verdict: all invariants held" : `broken: ${failure.message}`,
+    );
   }
 }

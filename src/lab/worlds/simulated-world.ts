@@ -123,9 +123,9 @@ export class SimulatedWorld extends WatchedWorld {
       WithCalls &&
       new WithCalls({
         watch: this.watch,
-        get: (node, key, r, answer) => this.#askToGet(node, key, r, "", answer),
+        get: (node, key, r, answer) => this.#sendGet(node, key, r, "", answer),
         put: (node, key, value, context, answer) =>
-          this.#askToPut(node, key, value, { context, prefer: undefined }, undefined, "", answer),
+          this.#sendPut(node, key, value, { context, prefer: undefined }, undefined, "", answer),
       });
     this.#form(options);
     this.watch.begin(this.#simulator.now);
@@ -166,7 +166,7 @@ export class SimulatedWorld extends WatchedWorld {
     const fault = validateAction(act);
     if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
     const perform = this.#prepared(act);
-    if (!isRequest(act) && act.do !== "call") this.watch.tellWorld(describeAct(act));
+    if (!isRequest(act) && act.do !== "call") this.watch.recordWorldEvent(describeAct(act));
     this.#acting = true;
     try {
       perform();
@@ -247,7 +247,7 @@ export class SimulatedWorld extends WatchedWorld {
         return () =>
           simulator.setBucket(node, bucket, properties, (refused) => {
             const fault = refused?.code === "invalid" ? refused.fault : refused?.code;
-            this.watch.tellWorld(`bucket ${bucket} ${fault === undefined ? "is set" : `is not set: ${fault}`}`);
+            this.watch.recordWorldEvent(`bucket ${bucket} ${fault === undefined ? "is set" : `is not set: ${fault}`}`);
           });
       }
       case "join": {
@@ -359,13 +359,13 @@ export class SimulatedWorld extends WatchedWorld {
         return () => simulator.setVisibility(node, act.do === "hide", act.do === "hide" ? act.throttleMs : 1);
       }
       case "drop":
-        this.#underWay(act.flight);
+        this.#assertInFlight(act.flight);
         return () => network.dropFlight(act.flight);
       case "delay":
-        this.#underWay(act.flight, true);
+        this.#assertInFlight(act.flight, true);
         return () => network.delayFlight(act.flight, act.byMs);
       case "duplicate":
-        this.#underWay(act.flight, true);
+        this.#assertInFlight(act.flight, true);
         return () => network.duplicateFlight(act.flight);
       case "catch":
         throw refusal("not-able", "In a simulated world, select a message in flight instead");
@@ -386,7 +386,7 @@ export class SimulatedWorld extends WatchedWorld {
   #changing(node: NodeId, change: MembershipChange, done: string, notDone: string): () => void {
     return () =>
       this.#simulator.changeMembership(node, change, (refused) =>
-        this.watch.tellWorld(refused === undefined ? done : `${notDone}: ${refused.code}`),
+        this.watch.recordWorldEvent(refused === undefined ? done : `${notDone}: ${refused.code}`),
       );
   }
 
@@ -395,13 +395,13 @@ export class SimulatedWorld extends WatchedWorld {
     return {
       after: (delayMs, run) => simulator.after(delayMs, run),
       callers: () => simulator.running.filter((node) => simulator.stateOf(node) === "running"),
-      get: (node, key, answer) => this.#askToGet(node, key, undefined, LOAD_LABEL, answer),
+      get: (node, key, answer) => this.#sendGet(node, key, undefined, LOAD_LABEL, answer),
       put: (node, key, value, context, answer) =>
-        this.#askToPut(node, key, value, { context, prefer: undefined }, undefined, LOAD_LABEL, answer),
+        this.#sendPut(node, key, value, { context, prefer: undefined }, undefined, LOAD_LABEL, answer),
       over: () => {
         const { asked = 0, failed = 0 } = this.#load?.counts ?? {};
         this.#load = undefined;
-        this.watch.tellWorld(`the load is over: ${asked} requests, ${failed} of them failed so far`);
+        this.watch.recordWorldEvent(`the load is over: ${asked} requests, ${failed} of them failed so far`);
       },
     };
   }
@@ -431,7 +431,7 @@ export class SimulatedWorld extends WatchedWorld {
   }
 
   /** Throws unless the message is in flight. With `moving`, also throws if the message is held. */
-  #underWay(flight: number, moving = false): void {
+  #assertInFlight(flight: number, moving = false): void {
     const found = this.watch.recorder.flight(flight);
     if (found === undefined || found.endedAt !== undefined)
       throw refusal("unknown-flight", `Message ${flight} is not in flight`);
@@ -443,7 +443,7 @@ export class SimulatedWorld extends WatchedWorld {
   // Clients
 
   #read(node: NodeId, key: Key, r: number | undefined): void {
-    this.#askToGet(node, key, r, "", (result) => {
+    this.#sendGet(node, key, r, "", (result) => {
       if (result?.outcome === "got")
         this.#got.set(`${node} ${key}`, { context: result.set.clock, prefer: result.first });
     });
@@ -451,18 +451,18 @@ export class SimulatedWorld extends WatchedWorld {
 
   #write(node: NodeId, key: Key, value: string | undefined, context: PutContext, w: number | undefined): void {
     const seen = context === "none" ? undefined : (context === "seen" ? this.#got : this.#put).get(`${node} ${key}`);
-    this.#askToPut(node, key, value, seen, w, "", (result) => {
+    this.#sendPut(node, key, value, seen, w, "", (result) => {
       if (result?.outcome === "put") this.#put.set(`${node} ${key}`, { context: result.clock, prefer: undefined });
     });
   }
 
-  #askToGet(node: NodeId, key: Key, r: number | undefined, by: string, answer: Answer): void {
+  #sendGet(node: NodeId, key: Key, r: number | undefined, by: string, answer: Answer): void {
     // Record this first: the node may answer within the call below.
-    this.watch.tellAsked(node, this.#simulator.nextRequest, key, { operation: "get", write: undefined }, by);
+    this.watch.recordRequest(node, this.#simulator.nextRequest, key, { operation: "get", write: undefined }, by);
     this.#simulator.get(node, key, { r }, answer);
   }
 
-  #askToPut(
+  #sendPut(
     node: NodeId,
     key: Key,
     value: string | undefined,
@@ -480,7 +480,7 @@ export class SimulatedWorld extends WatchedWorld {
       w,
     };
     const asked = { value, context: write.context, operation };
-    this.watch.tellAsked(node, this.#simulator.nextRequest, key, { operation: "put", write: asked }, by);
+    this.watch.recordRequest(node, this.#simulator.nextRequest, key, { operation: "put", write: asked }, by);
     this.#simulator.put(node, key, write, { prefer: seen?.prefer }, answer);
   }
 }

@@ -29,7 +29,7 @@ export class SimulationObserver {
       if (store !== "history" && this.recorder.isOn) this.#tracer.stored(node, store, address, before?.set, after?.set);
     },
     ended: (node) => this.#ended(node),
-    told: (what) => this.tellWorld(what),
+    told: (what) => this.recordWorldEvent(what),
   };
   readonly recorder: TraceRecorder;
   readonly #findsRequests: boolean;
@@ -37,13 +37,13 @@ export class SimulationObserver {
   readonly #tracer: Tracer;
   readonly #gone = new Set<NodeId>();
   /** Client requests in flight. */
-  readonly #asked = new LatestMap<RequestId, UnderWay>(REQUESTS_MAX);
+  readonly #pendingRequests = new LatestMap<RequestId, UnderWay>(REQUESTS_MAX);
   #simulator: Simulator | undefined;
   #beganAt: Millis = 0;
 
   /**
    * Set `findsRequests` if client requests do not come from the lab; the observer then records each request when a node
-   * receives it. Otherwise the world must call `tellAsked` before each request.
+   * receives it. Otherwise the world must call `recordRequest` before each request.
    */
   constructor(findsRequests: boolean) {
     this.#findsRequests = findsRequests;
@@ -99,40 +99,41 @@ export class SimulationObserver {
 
   // Recording
 
-  tellWorld(label: string): void {
+  recordWorldEvent(label: string): void {
     this.recorder.record(undefined, { label, key: undefined, request: undefined, event: { what: "world" } });
   }
 
   /** Records a client request. Call this before passing the request to the node, which may reply synchronously. */
-  tellAsked(node: NodeId, request: RequestId, key: Key, asked: Asked, by = ""): void {
+  recordRequest(node: NodeId, request: RequestId, key: Key, asked: Asked, by = ""): void {
     const underWay = { node, request, key, by };
-    this.#asked.set(request, underWay);
+    this.#pendingRequests.set(request, underWay);
     this.#tracer.asked(underWay, asked);
   }
 
   /** Records the response to a request. Does nothing if a response has already been recorded. */
-  #tellAnswer(request: RequestId, result: ClientResult | undefined, why?: string): void {
-    const asked = this.#asked.get(request);
+  #recordResponse(request: RequestId, result: ClientResult | undefined, why?: string): void {
+    const asked = this.#pendingRequests.get(request);
     if (asked === undefined) return;
-    this.#asked.delete(request);
+    this.#pendingRequests.delete(request);
     this.#tracer.answered(asked, result, why);
   }
 
   #ended(node: NodeId): void {
-    for (const [request, asked] of this.#asked.entries()) if (asked.node === node) this.#tellAnswer(request, undefined);
+    for (const [request, asked] of this.#pendingRequests.entries())
+      if (asked.node === node) this.#recordResponse(request, undefined);
     this.recorder.ended(node, this.#nameOf);
   }
 
   #stepped(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (this.#findsRequests && (event.kind === "client-get" || event.kind === "client-put"))
-      this.tellAsked(node, event.request, event.key, askedIn(event));
+      this.recordRequest(node, event.request, event.key, askedIn(event));
     this.#tracer.threads.stepped(node, event, effects);
-    if (event.kind === "client-abandoned") this.#tellAnswer(event.request, undefined, "the caller waits no more");
+    if (event.kind === "client-abandoned") this.#recordResponse(event.request, undefined, "the caller waits no more");
     if (event.kind === "message-received") this.#tracer.received(node, event.from, event.message);
     for (const effect of effects) {
       if (effect.kind === "departed") this.#gone.add(node);
       else if (effect.kind === "answer" && effect.what.kind === "reply")
-        this.#tellAnswer(effect.request, effect.what.result);
+        this.#recordResponse(effect.request, effect.what.result);
       else if (effect.kind === "note" && this.recorder.isOn && isTraced(effect.note))
         this.#tracer.noted(node, event, effect.note);
     }

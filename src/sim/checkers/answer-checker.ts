@@ -22,9 +22,9 @@ export class AnswerChecker {
    * For each node and peer: the latest epoch that the node announced, and the oldest epoch that is still valid. After a
    * graceful renewal, earlier epochs stay valid until the peer uses the new one.
    */
-  readonly #told = new Map<NodeId, Map<NodeId, { asked: Epoch; oldest: Epoch }>>();
+  readonly #announced = new Map<NodeId, Map<NodeId, { asked: Epoch; oldest: Epoch }>>();
   /** The requests that each node has sent and the epochs that it has announced since it started. */
-  readonly #asked = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
+  readonly #sent = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
   /** The epochs of the earlier starts of each node. */
   readonly #earlier = new Map<NodeId, readonly Epoch[]>();
   readonly #startsAreKept: boolean;
@@ -37,16 +37,16 @@ export class AnswerChecker {
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (event.kind === "started") {
-      this.#told.set(node, new Map());
-      this.#earlier.set(node, [...(this.#earlier.get(node) ?? []), ...(this.#asked.get(node)?.epochs ?? [])]);
-      this.#asked.set(node, { requests: new Set(), epochs: new Set() });
+      this.#announced.set(node, new Map());
+      this.#earlier.set(node, [...(this.#earlier.get(node) ?? []), ...(this.#sent.get(node)?.epochs ?? [])]);
+      this.#sent.set(node, { requests: new Set(), epochs: new Set() });
     } else if (event.kind === "message-received") this.#checkLateness(node, event, effects);
     const gently = noted(effects, "epochs-renewed");
     for (const effect of effects) {
       if (effect.kind === "send") {
         const { to, message } = effect;
         this.#checkAnswer(node, effect);
-        if (message.kind === "ping" || message.kind === "pong") this.#onTold(node, to, message.epoch, gently);
+        if (message.kind === "ping" || message.kind === "pong") this.#onAnnounced(node, to, message.epoch, gently);
       } else if (effect.kind === "answer" && effect.what.kind === "reply") this.#checkReply(node, effect.request);
     }
   }
@@ -62,10 +62,10 @@ export class AnswerChecker {
    * A request from before a node's restart must not be answered to the restarted node, which may reuse the request id.
    */
   #checkAnswer(node: NodeId, { to, epoch, message }: Effect & { kind: "send" }): void {
-    if (message.kind === "ping" || message.kind === "pong") this.#asked.get(node)?.epochs.add(message.epoch);
-    else if ("request" in message && !isAnswer(message)) this.#asked.get(node)?.requests.add(message.request);
+    if (message.kind === "ping" || message.kind === "pong") this.#sent.get(node)?.epochs.add(message.epoch);
+    else if ("request" in message && !isAnswer(message)) this.#sent.get(node)?.requests.add(message.request);
     else if ("request" in message) {
-      const asked = this.#asked.get(to);
+      const asked = this.#sent.get(to);
       if (asked?.epochs.has(epoch) !== true || asked.requests.has(message.request)) return;
       // If a restored disk repeats an incarnation, peers cannot detect the restart. Random request ids protect the node
       // in that case.
@@ -73,16 +73,16 @@ export class AnswerChecker {
       throw new InvariantViolation(
         "late-frame",
         `${this.#world.nameOf(node)} answers ${this.#world.nameOf(to)} with a ${message.kind} to ` +
-          `request ${message.request}, which is from before its restart`,
+          `request ${message.request}, which was sent before the requester restarted`,
       );
     }
   }
 
-  #onTold(node: NodeId, peer: NodeId, epoch: Epoch, gently: boolean): void {
+  #onAnnounced(node: NodeId, peer: NodeId, epoch: Epoch, gently: boolean): void {
     const last = this.#earlier.get(node)?.at(-1);
     if (last !== undefined && (epoch < last || ofOneStart(epoch, last)) && this.#startsAreKept)
-      throw new InvariantViolation("late-frame", `${this.#world.nameOf(node)} uses the epochs of an earlier start`);
-    const told = this.#told.get(node);
+      throw new InvariantViolation("late-frame", `${this.#world.nameOf(node)} reuses epochs from before its restart`);
+    const told = this.#announced.get(node);
     const known = told?.get(peer);
     if (known === undefined || (epoch > known.asked && !gently)) told?.set(peer, { asked: epoch, oldest: epoch });
     else known.asked = Math.max(known.asked, epoch);
@@ -94,7 +94,7 @@ export class AnswerChecker {
     { from, epoch, message }: NodeEvent & { kind: "message-received" },
     effects: readonly Effect[],
   ): void {
-    const told = this.#told.get(node)?.get(from);
+    const told = this.#announced.get(node)?.get(from);
     if (told !== undefined && epoch >= told.asked) told.oldest = told.asked;
     if (message.kind === "ping" || message.kind === "pong") return;
     // A node that is still starting drops every message without emitting a trace event.
@@ -105,8 +105,8 @@ export class AnswerChecker {
     if (!dropped)
       throw new InvariantViolation(
         "late-frame",
-        `${this.#world.nameOf(node)} accepted a ${message.kind} of ${this.#world.nameOf(from)} to ` +
-          `its epoch ${epoch}, though it had asked for ${told.asked}`,
+        `${this.#world.nameOf(node)} accepted a ${message.kind} from ${this.#world.nameOf(from)} addressed to ` +
+          `its epoch ${epoch}, although it had announced epoch ${told.asked}`,
       );
   }
 }

@@ -175,7 +175,7 @@ export class BackupChecker {
     const partition = own.partitions.shift();
     if (partition === undefined) {
       this.#exports.delete(node);
-      this.#judgeArchive(own);
+      this.#checkArchive(own);
       this.#sometimes.reached("archive finished");
       return;
     }
@@ -211,7 +211,7 @@ export class BackupChecker {
         return;
       }
       this.partEndedAt = this.#simulator.now;
-      this.#judgePart(own, what.part);
+      this.#checkPart(own, what.part);
       this.#next(own);
     });
   }
@@ -219,22 +219,22 @@ export class BackupChecker {
   #take(own: Export, records: readonly GatheredRecord[]): void {
     own.chunks.push(...own.writer.recordsOf(own.part, records));
     for (const { key, set } of records) {
-      this.#recordChecker.judge(key, set, own.node, "gathers", true);
+      this.#recordChecker.check(key, set, own.node, "exports", true);
       own.all.set(key, [...(own.all.get(key) ?? []), set]);
       merge(own.sets, key, set);
       merge(own.written, key, set);
     }
   }
 
-  #judgePart(own: Export, part: GatheredPart): void {
+  #checkPart(own: Export, part: GatheredPart): void {
     const name = this.#simulator.nameOf(own.node);
     const { partition, coversW, members, attempts, unread } = part;
-    assert(partition === own.part, "the part that was asked for");
+    assert(partition === own.part, "the export returned a different partition from the one requested");
     own.writer.part({ partition, beganAt: 0, endedAt: 0, coversW, attempts, members, unread });
     const w = this.#simulator.viewOf(own.node)?.parameters.w ?? 1;
     if (coversW > w) this.#sometimes.reached("gathering left some unread");
     if (own.moment !== undefined) {
-      this.#judgeLookBack(own, own.moment, part, w);
+      this.#checkPointInTimeRead(own, own.moment, part, w);
       return;
     }
     for (const { operation, needed } of own.due) {
@@ -243,21 +243,26 @@ export class BackupChecker {
       if (set !== undefined && this.#history.of(operation.key).shows(set, operation)) continue;
       throw new InvariantViolation(
         "archive",
-        `an archive of ${name}, which covers what ${coversW} or more nodes had of partition ${partition}, misses ` +
+        `an export by ${name} should cover writes on ${coversW} or more nodes in partition ${partition}, but lacks ` +
           `put ${operation.index} of ${operation.key} (${operation.operation.slice(0, 6)}), ` +
-          `acknowledged earlier by ${needed}`,
+          `acknowledged earlier by ${needed} nodes`,
       );
     }
-    if (own.atRest) this.#judgeRest(own, part, w);
+    if (own.atRest) this.#checkSettled(own, part, w);
   }
 
   /** Counts the nodes that have the put but that the exporter could not query, because it did not know them. */
-  #unheardOf(operation: Operation, members: readonly NodeId[]): number {
+  #countUnknownHolders(operation: Operation, members: readonly NodeId[]): number {
     const strangers = this.#simulator.nodes.filter((node) => !members.includes(node));
     return strangers.filter((node) => this.#copies.isAt(node, operation)).length;
   }
 
-  #judgeLookBack({ node, part, all }: Export, moment: Millis, { coversW, members }: GatheredPart, w: number): void {
+  #checkPointInTimeRead(
+    { node, part, all }: Export,
+    moment: Millis,
+    { coversW, members }: GatheredPart,
+    w: number,
+  ): void {
     const { parameters } = this.#simulator.viewOf(node) ?? {};
     const at = WALL_START + Math.floor(moment);
     if (coversW > w) this.#sometimes.reached("past not covered");
@@ -265,7 +270,7 @@ export class BackupChecker {
       const { key, operations } = history;
       if (!key.startsWith("carts/") || partitionOf(positionOf(key), parameters?.partitions ?? 1) !== part) continue;
       const state = stateAt(all.get(key) ?? [], at);
-      this.#recordChecker.judge(key, state, node, "finds in the past", true);
+      this.#recordChecker.check(key, state, node, "reads from history", true);
       if (state.siblings.some((sibling) => sibling.at > at))
         throw new InvariantViolation("look-back", `a point-in-time read of ${key} found a later write`);
       if (this.#misdated.some(({ from, until }) => from <= moment && moment < until)) continue;
@@ -273,21 +278,21 @@ export class BackupChecker {
         const { acknowledged, forgiven, reaped, copiesLost } = operation;
         if (acknowledged === undefined || Math.ceil(acknowledged.at) > moment - 1) continue;
         if (forgiven || reaped || copiesLost > 0) continue;
-        if (acknowledged.needed - this.#unheardOf(operation, members) < coversW) continue;
+        if (acknowledged.needed - this.#countUnknownHolders(operation, members) < coversW) continue;
         this.#sometimes.reached("looked back at an acknowledged put");
         if (history.shows(state, operation)) continue;
         throw new InvariantViolation(
           "look-back",
-          `a read of the past at ${moment} by ${this.#simulator.nameOf(node)}, which covers what ${coversW} or ` +
-            `more nodes had, misses put ${operation.index} of ${key} (${operation.operation.slice(0, 6)}), ` +
-            `acknowledged at ${acknowledged.at} by ${acknowledged.needed}`,
+          `a point-in-time read at ${moment} by ${this.#simulator.nameOf(node)} should cover writes on ${coversW} ` +
+            `or more nodes, but lacks put ${operation.index} of ${key} (${operation.operation.slice(0, 6)}), ` +
+            `acknowledged at ${acknowledged.at} by ${acknowledged.needed} nodes`,
         );
       }
     }
   }
 
   /** In a settled cluster, every running node must reply, and all must have the same records. */
-  #judgeRest(own: Export, { partition, members, unread }: GatheredPart, w: number): void {
+  #checkSettled(own: Export, { partition, members, unread }: GatheredPart, w: number): void {
     const simulator = this.#simulator;
     const older = new Set(simulator.running.filter((node) => isOlder(simulator.configOf(node))));
     const silent = unread.filter((node) => simulator.stateOf(node) === "running" && !older.has(node));
@@ -303,7 +308,7 @@ export class BackupChecker {
     if (silent.length > 0 && lost < w)
       throw new InvariantViolation(
         "archive",
-        `at rest ${simulator.nameOf(own.node)} did not get all of partition ${partition} from ` +
+        `in a settled cluster, ${simulator.nameOf(own.node)} did not receive all of partition ${partition} from ` +
           `${silent.map((node) => simulator.nameOf(node)).join(" ")}`,
       );
     const view = simulator.viewOf(own.node);
@@ -318,13 +323,13 @@ export class BackupChecker {
       if (held === set || (held !== undefined && set !== undefined && equal(held, set))) continue;
       throw new InvariantViolation(
         "archive",
-        `at rest an archive of ${simulator.nameOf(own.node)} differs from the owners' records of ${key}`,
+        `in a settled cluster, an export by ${simulator.nameOf(own.node)} differs from the owners' records of ${key}`,
       );
     }
   }
 
   /** Reading the archive must return exactly the records that were written to it. */
-  #judgeArchive(own: Export): void {
+  #checkArchive(own: Export): void {
     own.chunks.push(own.writer.manifest(0).bytes);
     const reader = new ArchiveReader();
     const pieces: ArchivePiece[] = own.chunks.flatMap((chunk) => reader.push(chunk));

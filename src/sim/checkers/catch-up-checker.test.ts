@@ -63,7 +63,7 @@ class TwoNodes {
   }
 
   /** Ben sends the position of his log. */
-  tell(upTo: number, more = false): void {
+  sendLogPage(upTo: number, more = false): void {
     const message = { kind: "recent-reply", request: 1, log: LOG, uncovered: [], changes: [], upTo, more } as const;
     this.#claims.onStep(BEN, WAKE, [{ kind: "send", to: ADA, epoch: 1, lane: "background", message }]);
   }
@@ -85,12 +85,12 @@ beforeEach(() => {
 test("a claim is right only if the node has what the peer had stored before it sent its position", () => {
   const milk = freshWrite();
   two.keep(BEN, milk);
-  two.tell(7);
+  two.sendLogPage(7);
   expect(() => two.claim(7, partition)).toThrow(WRONG);
 
   two = new TwoNodes();
   two.keep(BEN, milk);
-  two.tell(7);
+  two.sendLogPage(7);
   two.keep(ADA, milk);
   two.claim(7, partition);
 });
@@ -99,44 +99,44 @@ test("a claim is wrong if the node has only part of a record", () => {
   const milk = freshWrite();
   const both = sync(milk, freshWrite());
   two.keep(BEN, both);
-  two.tell(7);
+  two.sendLogPage(7);
   two.keep(ADA, milk);
   expect(() => two.claim(7, partition)).toThrow(WRONG);
 });
 
 test("a claim does not cover later records, or other partitions", () => {
-  two.tell(7);
+  two.sendLogPage(7);
   two.keep(BEN, freshWrite());
   two.claim(7, partition);
   two.keep(BEN, freshWrite(), elsewhere);
-  two.tell(8);
+  two.sendLogPage(8);
   two.claim(8, partitionOfKey(nowhere));
   expect(() => two.claim(8, partition)).toThrow(WRONG);
 });
 
 test("a position that is sent twice counts from the first time", () => {
-  two.tell(8);
+  two.sendLogPage(8);
   two.keep(BEN, freshWrite());
-  two.tell(8);
+  two.sendLogPage(8);
   two.claim(8, partition);
 });
 
 test("the position of a page that is not the last one does not count", () => {
   two.keep(BEN, freshWrite());
-  two.tell(7, true);
+  two.sendLogPage(7, true);
   two.claim(7, partition);
 });
 
 test("a claim stays right if either disk loses the record later", () => {
   two.keep(BEN, freshWrite());
-  two.tell(7);
+  two.sendLogPage(7);
   two.apply(BEN, null);
   two.claim(7, partition);
 
   two = new TwoNodes();
   const milk = freshWrite();
   two.keep(BEN, milk);
-  two.tell(7);
+  two.sendLogPage(7);
   two.apply(ADA, milk);
   two.apply(ADA, null);
   two.apply(ADA, freshWrite());
@@ -148,7 +148,7 @@ test("a record that a power failure destroyed does not count, even if a repair r
   two.keep(BEN, milk);
   two.apply(BEN, null);
   two.start(BEN);
-  two.tell(7);
+  two.sendLogPage(7);
   two.apply(BEN, milk);
   two.claim(7, partition);
 });
@@ -156,24 +156,24 @@ test("a record that a power failure destroyed does not count, even if a repair r
 test("a record that survives a restart still counts", () => {
   two.keep(BEN, freshWrite());
   two.start(BEN);
-  two.tell(7);
+  two.sendLogPage(7);
   expect(() => two.claim(7, partition)).toThrow(WRONG);
 });
 
 test("a failed commit counts if the record reached the disk anyway", () => {
   const milk = freshWrite();
   two.store(BEN, "storage-failed", writeOf(milk));
-  two.tell(7);
+  two.sendLogPage(7);
   two.claim(7, partition);
   two.apply(BEN, milk);
   two.store(BEN, "storage-failed", writeOf(milk));
-  two.tell(8);
+  two.sendLogPage(8);
   expect(() => two.claim(8, partition)).toThrow(WRONG);
 
   // If the failed write did not reach the disk, the older record is still there.
   two = new TwoNodes();
   two.keep(BEN, milk);
   two.store(BEN, "storage-failed", writeOf(freshWrite(milk)));
-  two.tell(7);
+  two.sendLogPage(7);
   expect(() => two.claim(7, partition)).toThrow(WRONG);
 });

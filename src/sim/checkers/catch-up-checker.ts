@@ -35,7 +35,7 @@ class Watching {
   /** Everything that was ever on its disk, merged, by address. */
   readonly had = new Map<string, DvvSet>();
   /** Claims already checked, by peer: log and position of each partition. */
-  readonly judged = new Map<NodeId, Map<number, string>>();
+  readonly checked = new Map<NodeId, Map<number, string>>();
 }
 
 /** The part of a `Simulator` that this checker observes. */
@@ -100,7 +100,7 @@ export class CatchUpChecker {
         const partitions = write.meta.view?.claims.length ?? 0;
         for (const claim of write.meta.caughtUp ?? []) this.#evaluate(node, watching, claim, partitions);
       } else if (write.store === "records" && write.record !== null)
-        this.#tell(watching, write.address, write.record.set);
+        this.#recordReported(watching, write.address, write.record.set);
       // A record that was reaped or handed over is gone, even if a restored peer brings it back later.
       else if (write.store === "records") watching.told.delete(write.address);
     stores.delete(ticket);
@@ -113,23 +113,23 @@ export class CatchUpChecker {
       if (write.store !== "records" || write.record === null) continue;
       const present = disk.get("records", write.address)?.set;
       if (present !== undefined && has(present, write.record.set))
-        this.#tell(watching, write.address, write.record.set);
+        this.#recordReported(watching, write.address, write.record.set);
     }
     watching.stores.delete(ticket);
   }
 
-  #tell(watching: Watching, address: string, set: DvvSet): void {
+  #recordReported(watching: Watching, address: string, set: DvvSet): void {
     const versions = watching.told.get(address) ?? [];
     watching.told.set(address, versions);
     versions.push({ set, at: watching.toldCount++ });
   }
 
-  #evaluate(node: NodeId, { had, judged }: Watching, { peer, log, since }: CaughtUp, count: number): void {
+  #evaluate(node: NodeId, { had, checked }: Watching, { peer, log, since }: CaughtUp, count: number): void {
     const theirs = this.#nodes.get(peer);
     if (theirs === undefined || count === 0) return;
-    const before = judged.get(peer);
+    const before = checked.get(peer);
     const now = new Map<number, string>();
-    judged.set(peer, now);
+    checked.set(peer, now);
     const claimed = new Map<number, number>();
     for (const { position, partitions } of since)
       for (const partition of partitions) {
@@ -151,7 +151,7 @@ export class CatchUpChecker {
       throw new InvariantViolation(
         "catch-up",
         `${this.#world.nameOf(node)} claims to have caught up with the log of ${this.#world.nameOf(peer)}, ` +
-          `but never had its ${address.slice(8)}`,
+          `but never had that peer's version of ${address.slice(8)}`,
       );
     }
   }

@@ -174,7 +174,7 @@ export class ConvergenceChecker {
       if (back === undefined) continue;
       throw new InvariantViolation(
         "no-resurrection",
-        `${describePut(history.byId.get(back.operation)!)} is back at ${this.#world.nameOf(owner)}, ` +
+        `${describePut(history.byId.get(back.operation)!)} reappeared at ${this.#world.nameOf(owner)}, ` +
           `though ${describePut(operation)}${operation.value === null ? ", a delete," : ""} had replaced it`,
       );
     }

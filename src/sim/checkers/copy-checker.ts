@@ -48,7 +48,7 @@ export class CopyChecker {
   /** The hints that each node has sent since it started and that have no reply yet. */
   readonly #delivering = new Map<NodeId, Map<RequestId, { readonly key: Key; readonly to: NodeId }>>();
   /** The nodes that have confirmed a forwarded hint, indexed by the hint's sender and key. */
-  readonly #told = new Map<string, Set<NodeId>>();
+  readonly #confirmedBy = new Map<string, Set<NodeId>>();
   /** Each node's ring after its last step, and the previous ring if that step changed it. */
   readonly #rings = new Map<NodeId, { at: number | undefined; now: Ring | undefined; before: Ring | undefined }>();
   /** Indexed by new holder and partition. */
@@ -95,13 +95,13 @@ export class CopyChecker {
     this.#delivering.get(node)?.delete(request);
     if (outcome !== "stored" && outcome !== "early") return;
     const name = `${node} ${sent.key}`;
-    (this.#told.get(name) ?? this.#told.set(name, new Set()).get(name)!).add(from);
+    (this.#confirmedBy.get(name) ?? this.#confirmedBy.set(name, new Set()).get(name)!).add(from);
   }
 
   /** Before a node drops a hint, enough nodes must have confirmed the record, however they received it. */
   #onDelivered(node: NodeId, key: Key, target: NodeId): void {
     const ring = this.#ringOf(node);
-    const told = this.#told.get(`${node} ${key}`);
+    const told = this.#confirmedBy.get(`${node} ${key}`);
     if (ring === undefined) return;
     const lists = [...(this.#sentTo.get(`${node} ${key}`) ?? []), ring.listOf(key)];
     const isTold = this.#rules(node, ring, lists, target).some(({ nodes, needed }) => {

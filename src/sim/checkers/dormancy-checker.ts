@@ -74,7 +74,7 @@ export class DormancyChecker {
   #evaluate(by: NodeId, node: NodeId, { awakeSince, reachedAt }: Row, at: Millis): void {
     const simulator = this.#simulator;
     this.#wholeSince = Infinity;
-    const demand = (holds: boolean, why: string): void => {
+    const ensure = (holds: boolean, why: string): void => {
       if (holds) return;
       throw new InvariantViolation(
         "dormancy",
@@ -85,11 +85,11 @@ export class DormancyChecker {
     // All nodes that run the current build have the same setting.
     const { dormantAfterMs } = simulator.configOf(by);
     const waitMs = (typeof dormantAfterMs === "number" ? dormantAfterMs : PROMPT_MS) - ROUND_SLACK_MS;
-    demand(at - awakeSince >= waitMs, `though it was awake for ${at - awakeSince} ms`);
+    ensure(at - awakeSince >= waitMs, `after being awake for only ${at - awakeSince} ms`);
     const silentMs = at - (reachedAt.get(node) ?? -Infinity);
-    demand(silentMs >= waitMs, `after ${silentMs} ms of silence`);
-    demand(capacity === 0 ? zone !== "seed" : !zone.startsWith("keeper:"), "although it is a server");
-    demand(this.#mayJudge(by, this.#reachedBy(by)), "although it reaches neither a server nor most members");
+    ensure(silentMs >= waitMs, `after only ${silentMs} ms of silence`);
+    ensure(capacity === 0 ? zone !== "seed" : !zone.startsWith("keeper:"), "although it is a server");
+    ensure(this.#mayDeclareDormant(by, this.#reachedBy(by)), "although it reaches neither a server nor most members");
   }
 
   /** Returns a test of whether `by` reaches a node, directly or, in a large ring, through other members. */
@@ -99,7 +99,7 @@ export class DormancyChecker {
     return (node) => node === by || up.has(node) || this.#rows.get(by)?.reachedAt.get(node) === Infinity;
   }
 
-  #mayJudge(by: NodeId, reaches: (node: NodeId) => boolean): boolean {
+  #mayDeclareDormant(by: NodeId, reaches: (node: NodeId) => boolean): boolean {
     const view = this.#simulator.viewOf(by);
     const present = view === undefined ? [] : presentMembers(view);
     const reached = present.filter(({ node }) => reaches(node));
@@ -126,7 +126,7 @@ export class DormancyChecker {
       const { dormantAfterMs, protocolMax } = simulator.configOf(node);
       if (view === undefined || dormantAfterMs === undefined || protocolMax < 4) continue;
       const reaches = this.#reachedBy(node);
-      if (!this.#mayJudge(node, reaches)) continue;
+      if (!this.#mayDeclareDormant(node, reaches)) continue;
       const absent = presentMembers(view).filter((member) => !reaches(member.node));
       const awaited = absent.find((member) => !isServer(member));
       if (awaited !== undefined) return `${simulator.nameOf(node)} still waits for ${simulator.nameOf(awaited.node)}`;

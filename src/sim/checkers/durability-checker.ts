@@ -38,7 +38,7 @@ export class DurabilityChecker {
   /** Every record that a node ever handed to its disk. */
   readonly #givenToDisk = new WeakSet<DvvSet>();
   /** The unanswered replica puts of each node, indexed by sender and request id, newest last. */
-  readonly #asked = new Map<NodeId, Map<string, ReplicaPut>>();
+  readonly #pendingPuts = new Map<NodeId, Map<string, ReplicaPut>>();
   #leftInBatch = 0;
 
   constructor(world: Watched, history: History) {
@@ -50,7 +50,7 @@ export class DurabilityChecker {
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (event.kind === "started") {
       this.#removals.set(node, new Set());
-      this.#asked.set(node, new Map());
+      this.#pendingPuts.set(node, new Map());
       this.#inMemory.delete(node);
       this.#checkReport(node, effects);
     } else if (event.kind === "message-received" && event.message.kind === "replica-put")
@@ -110,7 +110,7 @@ export class DurabilityChecker {
   }
 
   #onReplicaPut(node: NodeId, from: NodeId, put: ReplicaPut): void {
-    const asked = this.#asked.get(node);
+    const asked = this.#pendingPuts.get(node);
     if (asked === undefined) return;
     asked.delete(`${from} ${put.request}`);
     asked.set(`${from} ${put.request}`, put);
@@ -124,19 +124,25 @@ export class DurabilityChecker {
    * records still on the disk are compared.
    */
   #checkStored(node: NodeId, to: NodeId, { request, outcome, durability }: ReplicaPutReply): void {
-    const put = this.#asked.get(node)?.get(`${to} ${request}`);
+    const put = this.#pendingPuts.get(node)?.get(`${to} ${request}`);
     if (put === undefined || outcome === "refused") return;
-    this.#asked.get(node)?.delete(`${to} ${request}`);
+    this.#pendingPuts.get(node)?.delete(`${to} ${request}`);
     const { key, set, purpose } = put;
-    const kept = `${this.#world.nameOf(node)} keeps a ${purpose} of ${key} for ${this.#world.nameOf(to)}`;
+    const kept = `${this.#world.nameOf(node)} stored a ${purpose} of ${key} for ${this.#world.nameOf(to)}`;
     if (purpose !== "write" && durability !== "strict")
-      throw new InvariantViolation("durable-before-ack", `${kept} ${durability}, so a power failure may destroy it`);
+      throw new InvariantViolation(
+        "durable-before-ack",
+        `${kept} with durability "${durability}", so a power failure may destroy it`,
+      );
     if (durability !== "strict") return;
     const disk = this.#world.diskOf(node);
     const [there, flushed] = [setsOnDisk(disk, key), setsOnDisk(disk, key, true)];
     const same = there.length === flushed.length && there.every((each, i) => each === flushed[i]);
     if (same || !holdTogether(there, set) || holdTogether(flushed, set)) return;
-    throw new InvariantViolation("durable-before-ack", `${kept} strictly, but a power failure would destroy it`);
+    throw new InvariantViolation(
+      "durable-before-ack",
+      `${kept} and reported it as flushed, but a power failure would destroy it`,
+    );
   }
 
   #checkReport(node: NodeId, effects: readonly Effect[]): void {
@@ -144,7 +150,7 @@ export class DurabilityChecker {
     if (noted(effects, "buffer-lost")) return;
     throw new InvariantViolation(
       "no-lost-write",
-      `${this.#world.nameOf(node)} has lost what it had acknowledged from memory, but does not report it`,
+      `${this.#world.nameOf(node)} lost writes that it had acknowledged from memory, and did not report the loss`,
     );
   }
 
@@ -166,7 +172,7 @@ export class DurabilityChecker {
     if (after !== null && !isRemoved)
       throw new InvariantViolation(
         "disk-monotonic",
-        `${this.#world.nameOf(node)} overwrote ${store} ${address} with a record that knows less`,
+        `${this.#world.nameOf(node)} overwrote ${store} ${address} with a record that has less causal history`,
       );
     const key = store === "records" ? keyOfRecord(address) : parseHintAddress(address).key;
     const history = this.#history.keys.get(key);
@@ -297,7 +303,7 @@ export class DurabilityChecker {
    * report it when it restarts.
    */
   onEnded(node: NodeId, buffered: readonly (readonly [Key, DvvSet])[]): void {
-    const how = `${this.#world.nameOf(node)} had it only in memory and ended`;
+    const how = `${this.#world.nameOf(node)} had it only in memory and stopped`;
     for (const [key, set] of buffered) if (this.#lostFromMemory(node, key, set, how)) this.#mustReport.add(node);
   }
 
@@ -314,7 +320,7 @@ export class DurabilityChecker {
    * the node reports the loss.
    */
   onBufferLost(node: NodeId, key: Key): void {
-    const how = `${this.#world.nameOf(node)} had it only in memory, and its disk refused it`;
+    const how = `${this.#world.nameOf(node)} had it only in memory, and the disk write failed`;
     for (const [held, set] of this.#inMemory.get(node) ?? [])
       if (held === key) this.#lostFromMemory(node, key, set, how);
   }

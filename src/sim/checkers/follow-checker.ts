@@ -81,8 +81,8 @@ export class FollowChecker {
     return this.#isOn;
   }
 
-  demand(missing: string | undefined): void {
-    if (missing !== undefined) throw new InvariantViolation("follow", `at rest ${missing}`);
+  assertNothingMissing(missing: string | undefined): void {
+    if (missing !== undefined) throw new InvariantViolation("follow", `in a settled cluster, ${missing}`);
   }
 
   #begin(): void {
@@ -128,12 +128,12 @@ export class FollowChecker {
     const violated = (what: string) =>
       new InvariantViolation("follow", `${this.#simulator.nameOf(following.node)} ${what}: ${JSON.stringify(window)}`);
     if (before.until !== undefined && (until === undefined || isBeyond(window, until, before.until)))
-      throw violated(`has a window that ended at ${before.until} before`);
+      throw violated(`extended its window beyond the previous end, ${before.until}`);
     const room = [...this.#history.keys.keys()].filter((key) => contains(window, key)).length;
     if (until !== undefined && room < (window.limit ?? Infinity)) throw violated(`has a window of only ${room} keys`);
     for (const { key, set } of records) {
-      if (!contains(window, key)) throw violated(`is told of ${key}, outside its window`);
-      this.#records.judge(key, set, following.node, "follows", true);
+      if (!contains(window, key)) throw violated(`received an update of ${key}, which is outside its window`);
+      this.#records.check(key, set, following.node, "follows", true);
       following.known.set(key, sync(following.known.get(key) ?? EMPTY, set));
     }
     following.complete = complete;
@@ -150,7 +150,7 @@ export class FollowChecker {
     // Members with an older build cannot be followed, and the follower reports that.
     if (view === undefined || older || simulator.nodes.some((each) => simulator.stateOf(each) === "wiped"))
       return undefined;
-    if (!complete) return "does not know whether it has everything";
+    if (!complete) return "has not reported its results as complete";
     for (const [key, history] of this.#history.keys) {
       if (!contains(window, key)) continue;
       const [owner] = ringOf(view).listOf(key).owners;
@@ -162,7 +162,8 @@ export class FollowChecker {
         history.shows(known.get(key) ?? EMPTY, operation) &&
         !history.shows(held ?? EMPTY, operation);
       if (history.operations.some(isLost)) continue;
-      if (valuesOf(held) !== valuesOf(known.get(key))) return `has other versions of ${key} than its owners`;
+      if (valuesOf(held) !== valuesOf(known.get(key)))
+        return `has versions of ${key} that differ from the owners' versions`;
     }
     return undefined;
   }

@@ -125,8 +125,8 @@ export class HedgingChecker {
     if (early !== undefined && elapsedMs < slowReplyMs && watched.troubleAt < begun && silent.every(wasAsked))
       throw new InvariantViolation(
         "strict-quorum",
-        `${name} answered a get of ${key} after ${elapsedMs} ms with a stand-in that it had asked ` +
-          "in addition to slow owners, though no owner had failed",
+        `${name} answered a get of ${key} after only ${elapsedMs} ms using a hedged read from a fallback, ` +
+          "although no owner had failed",
       );
     watched.asked.delete(key);
   }

@@ -25,18 +25,18 @@ export class IdleChecker {
   /** The number of metadata-only commits, which save state for the node's next start. */
   #noted = 0;
   /** The log pages that each node has already received, by node, peer, log and position. */
-  readonly #told = new Set<string>();
+  readonly #receivedPages = new Set<string>();
 
   start(now: Millis): void {
     this.#since = now;
-    this.#told.clear();
+    this.#receivedPages.clear();
     this.#steps = this.#messages = this.#scans = this.#disk = this.#noted = 0;
   }
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (this.#since === undefined) return;
     this.#steps++;
-    let lookedUp = this.#toldFirst(node, event);
+    let lookedUp = this.#countNewKeys(node, event);
     for (const effect of effects) {
       if (effect.kind === "send") this.#messages++;
       // History pruning has its own limit (history-pruner.ts).
@@ -48,23 +48,23 @@ export class IdleChecker {
   }
 
   /** How many keys this page of a peer's log lists for the first time. */
-  #toldFirst(node: NodeId, event: NodeEvent): number {
+  #countNewKeys(node: NodeId, event: NodeEvent): number {
     if (event.kind !== "message-received" || event.message.kind !== "recent-reply") return 0;
     const { changes, log, upTo } = event.message;
     const name = `${node} ${event.from} ${log} ${upTo}`;
-    if (changes.length === 0 || this.#told.has(name)) return 0;
-    this.#told.add(name);
+    if (changes.length === 0 || this.#receivedPages.has(name)) return 0;
+    this.#receivedPages.add(name);
     return changes.length;
   }
 
-  judge(now: Millis, nodes: number, scrubMs: Millis): void {
+  check(now: Millis, nodes: number, scrubMs: Millis): void {
     if (this.#since === undefined) return;
     const nodeSeconds = (nodes * (now - this.#since)) / 1_000;
     const pages = nodes * (1 + (now - this.#since) / scrubMs);
     this.#since = undefined;
     const told =
       `an idle cluster of ${nodes} nodes took ${this.#steps} steps, sent ${this.#messages} messages and used its ` +
-      `disks ${this.#disk} times, noted ${this.#noted} times what to know at the next start, ` +
+      `disks ${this.#disk} times, saved metadata ${this.#noted} times, ` +
       `and read ${this.#scans} pages, in ${nodeSeconds} node seconds`;
     if (
       this.#disk > 0 ||

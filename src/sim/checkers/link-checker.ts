@@ -41,7 +41,7 @@ export class LinkChecker {
       const { to, epoch, message } = event.message;
       const isStale = to === node && starts?.earlier.has(epoch) === true && epoch !== starts.present;
       if (isStale && !noted(effects, "late-dropped") && this.#simulator.inspect(node)?.phase !== "starting")
-        this.#complain(node, `accepted a routed ${message.kind} for its earlier start`);
+        this.#complain(node, `accepted a routed ${message.kind} addressed to an epoch from before its restart`);
     }
     for (const effect of effects) {
       if (effect.kind !== "send") continue;
@@ -49,9 +49,9 @@ export class LinkChecker {
       if (message.kind === "liveness" && starts !== undefined)
         starts.present ??= message.entries.find((entry) => entry.node === node)?.epoch;
       else if (message.kind === "routed" && [message.sender.node, ...message.relays].includes(effect.to))
-        this.#complain(node, `sent a routed ${message.message.kind} to a member that it had passed before`);
+        this.#complain(node, `sent a routed ${message.message.kind} to a member that was already on its route`);
       else if (message.kind === "reap-watch-request" && this.#simulator.isRouting(node))
-        this.#complain(node, "began to reap while routed messages may be on their way");
+        this.#complain(node, "began to reap tombstones while routed messages may be in flight");
     }
   }
 
@@ -64,7 +64,7 @@ export class LinkChecker {
       const isFull = isAwake && !isServer(config) && simulator.network.linksOf(node) >= config.linksMax;
       const checks = isFull && simulator.isRouting(node) ? (this.#fullChecks.get(node) ?? 0) + 1 : 0;
       this.#fullChecks.set(node, checks);
-      if (checks > FULL_CHECKS_MAX) this.#complain(node, "keeps no place free for a newcomer");
+      if (checks > FULL_CHECKS_MAX) this.#complain(node, "keeps no link free for a joining node");
     }
   }
 
@@ -73,7 +73,7 @@ export class LinkChecker {
     for (const node of simulator.running.filter((each) => simulator.isRouting(each)))
       for (const { node: peer, reachability, linked } of simulator.inspect(node)?.peers ?? [])
         if (reachability === "up" && !linked && !simulator.running.includes(peer))
-          this.#complain(node, `takes ${simulator.nameOf(peer)} for up, which does not run`);
+          this.#complain(node, `considers ${simulator.nameOf(peer)} up, but that node is not running`);
   }
 
   #complain(node: NodeId, what: string): never {

@@ -123,12 +123,12 @@ describe("an idle cluster", () => {
     const { simulator, nodes, idleChecker } = cluster(4);
     idleChecker.start(simulator.now);
     simulator.runUntil(simulator.now + 10_000);
-    idleChecker.judge(simulator.now, 4, 10_000);
+    idleChecker.check(simulator.now, 4, 10_000);
     idleChecker.start(simulator.now);
     const write = { value: new Uint8Array(1), context: [], operation: "0".repeat(32), at: 0, w: undefined } as const;
     simulator.put(nodes[0]!, "carts/ada" as never, { ...write, policy: "siblings" } as never, {}, () => undefined);
     simulator.runUntil(simulator.now + 10_000);
-    expect(violationOf(() => idleChecker.judge(simulator.now, 4, 10_000))).toBe("quiet");
+    expect(violationOf(() => idleChecker.check(simulator.now, 4, 10_000))).toBe("quiet");
   });
 
   test("looks up the keys of a peer's log only once", () => {
@@ -146,13 +146,13 @@ describe("an idle cluster", () => {
     const told = { at: 0, kind: "message-received", from: b!, epoch: 1, message } as const;
     const load = { kind: "load", ticket: 1, reads: [] } as const;
     const idleChecker = new IdleChecker();
-    const judged = (...steps: readonly (readonly Effect[])[]) => {
+    const violationAfter = (...steps: readonly (readonly Effect[])[]) => {
       idleChecker.start(0);
       for (const effects of steps) idleChecker.onStep(a!, told, effects);
-      return violationOf(() => idleChecker.judge(10_000, 2, 10_000));
+      return violationOf(() => idleChecker.check(10_000, 2, 10_000));
     };
-    expect(judged([load])).toBeUndefined();
-    expect(judged([load, load])).toBe("quiet");
-    expect(judged([load], [load])).toBe("quiet");
+    expect(violationAfter([load])).toBeUndefined();
+    expect(violationAfter([load, load])).toBe("quiet");
+    expect(violationAfter([load], [load])).toBe("quiet");
   });
 });

@@ -13,20 +13,20 @@ const N = 3;
 function cutOff() {
   const { simulator, nodes } = calmCluster(["a", "b", "c", "d"]);
   const history = new History();
-  const judge = new QuorumChecker(simulator, history, N);
+  const checker = new QuorumChecker(simulator, history, N);
   const wait = (ms: number): void => simulator.runUntil(simulator.now + ms);
   wait(30_000);
-  const [alone] = (judge.ownersOf(key) ?? "").split(",") as NodeId[];
+  const [alone] = (checker.ownersOf(key) ?? "").split(",") as NodeId[];
   const others = nodes.filter((node) => node !== alone);
   simulator.cut((from, to) => (from === alone) !== (to === alone), "alone");
   wait(10_000);
-  return { simulator, history, judge, alone: alone!, others, wait };
+  return { simulator, history, checker, alone: alone!, others, wait };
 }
 
 type World = ReturnType<typeof cutOff>;
 
 /** Makes a put with this W at this node, and returns it once it is acknowledged. */
-function put({ simulator, history, judge, wait }: World, node: NodeId, w: number): Operation {
+function put({ simulator, history, checker, wait }: World, node: NodeId, w: number): Operation {
   const operation = history.put(key, {
     operation: `${w}`.repeat(32) as OperationId,
     value: utf8Encode("milk"),
@@ -37,7 +37,7 @@ function put({ simulator, history, judge, wait }: World, node: NodeId, w: number
   simulator.put(node, key, write, {}, (result) => {
     if (result?.outcome !== "put") return;
     const { needed, answered, ownersAnswered } = result.report;
-    const owners = judge.ownersOf(key);
+    const owners = checker.ownersOf(key);
     operation.acknowledged = {
       needed,
       at: simulator.now,
@@ -55,8 +55,12 @@ function put({ simulator, history, judge, wait }: World, node: NodeId, w: number
  * Makes a get with this R that misses the put. Returns a function that checks the get, optionally as if other nodes had
  * replied.
  */
-function judged({ simulator, judge, wait }: World, node: NodeId, r: number): (answered?: readonly NodeId[]) => void {
-  const due = judge.dueOf(key);
+function prepareCheck(
+  { simulator, checker, wait }: World,
+  node: NodeId,
+  r: number,
+): (answered?: readonly NodeId[]) => void {
+  const due = checker.dueOf(key);
   let got: ClientResult | undefined;
   simulator.get(node, key, { r }, (result) => (got = result));
   wait(5_000);
@@ -64,7 +68,8 @@ function judged({ simulator, judge, wait }: World, node: NodeId, r: number): (an
   if (result?.outcome !== "got") throw new Error(`the get was not answered: ${JSON.stringify(result)}`);
   expect(result.set.siblings).toEqual([]);
   const { report } = result;
-  return (answered = report.answered) => judge.check(node, key, r, { ...result, report: { ...report, answered } }, due);
+  return (answered = report.answered) =>
+    checker.check(node, key, r, { ...result, report: { ...report, answered } }, due);
 }
 
 function remove({ simulator, alone, others, wait }: World): void {
@@ -78,17 +83,17 @@ test("a read at a removed, partitioned node may miss an acknowledged put, but no
   const world = cutOff();
   remove(world);
   put(world, world.others[0]!, 3);
-  const judge = judged(world, world.alone, 1);
-  expect(judge).not.toThrow();
-  expect(() => judge([world.others[0]!])).toThrow(/strict-quorum: a get of carts\/ada .* misses put 0 .* with w=3/);
+  const check = prepareCheck(world, world.alone, 1);
+  expect(check).not.toThrow();
+  expect(() => check([world.others[0]!])).toThrow(/strict-quorum: a get of carts\/ada .* misses put 0 .* with w=3/);
 });
 
 test("a read may miss a put acknowledged only by a removed node, but not a put acknowledged by a member", () => {
   const world = cutOff();
   remove(world);
   const operation = put(world, world.alone, 1);
-  const judge = judged(world, world.others[0]!, 3);
-  expect(judge).not.toThrow();
+  const check = prepareCheck(world, world.others[0]!, 3);
+  expect(check).not.toThrow();
   operation.acknowledged = { ...operation.acknowledged!, strict: { asked: 1, answered: [world.others[1]!] } };
-  expect(judge).toThrow(/strict-quorum: .* with w=1/);
+  expect(check).toThrow(/strict-quorum: .* with w=1/);
 });

@@ -34,7 +34,7 @@ function story() {
   const checker = new RecordChecker({ nameOf: (name) => name }, history);
   const violation = (...sets: DvvSet[]): string | undefined =>
     violationOf(() => {
-      for (const set of sets) checker.judge(key, set, node, "stores");
+      for (const set of sets) checker.check(key, set, node, "stores");
     });
   return { history, sibling, one, violation };
 }

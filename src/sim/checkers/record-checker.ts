@@ -21,7 +21,7 @@ const SOUND_MAX = 8;
 export class RecordChecker {
   readonly #world: Pick<Watched, "nameOf">;
   readonly #history: History;
-  readonly #judged = new WeakSet<DvvSet>();
+  readonly #checked = new WeakSet<DvvSet>();
   /** The latest SOUND_MAX records of each key whose clocks and siblings passed the checks. */
   readonly #sound = new Map<Key, readonly DvvSet[]>();
 
@@ -42,17 +42,17 @@ export class RecordChecker {
   #onStore(node: NodeId, writes: readonly Write[]): void {
     for (const write of writes) {
       if (!("record" in write) || write.address === COVERED_ADDRESS) continue;
-      if (write.record !== null) this.judge(keyAt(write.store, write.address), write.record.set, node, "stores");
+      if (write.record !== null) this.check(keyAt(write.store, write.address), write.record.set, node, "stores");
     }
   }
 
   #onSend(node: NodeId, { message, protocol }: Effect & { kind: "send" }): void {
-    if (message.kind === "replica-put") this.judge(message.key, message.set, node, "sends");
-    else if (message.kind === "follow-news") this.judge(message.key, message.set, node, "tells");
+    if (message.kind === "replica-put") this.check(message.key, message.set, node, "sends");
+    else if (message.kind === "follow-news") this.check(message.key, message.set, node, "sends a follower");
     else if (message.kind === "transfer-page" || message.kind === "fetch-reply" || message.kind === "follow-page")
-      for (const record of message.records) this.judge(record.key, record.set, node, "copies");
+      for (const record of message.records) this.check(record.key, record.set, node, "copies");
     else if (message.kind === "archive-page")
-      for (const record of message.records) this.judge(record.key, record.set, node, "copies", true);
+      for (const record of message.records) this.check(record.key, record.set, node, "copies", true);
     else if (message.kind === "coordinate-put" && protocol !== undefined) {
       const operation = this.#history.keys.get(message.key)?.byId.get(message.write.operation);
       if (operation !== undefined) operation.manyDots = true;
@@ -68,7 +68,7 @@ export class RecordChecker {
    * Checks a record that a node stores, sends or returns. Set `past` for a historical record, which may contain deleted
    * and reaped versions.
    */
-  judge(key: Key, set: DvvSet, node: NodeId, does: string, past = false): void {
+  check(key: Key, set: DvvSet, node: NodeId, does: string, past = false): void {
     const history = this.#history.keys.get(key);
     const where = `${this.#world.nameOf(node)} ${does} a record of ${key}`;
     const back = past ? undefined : history?.backFromTheDead(set);
@@ -77,32 +77,32 @@ export class RecordChecker {
         "no-resurrection",
         `${where} with ${describePut(back)}, which was on no disk when its tombstone was reaped`,
       );
-    if (this.#judged.has(set)) return;
-    this.#judged.add(set);
+    if (this.#checked.has(set)) return;
+    this.#checked.add(set);
     if (history === undefined) {
       if (set.siblings.length === 0) return;
       throw new InvariantViolation("no-fabrication", `${where}, which no client wrote`);
     }
-    this.#judgeSiblings(history, set, where);
+    this.#checkSiblings(history, set, where);
     if (history.lastWriteWins) return;
     // Each replica builds its own record object from the same versions, so an equal record has usually been checked
     // already.
     const known = this.#sound.get(key) ?? [];
     if (known.some((other) => equal(set, other))) return;
-    this.#judgeClock(history, set, where);
-    this.#judgeMaximality(history, set, where);
+    this.#checkClock(history, set, where);
+    this.#checkMaximality(history, set, where);
     this.#sound.set(key, [set, ...known.slice(0, SOUND_MAX - 1)]);
   }
 
   /** Each sibling must be a value that a client put, with dots of its own. */
-  #judgeSiblings(history: KeyHistory, set: DvvSet, where: string): void {
+  #checkSiblings(history: KeyHistory, set: DvvSet, where: string): void {
     const forged: (what: string) => never = (what) => {
       throw new InvariantViolation("no-fabrication", `${where} ${what}`);
     };
     let previous = "";
     for (const sibling of set.siblings) {
       const operation = history.byId.get(sibling.operation);
-      if (operation === undefined) forged("with an operation that no client put");
+      if (operation === undefined) forged("with an operation that no client submitted");
       if (sibling.operation <= previous) forged(`in which ${describePut(operation)} appears twice or out of order`);
       previous = sibling.operation;
       const same =
@@ -131,7 +131,7 @@ export class RecordChecker {
    * Each dot that the clock covers must have been minted, and its put must either be in the record or have been seen by
    * a put in the record.
    */
-  #judgeClock(history: KeyHistory, set: DvvSet, where: string): void {
+  #checkClock(history: KeyHistory, set: DvvSet, where: string): void {
     const seen = history.seenIn(set);
     for (const { actor, counter } of set.clock) {
       const dots = history.dots.get(actor);
@@ -145,14 +145,14 @@ export class RecordChecker {
         if (!seen.has(operation.index))
           throw new InvariantViolation(
             "no-vanishing",
-            `${where} in which ${describePut(operation)} is missing, though nothing in it had seen that put`,
+            `${where} in which ${describePut(operation)} is missing, although no sibling supersedes that put`,
           );
       }
     }
   }
 
   /** No sibling may be covered by the context of another one. */
-  #judgeMaximality(history: KeyHistory, set: DvvSet, where: string): void {
+  #checkMaximality(history: KeyHistory, set: DvvSet, where: string): void {
     if (set.siblings.length < 2) return;
     for (const sibling of set.siblings) {
       for (const other of set.siblings) {
@@ -162,7 +162,7 @@ export class RecordChecker {
         const replaced = history.byId.get(sibling.operation)!;
         throw new InvariantViolation(
           "no-fabrication",
-          `${where} in which ${describePut(replaced)} is still beside ${describePut(replacing)}, which replaced it`,
+          `${where} in which ${describePut(replaced)} coexists with ${describePut(replacing)}, which replaced it`,
         );
       }
     }

@@ -54,18 +54,18 @@ export class RemovalChecker {
     const simulator = this.#simulator;
     const { removeAfterMs } = simulator.configOf(by);
     const name = `${simulator.nameOf(by)} removes ${simulator.nameOf(node)}`;
-    const demand = (holds: boolean, why: string): void => {
+    const ensure = (holds: boolean, why: string): void => {
       if (!holds) throw new InvariantViolation("departure", `${name} ${why}`);
     };
-    demand(at - awakeSince >= removeAfterMs, `though it was awake for ${at - awakeSince} ms`);
+    ensure(at - awakeSince >= removeAfterMs, `after being awake for only ${at - awakeSince} ms`);
     const silentMs = at - lastOf(node);
-    demand(silentMs >= removeAfterMs, `after ${silentMs} ms of silence`);
+    ensure(silentMs >= removeAfterMs, `after only ${silentMs} ms of silence`);
     const staying = (simulator.viewOf(by)?.members ?? []).filter(stays);
     const up = staying.filter((member) => member.node === by || lastOf(member.node) === Infinity).length;
     // The removed member counts as staying, unless it was already leaving.
     const known = simulator.diskOf(by).meta?.view;
     const before = known === undefined ? undefined : memberOf(known, node);
     const of = staying.length + (before === undefined || stays(before) ? 1 : 0);
-    demand(2 * up > of, `with ${up} of ${of} members`);
+    ensure(2 * up > of, `with only ${up} of ${of} members up`);
   }
 }

@@ -110,7 +110,7 @@ export class RoutingChecker {
       for (const node of running)
         for (const member of this.#simulator.viewOf(node)?.members ?? [])
           if (this.#simulator.isLight(member.node))
-            this.#complain(node, `takes ${this.#name(member.node)}, a light client, for a member`);
+            this.#complain(node, `treats the light client ${this.#name(member.node)} as a member`);
   }
 
   /** Checks that each light client has refreshed its view recently. Call this once the cluster has settled. */
@@ -133,11 +133,12 @@ export class RoutingChecker {
         const { message } = effect;
         if (!LIGHT_SAYS.has(message.kind)) this.#complain(light, `is a light client and sent a ${message.kind}`);
         if (message.kind === "table-message" && message.topic !== "request")
-          this.#complain(light, `is a light client and sent the tables a ${message.topic}`);
+          this.#complain(light, `is a light client and sent the table message ${message.topic}`);
         if ("hops" in message && message.hops !== 0)
           this.#complain(light, `is a light client and counted itself among the ${message.hops} forwarding nodes`);
-        if (message.kind === "view-request") this.#onQuestion(light, book, event.at);
-      } else if (DISK.has(effect.kind)) this.#complain(light, `is a light client and asked for a ${effect.kind}`);
+        if (message.kind === "view-request") this.#onViewRequest(light, book, event.at);
+      } else if (DISK.has(effect.kind))
+        this.#complain(light, `is a light client and requested the disk operation ${effect.kind}`);
     }
     if (event.kind !== "message-received") return;
     const { message } = event;
@@ -151,7 +152,7 @@ export class RoutingChecker {
     const view = this.#simulator.viewOf(light);
     if (view === undefined || digestOf(view) === message.ring || book.digests.has(message.ring)) return;
     if (!noted(effects, "view-stale"))
-      this.#complain(light, `did not notice that ${this.#name(event.from)} answered by another view`);
+      this.#complain(light, `did not notice that ${this.#name(event.from)} replied with a different ring digest`);
   }
 
   /** A light client must not lose any part of its view, unless all of its latest replies agree on another view. */
@@ -163,11 +164,11 @@ export class RoutingChecker {
     if (mergeView(view, before.members, before.claims, before.buckets) === view) return;
     const digest = digestOf(view);
     if (answers.length < LOST_ANSWERS || answers.some((answer) => answer !== digest))
-      this.#complain(light, "has forgotten what it knew of the members");
+      this.#complain(light, "has lost membership information");
   }
 
   /** Checks the rate of a light client's view requests with a token bucket. */
-  #onQuestion(light: NodeId, book: LightBook, at: Millis): void {
+  #onViewRequest(light: NodeId, book: LightBook, at: Millis): void {
     const { viewRefreshMs } = this.#simulator.configOf(light);
     const perSecond = MESSAGES_PER_QUESTION * (EXTRA_PER_SECOND + 1_000 / (TURN_SHARE * viewRefreshMs));
     const most = MESSAGES_PER_QUESTION * (EXTRA_BURST + 2);
@@ -201,7 +202,7 @@ export class RoutingChecker {
       if (message.hops >= HOPS_MAX || (asked.length > 0 && !asked.includes(message.hops + 1)))
         this.#complain(
           node,
-          `forwarded a request with hop counts ${asked.join(", ")}, which had arrived with ${message.hops}`,
+          `forwarded a request with hop counts ${asked.join(", ")} after receiving it with hop count ${message.hops}`,
         );
     }
     if (message.hops >= HOPS_MAX || !noted(effects, "stand-in")) return;
@@ -212,7 +213,7 @@ export class RoutingChecker {
     if (other !== undefined && !noted(effects, "handed-on") && !noted(effects, "peer-down"))
       this.#complain(
         node,
-        `stood in for a put of ${message.key} though it reaches ${this.#name(other)}, a quorum member`,
+        `acted as a fallback for a put of ${message.key}, although it reaches quorum member ${this.#name(other)}`,
       );
   }
 

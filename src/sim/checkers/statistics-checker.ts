@@ -188,30 +188,31 @@ export class StatisticsChecker {
     simulator.survey(node, (answer) => (report = answer));
     simulator.runUntil(simulator.now + 2 * simulator.configOf(node).requestTimeoutMs);
     const running = [...simulator.running].sort();
-    const demand = (holds: boolean, what: string): void => {
-      if (!holds) throw new InvariantViolation("statistics", `asked by ${simulator.nameOf(node)}, ${what}`);
+    const ensure = (holds: boolean, what: string): void => {
+      if (!holds)
+        throw new InvariantViolation("statistics", `in the statistics requested by ${simulator.nameOf(node)}, ${what}`);
     };
-    demand(report !== undefined, "the cluster gave no statistics");
+    ensure(report !== undefined, "the cluster returned no report");
     const { members, silent } = report!;
-    demand(
+    ensure(
       members.map((member) => member.node).join() === running.join(),
       `only ${members.length} of ${running.length} nodes answered`,
     );
-    demand(
+    ensure(
       silent.every((other) => simulator.stateOf(other) === "wiped"),
       "a running node was reported as silent",
     );
     const merged = members.map((member) => member.statistics).reduce(mergeStatistics);
     const told = running.flatMap((other) => this.#books.get(other)?.told ?? []);
-    demand(
+    ensure(
       requestsOf(merged.gets) + requestsOf(merged.puts) === told.length,
-      `they counted ${requestsOf(merged.gets) + requestsOf(merged.puts)} requests, but clients saw ${told.length}`,
+      `the nodes counted ${requestsOf(merged.gets) + requestsOf(merged.puts)} requests, but clients saw ${told.length}`,
     );
     const answered = told.filter(({ failure }) => failure === undefined || failure === "too-many-siblings").length;
-    demand(
+    ensure(
       told.length === 0 || answeredShare(merged.gets, merged.puts) === answered / told.length,
-      `they report an answered share of ${answeredShare(merged.gets, merged.puts)}, ` +
-        `but it is ${answered / told.length}`,
+      `the reported share of answered requests is ${answeredShare(merged.gets, merged.puts)}, ` +
+        `but the actual share is ${answered / told.length}`,
     );
   }
 
@@ -259,7 +260,7 @@ export class StatisticsChecker {
     const failed = (code: FailureCode | undefined) => ended.filter(({ failure }) => failure === code).length;
     same(`${kind}s answered`, counted.answered, failed(undefined));
     for (const code of FAILURE_CODES) same(`${kind}s failed (${code})`, counted.failed[code], failed(code));
-    same(`${kind}s out of time`, counted.timedOut, ended.filter(({ timedOut }) => timedOut).length);
+    same(`${kind}s that timed out`, counted.timedOut, ended.filter(({ timedOut }) => timedOut).length);
     const micros = ended.flatMap((each) => each.micros ?? []);
     const latency = new Histogram().include(counted.latencyMicros);
     same(`latencies of ${kind}s`, latency.count, micros.length);

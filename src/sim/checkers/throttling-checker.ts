@@ -86,7 +86,7 @@ export class ThrottlingChecker {
       account.heardAtOwn = event.at;
     }
     if (event.kind === "stored") account.ownStores.delete(event.ticket);
-    else if (event.kind === "storage-failed") this.#judgeInsistence(node, account, event.ticket);
+    else if (event.kind === "storage-failed") this.#checkBackoff(node, account, event.ticket);
     for (const effect of effects) {
       if (effect.kind === "store") {
         if (effect.writes.every(({ store }) => store === "meta" || store === "history"))
@@ -99,7 +99,7 @@ export class ThrottlingChecker {
         // Nodes do not probe through light clients.
         if (note.what === "peer-up" && !this.#simulator.isLight(note.peer)) account.up.add(note.peer);
         else if (note.what === "peer-down") account.up.delete(note.peer);
-        else if (note.what === "peer-suspect") this.#judgeSuspicion(node, account, note.peer, event.at);
+        else if (note.what === "peer-suspect") this.#checkSuspicion(node, account, note.peer, event.at);
       }
     }
   }
@@ -147,7 +147,7 @@ export class ThrottlingChecker {
     account.at = now;
   }
 
-  #judgeInsistence(node: NodeId, account: Account, ticket: Ticket): void {
+  #checkBackoff(node: NodeId, account: Account, ticket: Ticket): void {
     const { now } = this.#simulator;
     const insists = account.ownStores.get(ticket);
     if (insists === undefined) return;
@@ -158,12 +158,12 @@ export class ThrottlingChecker {
     if (account.refusals.length > REFUSALS_PER_SECOND)
       throw new InvariantViolation(
         "insistence",
-        `${this.#simulator.nameOf(node)} insisted: ` +
-          `its disk has refused ${account.refusals.length} writes in a second that it asked for after a refusal`,
+        `${this.#simulator.nameOf(node)} did not back off: ` +
+          `its disk rejected ${account.refusals.length} writes in one second, all issued after an earlier failure`,
       );
   }
 
-  #judgeSuspicion(node: NodeId, account: Account, peer: NodeId, at: Millis): void {
+  #checkSuspicion(node: NodeId, account: Account, peer: NodeId, at: Millis): void {
     const { now } = this.#simulator;
     const name = this.#simulator.nameOf(node);
     account.up.delete(peer);
@@ -171,14 +171,14 @@ export class ThrottlingChecker {
     if (account.up.size > 0 && (asked === undefined || now - asked > PROBE_MS_MAX))
       throw new InvariantViolation(
         "accusation",
-        `${name} suspects ${this.#simulator.nameOf(peer)} without asking any of ${account.up.size} other nodes`,
+        `${name} suspects ${this.#simulator.nameOf(peer)} without probing it via any of ${account.up.size} peers`,
       );
     const patience = this.#simulator.inspect(node)?.patience ?? 1;
     if (Math.min(now - account.heardAt, at - (account.heardAtOwn ?? -Infinity)) > DEAF_MS && patience <= 1)
       throw new InvariantViolation(
         "accusation",
-        `${name} has heard nothing for ${now - account.heardAt} ms, ` +
-          `but suspects ${this.#simulator.nameOf(peer)} without having become more patient`,
+        `${name} has received nothing for ${now - account.heardAt} ms, ` +
+          `but suspects ${this.#simulator.nameOf(peer)} without having extended its timeouts`,
       );
   }
 }

@@ -50,7 +50,7 @@ export class BucketChanges {
   }
 
   /** Sets one more bucket and checks that all nodes learn of it. Call this once the cluster has settled. */
-  judge(): void {
+  check(): void {
     this.#checkNoneLost();
     this.#setAnother();
     const until = this.#simulator.now + AGREE_MS_MAX;

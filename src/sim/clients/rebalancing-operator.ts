@@ -68,21 +68,21 @@ export class RebalancingOperator {
     const before = this.#planned.get(node);
     const after = simulator.viewOf(node);
     if (before === undefined || after === undefined) return;
-    const demand = (holds: boolean, why: string): void => {
+    const ensure = (holds: boolean, why: string): void => {
       if (!holds) throw new InvariantViolation("placement", `${simulator.nameOf(node)} swaps tokens, but ${why}`);
     };
     const counts = tokenCounts(before);
     for (const [owner, count] of tokenCounts(after))
-      demand(count === (counts.get(owner) ?? 0), `${simulator.nameOf(owner)} would have ${count} of them`);
+      ensure(count === (counts.get(owner) ?? 0), `${simulator.nameOf(owner)} would have ${count} of them`);
     const rings = [new Ring(before), new Ring(after)] as const;
     after.claims.forEach((claim, partition) => {
       const was = before.claims[partition]!;
-      demand(
+      ensure(
         claim.owner === was.owner || claimWins(claim, was),
         `others will not accept the claim to partition ${partition}`,
       );
       const [old, now] = rings.map((ring) => ring.preferenceList(partition).owners.length);
-      demand(old === now, `partition ${partition} would have ${now} owners`);
+      ensure(old === now, `partition ${partition} would have ${now} owners`);
     });
   }
 }

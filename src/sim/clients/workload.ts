@@ -173,7 +173,7 @@ export class Callers {
       const seen = { context: set.clock, seen: this.#history.of(key).seenIn(set) };
       const { operation, write: usual } = this.#newPut(writer, key, utf8Encode(`${key} read back`), seen);
       const write: ClientWrite = { ...usual, policy: "siblings" };
-      this.#ask(
+      this.#sendRequest(
         writer,
         undefined,
         (answer) => this.#simulator.put(writer, key, write, { prefer: first }, answer),
@@ -198,7 +198,7 @@ export class Callers {
   /** Puts without a context or settings. All nodes know the bucket, so the bucket's properties must apply. */
   putByBucket(node: NodeId, key: Key, { name, properties }: BucketEntry): void {
     const { operation, write } = this.#newPut(node, key, utf8Encode(`${key} by its bucket`), undefined);
-    this.#ask(
+    this.#sendRequest(
       node,
       undefined,
       (answer) => this.#simulator.put(node, key, write, {}, answer),
@@ -242,7 +242,7 @@ export class Callers {
 
   #act(caller: Caller): void {
     const prng = this.#prng;
-    const running = this.#askable();
+    const running = this.#requestTargets();
     const home =
       caller.home !== undefined && running.includes(caller.home) && prng.chance(this.#workload.stickyProbability);
     const node = home ? caller.home! : this.#pickNode();
@@ -265,7 +265,7 @@ export class Callers {
   }
 
   /** The members that clients may send requests to, and all light clients. */
-  #askable(): readonly NodeId[] {
+  #requestTargets(): readonly NodeId[] {
     return [...this.#members(), ...this.#simulator.lights];
   }
 
@@ -281,7 +281,7 @@ export class Callers {
   }
 
   /** Throws if a request failed that had to succeed. */
-  #demand(strict: boolean, what: string, node: NodeId, result: ClientResult | undefined): void {
+  #assertServed(strict: boolean, what: string, node: NodeId, result: ClientResult | undefined): void {
     if (!strict || result?.outcome === "got" || result?.outcome === "put") return;
     const code = result?.outcome === "failed" ? result.failure.code : undefined;
     if (code === "too-many-siblings") return;
@@ -337,20 +337,20 @@ export class Callers {
     const due = this.#acknowledgedNow(key);
     const acknowledged = this.#strictQuorums.dueOf(key);
     const strictlyDue = { ...acknowledged, puts: acknowledged.puts.filter((put) => this.#hasMet(node, put)) };
-    this.#ask(
+    this.#sendRequest(
       node,
       options.timeoutMs,
       (answer) => this.#simulator.get(node, key, options, answer),
       (result) => {
         if (result?.outcome === "got") {
-          this.#checkers.records.judge(key, result.set, node, "answers with");
+          this.#checkers.records.check(key, result.set, node, "answers with");
           this.#checkOwners("get", options.pr, result.report);
           const asked = options.r ?? this.#defaultOf(this.#options.parameters.r, result.report);
           const met = { ...strictlyDue, puts: strictlyDue.puts.filter((put) => this.#hasMet(node, put)) };
           this.#strictQuorums.check(node, key, asked, result, met);
           if (due?.reaped === false && !this.#history.of(key).shows(result.set, due)) this.counts.staleReads++;
         } else this.counts.getsFailed++;
-        this.#demand(strict, `get of ${key}`, node, result);
+        this.#assertServed(strict, `get of ${key}`, node, result);
         done(result);
       },
     );
@@ -448,7 +448,7 @@ export class Callers {
       timeoutMs === undefined &&
       this.#mustSucceed?.("put", operation.key) === true &&
       this.#knowsSomebody(node);
-    this.#ask(
+    this.#sendRequest(
       node,
       timeoutMs,
       (answer) => simulator.put(node, operation.key, write, { prefer, timeoutMs }, answer),
@@ -461,9 +461,9 @@ export class Callers {
           this.#think(caller);
           return;
         }
-        this.#demand(strict, `put of ${operation.key}`, node, result);
+        this.#assertServed(strict, `put of ${operation.key}`, node, result);
         if (attempt < 4 && !this.#stopped && prng.chance(this.#workload.retryProbability)) {
-          const next = prng.pick(this.#askable().filter((other) => other !== node)) ?? node;
+          const next = prng.pick(this.#requestTargets().filter((other) => other !== node)) ?? node;
           this.counts.retries++;
           operation.manyDots = true;
           simulator.after(prng.below(500), () => this.#attempt(caller, operation, write, next, undefined, attempt + 1));
@@ -534,14 +534,14 @@ export class Callers {
     )
       throw new InvariantViolation(
         "answered",
-        `a ${what} that asked for ${asked ?? "no"} owners was answered after ${ownersAnswered} of ${ownersNeeded}`,
+        `a ${what} that required ${asked ?? "no"} owners completed after ${ownersAnswered} of ${ownersNeeded} replied`,
       );
   }
 
   /**
    * Sends a request and checks that the reply comes in time, unless the node crashed or froze or the client gave up.
    */
-  #ask(
+  #sendRequest(
     node: NodeId,
     timeoutMs: Millis | undefined,
     ask: (answer: (result: ClientResult | undefined) => void) => RequestId,

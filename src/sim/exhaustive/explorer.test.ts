@@ -18,7 +18,7 @@ function counters(m: number, n: number, forbidden?: Pair): Explorable<Pair, 0 | 
       into.word(j);
     },
     atRest: ([i, j]) => i === m && j === n,
-    judgeRest: ([i]) => {
+    checkSettled: ([i]) => {
       if (i === 7) throw new Error("seven");
     },
   };

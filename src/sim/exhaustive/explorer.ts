@@ -22,7 +22,7 @@ export interface Explorable<State, Action> {
   /** Whether the state is quiescent: no mandatory action is pending, although optional ones may be enabled. */
   atRest(state: State): boolean;
   /** Checks a quiescent state. Throws if an invariant fails. */
-  judgeRest(state: State): void;
+  checkSettled(state: State): void;
 }
 
 /** Thrown by a world whose own lookup tables are full. */
@@ -164,7 +164,7 @@ export function explore<State, Action>(world: Explorable<State, Action>, statesM
       if (world.atRest(state)) {
         finals++;
         try {
-          world.judgeRest(state);
+          world.checkSettled(state);
         } catch (error) {
           return failed(error, () => pathTo(start, number));
         }

@@ -43,7 +43,7 @@ export type Floor = Readonly<Record<string, number>>;
 
 const print = new Fingerprint();
 const same = (a: Counter, b: Counter): boolean => a.version === b.version && a.sold === b.sold;
-const told = ({ sold, version }: Counter): string => `${sold} (version ${version})`;
+const formatCounter = ({ sold, version }: Counter): string => `${sold} (version ${version})`;
 
 function holds({ base, hasRows, entries }: LogView, { index, name }: Commit): boolean {
   return hasRows && (index <= base || entries[index - base - 1]?.name === name);
@@ -98,7 +98,8 @@ export class ExploredGroupChecker {
     let facts = this.#facts;
     if (leads) {
       const office = `${era} ${term}`;
-      if ((facts.leaders[office] ?? node) !== node) throw new InvariantViolation("one-leader", `term ${term} has two`);
+      if ((facts.leaders[office] ?? node) !== node)
+        throw new InvariantViolation("one-leader", `term ${term} has two leaders`);
       if (facts.leaders[office] === undefined) facts = { ...facts, leaders: { ...facts.leaders, [office]: node } };
       const lacked = facts.commits[era]?.find((commit) => commit.term <= term && !holds(running, commit));
       if (lacked)
@@ -112,7 +113,7 @@ export class ExploredGroupChecker {
       const known = commits[index - commits[0]!.index];
       if (known !== undefined) {
         if (known.name !== name)
-          throw new InvariantViolation("committed-stays", `two entries are committed at ${index}`);
+          throw new InvariantViolation("committed-stays", `two different entries are committed at index ${index}`);
         continue;
       }
       const commit = { index, term, name, operation, ...this.#effectOf(operation, index, commits) };
@@ -125,12 +126,15 @@ export class ExploredGroupChecker {
     }
     const expected = commits[committed - commits[0]!.index]?.counter;
     if (expected === undefined)
-      throw new InvariantViolation("committed-stays", `a copy ends at ${committed}, uncommitted`);
+      throw new InvariantViolation("committed-stays", `a snapshot ends at entry ${committed}, which is not committed`);
     if (!same(counter, expected))
-      throw new InvariantViolation("linearizable", `entry ${committed} leaves ${told(counter)}, not ${told(expected)}`);
+      throw new InvariantViolation(
+        "linearizable",
+        `the counter after entry ${committed} is ${formatCounter(counter)}, but should be ${formatCounter(expected)}`,
+      );
     if (commits !== facts.commits[era]) facts = { ...facts, commits: { ...facts.commits, [era]: commits } };
     if (Object.keys(facts.commits).length > this.#erasMax)
-      throw new InvariantViolation("one-leader", "there are two groups");
+      throw new InvariantViolation("one-leader", "more groups were created than this world allows");
     return this.#with(facts);
   }
 
@@ -138,30 +142,32 @@ export class ExploredGroupChecker {
     const facts = this.#facts;
     if (result.outcome === "written") {
       const commit = facts.commits[result.report.era]?.find((each) => each.operation === operation);
-      if (commit === undefined) throw new InvariantViolation("durable-before-ack", "an answered write is uncommitted");
+      if (commit === undefined)
+        throw new InvariantViolation("durable-before-ack", "an acknowledged write is not committed");
       const hasItem = kindOf(operation) === "define" || same(counterOf(result.items[0]!), commit.counter);
       if (hasItem && commit.isRefused === (result.failed !== undefined)) return this;
-      throw new InvariantViolation("linearizable", `the answer is not that of entry ${commit.index}`);
+      throw new InvariantViolation("linearizable", `the result of a write does not match entry ${commit.index}`);
     }
     if (result.outcome !== "failed" || result.failure.code !== "no-majority")
-      throw new InvariantViolation("served", `a write ends with ${JSON.stringify(result)}`);
+      throw new InvariantViolation("served", `a write had an unexpected result: ${JSON.stringify(result)}`);
     if (result.failure.mayTakeEffect) return this;
     if (Object.values(facts.commits).some((commits) => commits.some((each) => each.operation === operation)))
-      throw new InvariantViolation("linearizable", "a committed write is said to have had no effect");
+      throw new InvariantViolation("linearizable", "a committed write was reported as having no effect");
     return this.#with({ ...facts, failed: [...facts.failed, operation].sort() });
   }
 
   checkRead(floor: Floor, result: TableResult): void {
     if (result.outcome === "failed" && result.failure.code === "no-majority") return;
-    if (result.outcome !== "read") throw new InvariantViolation("served", `a read ends with ${JSON.stringify(result)}`);
+    if (result.outcome !== "read")
+      throw new InvariantViolation("served", `a read had an unexpected result: ${JSON.stringify(result)}`);
     const { era, proof } = result.report;
     const counter = counterOf(result.items[0]!);
     if (this.#facts.commits[era]?.some((commit) => same(commit.counter, counter)) !== true)
-      throw new InvariantViolation("linearizable", `a read shows ${told(counter)}, which is not committed`);
+      throw new InvariantViolation("linearizable", `a read shows ${formatCounter(counter)}, which is not committed`);
     if (counter.version < (floor[era] ?? 0))
       throw new InvariantViolation(
         "linearizable",
-        `a read by ${proof} shows ${told(counter)} after version ${floor[era]}`,
+        `a read by ${proof} returned ${formatCounter(counter)}, although version ${floor[era]} was already visible`,
       );
   }
 
@@ -173,7 +179,7 @@ export class ExploredGroupChecker {
     if (this.#facts.failed.includes(operation))
       throw new InvariantViolation(
         "linearizable",
-        `"${operation.trim()}" is committed after it had failed for certain`,
+        `"${operation.trim()}" was committed after it was reported as definitely failed`,
       );
     const kind = kindOf(operation);
     const isRefused = kind === "take" && counter.version > 0;

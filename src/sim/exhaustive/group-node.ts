@@ -119,7 +119,7 @@ export class GroupNode implements GroupHost {
     else if (event.kind === "crash") this.#crash(event.remains);
     else {
       if (event.kind === "start") this.group = new Group(this, this.flushed);
-      assert(this.group !== undefined, `${event.kind} at a node that does not run`);
+      assert(this.group !== undefined, `${event.kind} was delivered to a node that is not running`);
       this.#dispatch(this.group, event);
       this.group.settle();
     }

@@ -30,7 +30,7 @@ test("a group that forgets its operations is caught, and the trace is reported",
   const world = worldNamed("table-write-and-crash");
   const { violation } = explore(world, STATES_MAX);
   expect(String(violation?.error)).toContain('linearizable: "take 0.0" is committed twice');
-  expect(world.tell(violation!.path)).toEqual(expect.arrayContaining(["b: take", "a: crash"]));
+  expect(world.describePath(violation!.path)).toEqual(expect.arrayContaining(["b: take", "a: crash"]));
 });
 
 test("a group that does not wait for its disks is caught", () => {

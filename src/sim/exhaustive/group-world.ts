@@ -129,7 +129,7 @@ export class GroupWorld implements Explorable<State, Action> {
   readonly #numbers = new Numbering();
   readonly #parcels = new Map<string, Parcel>();
   readonly #sent = new WeakMap<object, Parcel>();
-  /** Collects a readable trace while `tell` replays a path. */
+  /** Collects a readable trace while `describePath` replays a path. */
   #lines: string[] | undefined;
 
   /** `verifies`: see `node-states.ts`. */
@@ -151,7 +151,7 @@ export class GroupWorld implements Explorable<State, Action> {
       // Restart the nodes from their disks, so that recreating a node takes few steps.
       const disks = this.#places.map((place) => this.#viewOf(state, place).flushed);
       state = this.#calmly(this.#started(state.checker, disks), []);
-      assert(this.#viewOf(state, 0).running?.leads === true, "a does not lead");
+      assert(this.#viewOf(state, 0).running?.leads === true, "node a is not the leader after setup");
     }
     state = this.#calmly(state, [{ do: "time", ms: WARM_MS }, ...before]);
     return { ...state, slowDisks, strays, timers, scripts: scripts.map((steps) => ({ steps, next: 0 })) };
@@ -186,7 +186,7 @@ export class GroupWorld implements Explorable<State, Action> {
         this.#deliver(state, action.parcel);
         return state;
       case "store":
-        this.#lines?.push(`${nameOf(action.at)}: its disk has stored`);
+        this.#lines?.push(`${nameOf(action.at)}: its disk write completes`);
         this.#dispatch(state, action.at, { kind: "stored" });
         return state;
       case "wake":
@@ -219,10 +219,14 @@ export class GroupWorld implements Explorable<State, Action> {
     return state.parcels.length === 0 && this.#due(state).length === 0 && this.#steps(state).length === 0;
   }
 
-  judgeRest(rest: State): void {
+  checkSettled(rest: State): void {
     const state = this.#calmly(this.#calmly(rest), [{ do: "read", at: this.#running(rest).at(-1)! }]);
     const { result, checker } = state;
-    if (result?.outcome !== "read") throw new InvariantViolation("served", `a read at rest: ${JSON.stringify(result)}`);
+    if (result?.outcome !== "read")
+      throw new InvariantViolation(
+        "served",
+        `a read in a settled group had an unexpected result: ${JSON.stringify(result)}`,
+      );
     const [era] = checker.counters.at(-1)!;
     if (this.#running(state).some((place) => this.#viewOf(state, place).running!.era !== era))
       throw new InvariantViolation("recovery", "a node stays in an earlier era");
@@ -231,19 +235,22 @@ export class GroupWorld implements Explorable<State, Action> {
       const items = left?.outcome === "read" ? left.items.map(({ text }) => JSON.parse(text!) as LeftItem) : [];
       const isKept = items.some((item) => item.era === old && item.version >= counter.version);
       if (!isKept && counter.version > checker.inheritedBy(era))
-        throw new InvariantViolation("recovery", `version ${counter.version} is neither in the table nor left behind`);
+        throw new InvariantViolation(
+          "recovery",
+          `version ${counter.version} is neither in the table nor among the left-behind items`,
+        );
     }
   }
 
   /** Describes a path as a readable trace, followed by the fault-free run if the path ends at rest. */
-  tell(path: readonly Action[]): string[] {
+  describePath(path: readonly Action[]): string[] {
     const lines: string[] = [];
     try {
       let state = this.initial();
       this.#lines = lines;
       for (const action of path) state = this.apply(state, action);
-      lines.push("at rest; from here on in one calm order:");
-      this.judgeRest(state);
+      lines.push("the group has settled; the remaining steps run in a fixed order without faults:");
+      this.checkSettled(state);
     } catch {
       // The replay ends with the failure that the caller already knows about.
     }
@@ -303,7 +310,7 @@ export class GroupWorld implements Explorable<State, Action> {
       else if (state.scripts.every(({ asked }) => asked === undefined)) return state;
       else throw new InvariantViolation("served", "a request is never answered");
     }
-    throw new InvariantViolation("served", "the group never falls asleep");
+    throw new InvariantViolation("served", "the group never becomes idle");
   }
 
   // Scripts
@@ -319,13 +326,13 @@ export class GroupWorld implements Explorable<State, Action> {
     if (step.do === "start") return this.#start(state, at);
     if (step.do === "close") this.#dispatch(state, at, { kind: "closing" });
     if (step.do === "close" || step.do === "crash") return this.#crash(state, at, way);
-    const ask = this.#askOf(step.do, number, script);
+    const ask = this.#requestOf(step.do, number, script);
     const asked = { at, floor: step.do === "read" ? state.checker.floor : undefined };
     state.scripts = replaced(state.scripts, number, { steps: script.steps, next: script.next + 1, asked });
     this.#dispatch(state, at, { kind: "client", request: number, ask });
   }
 
-  #askOf(what: string, number: number, { next, plan, steps }: Script): TableAsk {
+  #requestOf(what: string, number: number, { next, plan, steps }: Script): TableAsk {
     if (what === "read") return READING;
     if (what === "plan") return { kind: "plan-recovery" };
     if (what === "left-behind") return { kind: what };
@@ -460,7 +467,7 @@ export class GroupWorld implements Explorable<State, Action> {
   }
 
   #stray(state: State, parcel: Parcel): void {
-    this.#lines?.push(`${nameOf(parcel.from)} to ${nameOf(parcel.to)}, astray: ${this.#describe(parcel.what)}`);
+    this.#lines?.push(`${nameOf(parcel.from)} to ${nameOf(parcel.to)}, stray message: ${this.#describe(parcel.what)}`);
     state.strays--;
     state.astray = [...state.astray, parcel].sort((a, b) => a.number - b.number);
   }

@@ -189,7 +189,7 @@ export class InternedStates {
           shows ||= effect.note.what === "tombstone-reaped" || effect.note.what === "clock-shortened";
           break;
         case "list-keys":
-          throw new Error("No explored world follows keys.");
+          throw new Error("Explored worlds do not support following keys.");
         case "connect":
         case "channel-heard":
         case "departed":

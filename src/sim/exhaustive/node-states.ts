@@ -208,6 +208,6 @@ function stepped<K extends NodeKind>(node: Stepping<K>, event: K["event"]): read
     return node.step(event);
   } catch (error) {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    throw new SimulationError(`a node threw out of step on ${event.kind}: ${text}`);
+    throw new SimulationError(`a node threw an exception in step() on ${event.kind}: ${text}`);
   }
 }

@@ -28,7 +28,7 @@ interface Row extends Omit<SearchOutcome<unknown>, "violation" | "overflowed"> {
 interface Search {
   readonly name: string;
   readonly about: string;
-  make(): Explorable<unknown, unknown> & { tell(path: readonly unknown[]): readonly string[] };
+  make(): Explorable<unknown, unknown> & { describePath(path: readonly unknown[]): readonly string[] };
 }
 
 const USAGE = "npm run sim:explore -- [--tables] [--world NAME]... [--json] [--verify]";
@@ -46,7 +46,7 @@ const ofBuckets = exploredWorlds.map((world): Search => ({
 const searches = options.has("tables") ? ofTables : [...ofBuckets, ...ofTables];
 const chosen = options.list("world").map((name) => {
   const world = searches.find((known) => known.name === name);
-  return world ?? options.fail(`--world needs one of ${searches.map((known) => known.name).join(", ")}`);
+  return world ?? options.fail(`--world must be one of ${searches.map((known) => known.name).join(", ")}`);
 });
 const out = (text: string): boolean => process.stdout.write(text);
 const err = (text: string): boolean => process.stderr.write(text);
@@ -59,7 +59,7 @@ function run(named: Search): Row {
   if (overflowed) err(`${named.name}: too many states, so nothing is proved. Make the world smaller.\n`);
   if (violation !== undefined) {
     err(`${named.name}: ${named.about}\n`);
-    for (const line of world.tell(violation.path))
+    for (const line of world.describePath(violation.path))
       err(`${line.length > LINE_CHARACTERS_MAX ? `${line.slice(0, LINE_CHARACTERS_MAX - 3)}...` : line}\n`);
     const { error } = violation;
     err(`failed: ${error instanceof Error ? error.message : String(error)}\n`);

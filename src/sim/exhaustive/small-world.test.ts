@@ -135,7 +135,7 @@ describe("the search finds", () => {
     const world = new SmallWorld({ ...apart, prepared: [put(0)], clients: [[put(0)]], makeNode });
     const { violation, complete } = explore(world, STATES_MAX);
     expect({ complete, path: violation?.path }).toEqual({ complete: false, path: [] });
-    expect(world.tell([]).at(-1)).toContain("threw out of step on client-put");
+    expect(world.describePath([]).at(-1)).toContain("threw an exception in step() on client-put");
   });
 
   // Paper: E13.
@@ -174,10 +174,10 @@ describe("the search finds", () => {
     const world = new SmallWorld({ ...apart, clients: [[put(0)]], makeNode });
     const { violation } = explore(world, STATES_MAX);
     expect(String((violation!.error as Error).message)).toContain("client 1 has no reply");
-    const story = world.tell(violation?.path ?? []);
+    const story = world.describePath(violation?.path ?? []);
     expect(story[0]).toBe("1. client 1 begins its next step");
     expect(story[1]).toContain("client-put");
-    expect(story.join("\n")).toContain("At rest.");
+    expect(story.join("\n")).toContain("The cluster has settled.");
     expect(story.at(-1)).toContain("client 1 has no reply");
   });
 
@@ -186,6 +186,8 @@ describe("the search finds", () => {
       if (event.kind === "client-put") throw new Error("broken");
       return effects;
     });
-    expect(violationOf({ ...apart, clients: [[put(0)]], makeNode })).toContain("threw out of step on client-put");
+    expect(violationOf({ ...apart, clients: [[put(0)]], makeNode })).toContain(
+      "threw an exception in step() on client-put",
+    );
   });
 });

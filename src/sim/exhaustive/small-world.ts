@@ -47,8 +47,8 @@ export class SmallWorld implements Explorable<WorldState, Action> {
 
   constructor(options: SmallWorldOptions) {
     const { members, faults } = options;
-    assert(members >= 1 && members <= 8, "a small world has 1 to 8 members");
-    assert((faults?.length ?? 0) <= 30, "a small world has up to 30 faults");
+    assert(members >= 1 && members <= 8, "a small world must have 1 to 8 members");
+    assert((faults?.length ?? 0) <= 30, "a small world can have at most 30 faults");
     this.options = options;
     this.#ledger = new InternedStates(options);
   }
@@ -83,7 +83,7 @@ export class SmallWorld implements Explorable<WorldState, Action> {
    * each key. Then every request must have its reply, no acknowledged put may be lost, and all owners must have
    * identical records.
    */
-  judgeRest(state: WorldState): void {
+  checkSettled(state: WorldState): void {
     const turn = new Transition(this.#ledger, this.options, state);
     turn.reunite();
     for (let step = 0; ; step++) {
@@ -131,7 +131,7 @@ export class SmallWorld implements Explorable<WorldState, Action> {
    * Describes a path line by line, with all events and effects of the nodes. If the path ends at rest, it
    * continues to the end of the world.
    */
-  tell(path: readonly Action[]): string[] {
+  describePath(path: readonly Action[]): string[] {
     const lines: string[] = [];
     const ledger = this.#ledger;
     try {
@@ -144,9 +144,11 @@ export class SmallWorld implements Explorable<WorldState, Action> {
         state = this.apply(state, action);
       });
       if (this.atRest(state)) {
-        lines.push("At rest. Now all nodes restart, all links return, and every node reads each key.");
+        lines.push(
+          "The cluster has settled. Now all nodes restart, all links reconnect, and every node reads each key.",
+        );
         this.#ended.clear();
-        this.judgeRest(state);
+        this.checkSettled(state);
       }
     } catch (error) {
       lines.push(error instanceof Error ? error.message : String(error));

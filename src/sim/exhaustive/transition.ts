@@ -59,7 +59,7 @@ export class Transition implements Watched {
   readonly #options: SmallWorldOptions;
   readonly #state: { -readonly [Part in keyof WorldState]: WorldState[Part] };
   /** Membership messages in flight. All are delivered before the action completes. */
-  readonly #told: Parcel[] = [];
+  readonly #membershipMessages: Parcel[] = [];
   /** Final reads that have no reply yet. */
   #reading = 0;
 
@@ -353,9 +353,9 @@ export class Transition implements Watched {
           `a put that needed ${needed} copies was acknowledged after ${answered.length}`,
         );
       // This check depends on the current contents of the disks, so its result cannot be cached.
-      const judged = copyOf(this.#state.known.history);
-      const promised = judged.of(key).byId.get(id)!;
-      new DurabilityChecker(this, judged).onAcknowledged(promised, needed, byOwners?.answered);
+      const checked = copyOf(this.#state.known.history);
+      const promised = checked.of(key).byId.get(id)!;
+      new DurabilityChecker(this, checked).onAcknowledged(promised, needed, byOwners?.answered);
       const kept = promisedOf(result.report, this.#options.parameters.n);
       const name = `acknowledged ${id} ${kept} ${coordinator} ${promised.forgiven} ${byOwners?.answered ?? 0}`;
       this.#state.known = this.#ledger.knownAfter(this.#state.known, name, (history) => {
@@ -388,7 +388,7 @@ export class Transition implements Watched {
       this.#state.known,
       `got ${key} ${this.#ledger.numbering.of(set)}`,
       (history) => {
-        new RecordChecker(this, history).judge(key, set, node, "answers with");
+        new RecordChecker(this, history).check(key, set, node, "answers with");
       },
     );
   }
@@ -422,7 +422,7 @@ export class Transition implements Watched {
         break;
       }
       case "tell":
-        this.#told.push(deed.parcel);
+        this.#membershipMessages.push(deed.parcel);
         break;
       case "ask-disk":
         this.#state.disks = replaced(this.#state.disks, place, this.#state.disks[place]!.asked(deed.operation));
@@ -444,18 +444,18 @@ export class Transition implements Watched {
   /** Performs the steps whose order is not explored: membership messages and metadata-only commits. */
   #follow(): void {
     for (;;) {
-      const parcel = this.#told.shift();
+      const parcel = this.#membershipMessages.shift();
       if (parcel !== undefined) {
         if (this.#isWhole(parcel.from, parcel.to)) this.#receive(parcel);
         continue;
       }
-      const place = this.#state.disks.findIndex((disk) => this.#completesAtOnce(disk));
+      const place = this.#state.disks.findIndex((disk) => this.#completesImmediately(disk));
       if (place < 0) return;
       this.#complete(place);
     }
   }
 
-  #completesAtOnce(disk: ImmutableDisk): boolean {
+  #completesImmediately(disk: ImmutableDisk): boolean {
     const first = disk.line[0];
     return (
       first?.kind === "store" &&
@@ -598,7 +598,7 @@ export class Transition implements Watched {
   #complete(place: Place): void {
     const disk = this.#state.disks[place]!;
     const first = disk.line[0];
-    assert(first !== undefined, "nothing waits for this disk");
+    assert(first !== undefined, "this disk has no pending operation");
     this.#state.disks = replaced(this.#state.disks, place, disk.advanced());
     if (first.kind === "store") {
       this.#write(place, first.writes);
@@ -626,7 +626,7 @@ export class Transition implements Watched {
   #fail(place: Place, applied: boolean): void {
     const disk = this.#state.disks[place]!;
     const first = disk.line[0];
-    assert(first?.kind === "store", "no commit waits for this disk");
+    assert(first?.kind === "store", "this disk has no pending commit");
     this.#state.disks = replaced(this.#state.disks, place, disk.advanced());
     if (applied) this.#write(place, first.writes);
     const { ticket } = first;

@@ -194,7 +194,7 @@ const descriptions: Formats<Action, "kind"> = {
   link: (action) => `link ${linkName(action.between)} comes up`,
   restart: (action) => `${letterOf(action.node)} restarts`,
   crash: (action) => `${letterOf(action.node)} crashes, and ${action.kept} waiting commits survive`,
-  wipe: (action) => `${letterOf(action.node)} and its disk are lost for good`,
+  wipe: (action) => `${letterOf(action.node)} and its disk are lost permanently`,
   cut: (action) => `cut: ${action.links.map(linkName).join(" and ")}`,
   "fail-commit": (action) =>
     `the first waiting commit of ${letterOf(action.node)} fails${action.applied ? ", but is applied" : ""}`,
@@ -202,7 +202,7 @@ const descriptions: Formats<Action, "kind"> = {
   repeat: (action) =>
     `the network keeps a copy of what ${letterOf(action.from)} sent to ` +
     `${letterOf(action.to)}${action.lane === "background" ? " (background)" : ""}`,
-  "deliver-late": () => "the copy that the network kept arrives",
+  "deliver-late": () => "the duplicated message arrives",
   "time-passes": (action) => `${action.ms} ms pass`,
 };
 

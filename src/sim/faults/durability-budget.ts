@@ -23,7 +23,7 @@ export class Budget {
   readonly #durability: DurabilityChecker;
   readonly #copies: PutCopies;
   /** Whether any disk has ever stored a view of the cluster. */
-  #founded = false;
+  #bootstrapped = false;
 
   constructor(simulator: Simulator, history: History, durability: DurabilityChecker) {
     this.#simulator = simulator;
@@ -108,8 +108,8 @@ export class Budget {
       held ??= new Uint8Array(own.holders.length);
       for (let i = 0; i < held.length; i++) held[i]! |= own.holders[i]!;
     }
-    if (held === undefined) return !this.#founded;
-    this.#founded = true;
+    if (held === undefined) return !this.#bootstrapped;
+    this.#bootstrapped = true;
     const partitions = this.#partitions();
     for (let p = 0; p < partitions; p++) if ((held[p >> 3]! & (1 << (p & 7))) === 0) return false;
     return true;

@@ -174,7 +174,8 @@ export class HealthyCore {
     for (let since = simulator.now; simulator.now - since < HEALTHY_MS; yield* this.#wait(1_000)) {
       const fault = unhealthy(core);
       if (fault === undefined) continue;
-      if (simulator.now >= until) throw new InvariantViolation("dormancy", `a healthy core does not go on: ${fault}`);
+      if (simulator.now >= until)
+        throw new InvariantViolation("dormancy", `a healthy core makes no progress: ${fault}`);
       since = simulator.now;
     }
   }

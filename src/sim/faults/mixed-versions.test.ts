@@ -127,12 +127,14 @@ describe("the checker", () => {
   const node = "a".repeat(32) as NodeId;
 
   test("finds messages that a peer cannot read, and requests sent without a version check", () => {
-    const { judge } = world();
-    expect(() => judge.onUnread(node, node, "recent-request")).toThrow(InvariantViolation);
+    const { checker } = world();
+    expect(() => checker.onUnread(node, node, "recent-request")).toThrow(InvariantViolation);
     const note = { what: "not-read", by: node, message: "recent-request" } as const;
-    expect(() => judge.onStep(node, [{ kind: "note", note }])).toThrow(/had not looked/);
+    expect(() => checker.onStep(node, [{ kind: "note", note }])).toThrow(
+      /without checking that the receiver supports it/,
+    );
     // A reply is not a violation, because the peer may have been downgraded since it sent the request.
-    judge.onStep(node, [{ kind: "note", note: { ...note, message: "recent-reply" } }]);
+    checker.onStep(node, [{ kind: "note", note: { ...note, message: "recent-reply" } }]);
   });
 
   test("recognizes the configuration of an older build", () => {
@@ -142,15 +144,15 @@ describe("the checker", () => {
   });
 });
 
-function world(): { readonly simulator: Simulator; readonly judge: MixedVersions } {
+function world(): { readonly simulator: Simulator; readonly checker: MixedVersions } {
   const simulator = new Simulator(7, {
     makeNode: (options) => new DynamoNode(options),
     network: { ...calmNetwork, latencyMs: { min: 1, max: 5 } },
     storage: calmStorage,
     codec: { encode: encodeMessage, decode: decodeMessage },
     observer: {
-      stepped: (stepped, _, effects) => judge.onStep(stepped, effects),
-      unread: (to, from, kind) => judge.onUnread(from, to, kind),
+      stepped: (stepped, _, effects) => checker.onStep(stepped, effects),
+      unread: (to, from, kind) => checker.onUnread(from, to, kind),
     },
   });
   const options = {
@@ -159,6 +161,6 @@ function world(): { readonly simulator: Simulator; readonly judge: MixedVersions
     mayChange: () => true,
     whenAwake: () => undefined,
   };
-  const judge = new MixedVersions(simulator, { ...ONE_VERSION, isMixed: true }, options);
-  return { simulator, judge };
+  const checker = new MixedVersions(simulator, { ...ONE_VERSION, isMixed: true }, options);
+  return { simulator, checker };
 }

@@ -199,14 +199,14 @@ export class MixedVersions {
         if (effect.what.result.outcome !== "failed" && this.#isMixedNow())
           this.#options.sometimes.reached("mixed ring served");
       if (effect.kind === "store")
-        for (const write of effect.writes) if (write.store === "meta") this.#judgeMeta(node, write.meta);
+        for (const write of effect.writes) if (write.store === "meta") this.#checkMeta(node, write.meta);
       if (effect.kind !== "note") continue;
       const { note } = effect;
       if (note.what === "not-read" && ASKED.has(note.message))
         throw new InvariantViolation(
           "protocol",
-          `${this.#name(node)} wanted to send ${this.#name(note.by)} a ${note.message}, ` +
-            "and had not looked whether it is read there",
+          `${this.#name(node)} tried to send ${this.#name(note.by)} a ${note.message} ` +
+            "without checking that the receiver supports it",
         );
     }
   }
@@ -215,18 +215,21 @@ export class MixedVersions {
   onUnread(from: NodeId, to: NodeId, kind: Message["kind"]): never {
     throw new InvariantViolation(
       "protocol",
-      `${this.#name(from)} sent ${this.#name(to)} a ${kind} in a form that it does not read`,
+      `${this.#name(from)} sent ${this.#name(to)} a ${kind} in a format that the receiver cannot read`,
     );
   }
 
-  #judgeMeta(node: NodeId, { view, caughtUp }: NodeMeta): void {
+  #checkMeta(node: NodeId, { view, caughtUp }: NodeMeta): void {
     if (caughtUp === undefined) return;
     const older =
       view === undefined ? undefined : presentMembers(view).find((member) => member.protocolMax < LOGS_SINCE);
     const held = this.#simulator.configOf(node).writesProtocol < LOGS_SINCE;
     if (older === undefined && !held) return;
-    const why = older === undefined ? "though its operator holds that back" : `while ${this.#name(older.node)} belongs`;
-    throw new InvariantViolation("protocol", `${this.#name(node)} wrote down what version 1 does not read, ${why}`);
+    const why =
+      older === undefined
+        ? "although writesProtocol forbids it"
+        : `while ${this.#name(older.node)}, which runs an older build, is a member`;
+    throw new InvariantViolation("protocol", `${this.#name(node)} stored metadata that version 1 cannot read, ${why}`);
   }
 
   #perform({ pick, to, closes, downMs }: Change): void {

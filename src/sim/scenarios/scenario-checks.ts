@@ -56,7 +56,7 @@ export class ScenarioChecks {
   check(words: readonly string[]): void {
     if (words.join(" ") === "lost nothing") return this.#cluster.convergence.checkNothingLost();
     const at = words.findIndex((word) => word === "=" || word === ">=" || word === "<=");
-    if (at < 0) throw new ScenarioError("check what?");
+    if (at < 0) throw new ScenarioError('check needs a comparison with =, >= or <=, or the words "lost nothing"');
     const subject = words.slice(0, at);
     const expected = words.slice(at + 1).join(" ");
     const actual = this.#look(subject);
@@ -68,7 +68,7 @@ export class ScenarioChecks {
           : typeof actual === "object"
             ? sameValues(actual, expected.split(","))
             : String(actual) === expected;
-    if (!so) throw new Error(`not so: ${typeof actual === "object" ? actual.join(", ") : actual}`);
+    if (!so) throw new Error(`the actual value is ${typeof actual === "object" ? actual.join(", ") : actual}`);
   }
 
   /** Evaluates the subject of a check to a word, a number, or the values of siblings. */
@@ -93,7 +93,7 @@ export class ScenarioChecks {
         return this.#cluster.heard.flatMap((one) => (one.node === node ? [one.text] : [])).join(" ") || "nothing";
       case "follows": {
         const followed = this.#clients.followed.get(node);
-        if (followed === undefined) throw new ScenarioError(`${subject} follows nothing`);
+        if (followed === undefined) throw new ScenarioError(`${subject} is not following any keys`);
         return word === undefined ? followed.state : valuesOf(followed.records.get(key));
       }
       case "answer":
@@ -150,7 +150,7 @@ export class ScenarioChecks {
         return view?.members.some((one) => one.node === member && one.hidden) === true ? "yes" : "no";
       }
       default:
-        throw new ScenarioError(`check what of ${subject}?`);
+        throw new ScenarioError(`unknown property in a check of ${subject}`);
     }
   }
 

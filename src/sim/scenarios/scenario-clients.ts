@@ -34,7 +34,7 @@ export class ScenarioClients {
   readonly #answers = new Map<NodeId, string>();
   /** The offset of the client's clock at each node. */
   readonly #clocks = new Map<NodeId, Millis>();
-  readonly #drawn = Prng.fromNumber(1);
+  readonly #prng = Prng.fromNumber(1);
 
   constructor(cluster: ScenarioCluster) {
     this.#cluster = cluster;
@@ -62,10 +62,11 @@ export class ScenarioClients {
       return this.#world.post(node, { channel: "chat", text: keyText, to });
     }
     if (verb !== "put" && verb !== "get" && verb !== "delete")
-      throw new ScenarioError(`${nodeName} ${verb ?? ""} is no command`);
+      throw new ScenarioError(`unknown command "${nodeName} ${verb ?? ""}"`);
     const key = keyText as Key;
     const value = verb === "put" ? rest.shift() : undefined;
-    if (verb === "put" && value === undefined) throw new ScenarioError("put what?");
+    if (verb === "put" && value === undefined)
+      throw new ScenarioError("put needs a key and a value: NODE put KEY VALUE");
     const times = numbersOf(rest).get("times") ?? 1;
     for (let i = 1; i <= times; i++) {
       this.#transcript.quiet = i < times;
@@ -74,7 +75,7 @@ export class ScenarioClients {
         continue;
       }
       const bytes = value === undefined ? null : utf8Encode(times === 1 ? value : value.replace("#", String(i)));
-      this.#ask(node, rest.includes("later"), (done) => this.#write(node, key, bytes, rest, done));
+      this.#sendRequest(node, rest.includes("later"), (done) => this.#write(node, key, bytes, rest, done));
     }
   }
 
@@ -109,12 +110,12 @@ export class ScenarioClients {
   get(node: NodeId, key: Key, words: readonly string[]): DvvSet | undefined {
     let set: DvvSet | undefined;
     const numbers = numbersOf(words);
-    this.#ask(node, words.includes("later"), (done) =>
+    this.#sendRequest(node, words.includes("later"), (done) =>
       this.#world.get(node, key, { r: numbers.get("r"), pr: numbers.get("pr") }, (result) => {
         done(result);
         if (result?.outcome !== "got") return;
         set = result.set;
-        this.#cluster.records.judge(key, result.set, node, "answers with");
+        this.#cluster.records.check(key, result.set, node, "answers with");
         this.#read.set(`${node} ${key}`, {
           context: result.set.clock,
           seen: this.#cluster.history.of(key).seenIn(result.set),
@@ -126,7 +127,7 @@ export class ScenarioClients {
   }
 
   /** Sends a request and, unless `later`, waits for the reply. */
-  #ask(node: NodeId, later: boolean, ask: (done: (result: ClientResult | undefined) => void) => void): void {
+  #sendRequest(node: NodeId, later: boolean, ask: (done: (result: ClientResult | undefined) => void) => void): void {
     this.awaitAnswer(node, later, (answer) =>
       ask((result) => {
         if (result === undefined) answer("none", "no answer");
@@ -149,7 +150,7 @@ export class ScenarioClients {
     ask((outcome, text) => {
       answered = true;
       this.#answers.set(node, outcome);
-      this.#transcript.tell(node, `= ${text}`);
+      this.#transcript.log(node, `= ${text}`);
     });
     if (later) return;
     const until = this.#world.now + WAIT_MS_MAX;
@@ -167,7 +168,7 @@ export class ScenarioClients {
     const base = this.#baseOf(node, key, words);
     const name = words.find((word) => word.startsWith("op="));
     const operation =
-      (name === undefined ? undefined : this.#operations.get(name)) ?? (this.#drawn.hex(16) as OperationId);
+      (name === undefined ? undefined : this.#operations.get(name)) ?? (this.#prng.hex(16) as OperationId);
     if (name !== undefined) this.#operations.set(name, operation);
     const history = this.#cluster.history.of(key);
     const put =

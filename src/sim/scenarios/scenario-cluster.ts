@@ -148,7 +148,7 @@ export class ScenarioCluster {
   /** The cluster as its first node sees it. */
   get view(): View {
     const view = this.#first === undefined ? undefined : this.simulator.viewOf(this.#first);
-    if (view === undefined) throw new ScenarioError("the first node does not run");
+    if (view === undefined) throw new ScenarioError("the first node is not running");
     return view;
   }
 
@@ -167,7 +167,9 @@ export class ScenarioCluster {
     const [, name, capacity, zone, version] =
       /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([13]))?$/.exec(word) ?? [];
     if (name === undefined || name.length > 16 || this.nodes.has(name))
-      throw new ScenarioError(`${word} is no name for a new node`);
+      throw new ScenarioError(
+        `cannot add node "${word}": the syntax is invalid, or the name is too long or already in use`,
+      );
     const own = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
     const config = version === undefined ? own : olderConfig(own, version === "1" ? 1 : 3);
     const node = this.simulator.add({ name, id: idOf(name), config, found, seeds: seed === undefined ? [] : [seed] });
@@ -177,7 +179,7 @@ export class ScenarioCluster {
 
   light([name = "", via, ...rest]: readonly string[]): void {
     if (!/^[a-z][a-z0-9]{0,15}$/.test(name) || this.nodes.has(name) || via !== "via")
-      throw new ScenarioError(`${name} is no name for a new light client`);
+      throw new ScenarioError(`cannot add light client "${name}": expected a valid, unused name followed by "via"`);
     const config = { ...this.#config, linksMax: numbersOf(rest).get("links") ?? this.#config.linksMax };
     const seeds = this.several(rest.filter((word) => !word.includes("=")));
     this.nodes.set(name, this.simulator.add({ name, id: idOf(name), config, seeds, light: true }));
@@ -187,7 +189,7 @@ export class ScenarioCluster {
     const [name, version] = words;
     const node = this.node(name);
     const older = version === "1" ? 1 : version === "3" ? 3 : undefined;
-    if (older === undefined && version !== "newest") throw new ScenarioError("build which version: 1, 3 or newest?");
+    if (older === undefined && version !== "newest") throw new ScenarioError("build needs a version: 1, 3 or newest");
     const { capacity, zone } = this.simulator.configOf(node);
     const newer = { ...this.#config, capacity, zone };
     this.simulator.close(node);
@@ -207,14 +209,14 @@ export class ScenarioCluster {
 
   leave(node: NodeId): void {
     this.simulator.changeMembership(node, { kind: "leave", planned: undefined }, (refusal) => {
-      if (refusal !== undefined) this.transcript.tell(node, `= does not leave: ${refusal.code}`, true);
+      if (refusal !== undefined) this.transcript.log(node, `= does not leave: ${refusal.code}`, true);
     });
   }
 
   remove(node: NodeId, at: NodeId, waits: boolean): void {
     let answered = false;
     this.simulator.changeMembership(at, { kind: "remove", node, force: true, planned: undefined }, (refusal) => {
-      if (refusal !== undefined) this.transcript.tell(at, `= does not remove it: ${refusal.code}`, true);
+      if (refusal !== undefined) this.transcript.log(at, `= does not remove it: ${refusal.code}`, true);
       answered = true;
     });
     const until = this.simulator.now + (waits ? SETTLE_MS_MAX : 0);
@@ -234,7 +236,7 @@ export class ScenarioCluster {
       this.convergence.checkNothingLost();
       return;
     }
-    throw new Error(`no rest within ${SETTLE_MS_MAX} ms: ${missing ?? "it changes all the time"}`);
+    throw new Error(`the cluster did not settle within ${SETTLE_MS_MAX} ms: ${missing ?? "its state keeps changing"}`);
   }
 
   /** Call this after a node's disk was restored from a backup, since the node may then repeat an incarnation. */

@@ -11,7 +11,8 @@ export type LoadFigures = Record<"ok" | "overloaded" | "failed" | "hints" | "for
 export function runLoad(cluster: ScenarioCluster, [number, span, ...names]: readonly string[]): LoadFigures {
   const { simulator: world, transcript, history, notes } = cluster;
   const [count, spanMs, writers] = [Number(number), duration(span), cluster.several(names)];
-  if (!Number.isInteger(count) || writers.length === 0) throw new ScenarioError("load how many puts, and where?");
+  if (!Number.isInteger(count) || writers.length === 0)
+    throw new ScenarioError("load needs a number of puts and at least one node: load COUNT DURATION NODE...");
   const figures: LoadFigures = { ok: 0, overloaded: 0, failed: 0, hints: 0, forwarded: 0, slowest: 0 };
   const put = (i: number, startedAt: Millis): void => {
     const key = `load/${history.keys.size}` as Key;

@@ -37,7 +37,7 @@ export class ScenarioTables {
   readonly #pictures = new Map<NodeId, DiskPicture>();
   /** The last answer of each node. */
   readonly #results = new Map<NodeId, TableResult | undefined>();
-  readonly #drawn = Prng.fromNumber(2);
+  readonly #prng = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
   /** The log index reported by the last reply. */
   #committed = 0;
@@ -51,11 +51,11 @@ export class ScenarioTables {
   request(name: string, [verb = "", path = "", ...rest]: readonly string[]): boolean {
     if (verb === "table") this.#define(this.#cluster.node(name), path, rest);
     else if (verb === "plan") {
-      const result = this.#ask(this.#cluster.node(name), { kind: "plan-recovery" });
+      const result = this.#sendRequest(this.#cluster.node(name), { kind: "plan-recovery" });
       this.#plan = result?.outcome === "plan" ? result.plan : undefined;
     } else if (verb === "recover") {
-      if (this.#plan === undefined) throw new ScenarioError("there is no plan yet");
-      this.#ask(this.#cluster.node(name), { kind: "recover", plan: this.#plan });
+      if (this.#plan === undefined) throw new ScenarioError("there is no recovery plan yet");
+      this.#sendRequest(this.#cluster.node(name), { kind: "recover", plan: this.#plan });
     } else if (!this.#isItem(path)) return false;
     else if (verb === "get") this.#get(this.#cluster.node(name), path, rest);
     else if (verb === "put" || verb === "update" || verb === "delete") {
@@ -94,7 +94,7 @@ export class ScenarioTables {
       case "version":
         return last !== undefined && "items" in last ? (last.items[0]?.version ?? 0) : 0;
       case "left-behind": {
-        const result = this.#ask(node, { kind: "left-behind" }, [], false);
+        const result = this.#sendRequest(node, { kind: "left-behind" }, [], false);
         if (result?.outcome !== "read") return outcomeOf(result);
         const items = result.items.map(({ text }) => JSON.parse(text!) as LeftItem);
         return items.map(({ item }) => (item === null ? "deleted" : formatItem(item))).join(", ") || "nothing";
@@ -108,7 +108,8 @@ export class ScenarioTables {
     const { simulator } = this.#cluster;
     const until = simulator.now + TIMEOUT_MS;
     while (this.look(node, ["role"]) !== role)
-      if (simulator.now > until || !simulator.step()) throw new Error(`it is not ${role} within ${TIMEOUT_MS} ms`);
+      if (simulator.now > until || !simulator.step())
+        throw new Error(`the node did not become ${role} within ${TIMEOUT_MS} ms`);
   }
 
   keepPicture(node: NodeId): void {
@@ -126,14 +127,15 @@ export class ScenarioTables {
   /** Restarts the node with this value of the option `tableVotes`. */
   setVotes(node: NodeId, tableVotes: string | undefined): void {
     const { simulator } = this.#cluster;
-    if (tableVotes !== "servers" && tableVotes !== "shared") throw new ScenarioError("the rule is servers or shared");
+    if (tableVotes !== "servers" && tableVotes !== "shared")
+      throw new ScenarioError('tableVotes must be "servers" or "shared"');
     simulator.close(node);
     simulator.reconfigure(node, { ...simulator.configOf(node), tableVotes });
     simulator.restart(node);
   }
 
   resign(node: NodeId): void {
-    this.#ask(node, { kind: "resign" });
+    this.#sendRequest(node, { kind: "resign" });
     this.#cluster.simulator.closeInOrder(node);
   }
 
@@ -156,7 +158,7 @@ export class ScenarioTables {
     } = Object.fromEntries(words.map((word) => word.split("=") as [string, string]));
     const settings = { partition, expires, partitionType: type as KeyType | undefined };
     this.#settings.set(table, settings);
-    this.#ask(node, { kind: "define", table, settings, operation: this.#drawn.hex(16) }, words);
+    this.#sendRequest(node, { kind: "define", table, settings, operation: this.#prng.hex(16) }, words);
   }
 
   #keyOf(path: string): { readonly table: string; readonly key: Item } {
@@ -165,7 +167,11 @@ export class ScenarioTables {
   }
 
   #get(node: NodeId, path: string, words: readonly string[]): TableResult | undefined {
-    return this.#ask(node, { kind: "get", keys: [this.#keyOf(path)], isEventual: words.includes("eventual") }, words);
+    return this.#sendRequest(
+      node,
+      { kind: "get", keys: [this.#keyOf(path)], isEventual: words.includes("eventual") },
+      words,
+    );
   }
 
   /** Formats the attributes of the item that was read, omitting its key and expiry. */
@@ -184,7 +190,8 @@ export class ScenarioTables {
     const [set, add]: [Record<string, Json>, Record<string, number>] = [{}, {}];
     for (const word of words.slice(0, at)) {
       const [, name, sign, value = ""] = /^([\w.]+)([=+])(.+)$/.exec(word) ?? [];
-      if (name === undefined) throw new ScenarioError(`${word} is no attribute; by=ada and sold+1 are`);
+      if (name === undefined)
+        throw new ScenarioError(`expected an attribute such as by=ada or sold+1, but got ${word}`);
       if (sign === "+") add[name] = Number(value);
       else set[name] = this.#valueOf(value);
     }
@@ -195,9 +202,9 @@ export class ScenarioTables {
     const { table, key } = this.#keyOf(path);
     const what = kind === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
     const name = all.find((word) => word.startsWith("op="));
-    const operation = this.#operations.get(name ?? "") ?? { operation: this.#drawn.hex(16), since: this.#committed };
+    const operation = this.#operations.get(name ?? "") ?? { operation: this.#prng.hex(16), since: this.#committed };
     if (name !== undefined) this.#operations.set(name, operation);
-    this.#ask(node, { kind: "write", writes: [{ table, kind, ...what, condition: tests }], ...operation }, all);
+    this.#sendRequest(node, { kind: "write", writes: [{ table, kind, ...what, condition: tests }], ...operation }, all);
   }
 
   #valueOf(word: string): Json {
@@ -208,7 +215,7 @@ export class ScenarioTables {
   }
 
   /** Sends a request and returns its result; undefined if there is no reply or the request has the option `later`. */
-  #ask(node: NodeId, ask: TableAsk, words: readonly string[] = [], showsItems = true): TableResult | undefined {
+  #sendRequest(node: NodeId, ask: TableAsk, words: readonly string[] = [], showsItems = true): TableResult | undefined {
     const { simulator } = this.#cluster;
     this.#results.delete(node);
     this.#clients.awaitAnswer(node, words.includes("later"), (answer) =>

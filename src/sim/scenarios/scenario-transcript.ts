@@ -37,7 +37,7 @@ const BACKGROUND: ReadonlySet<Note["what"]> = new Set<Note["what"]>([
 
 export class ScenarioTranscript {
   readonly names: Names;
-  /** While this is set, only `admission` trace events and other lines marked `evenIfQuiet` are logged by `tell`. */
+  /** While this is set, only `admission` trace events and other lines marked `evenIfQuiet` are logged by `log`. */
   quiet = false;
   /** The virtual time that the transcript shows as 0. */
   startsAt: Millis = 0;
@@ -63,7 +63,7 @@ export class ScenarioTranscript {
   }
 
   /** Adds a timestamped line about a node. */
-  tell(node: NodeId, text: string, evenIfQuiet = false): void {
+  log(node: NodeId, text: string, evenIfQuiet = false): void {
     if (this.quiet && !evenIfQuiet) return;
     this.add(`${formatTime(this.#simulator.now - this.startsAt)} ${this.#simulator.nameOf(node)} ${text}`);
   }
@@ -72,16 +72,16 @@ export class ScenarioTranscript {
     if (this.#shown === "answers") return;
     const { names } = this;
     if (this.#shown === "messages" && event.kind === "message-received" && isAboutKeys(event.message))
-      this.tell(node, `< ${names.node(event.from)}: ${formatMessage(event.message, names)}`);
+      this.log(node, `< ${names.node(event.from)}: ${formatMessage(event.message, names)}`);
     for (const effect of effects) {
-      if (effect.kind === "note" && this.#tells(effect.note))
-        this.tell(node, `* ${formatNote(effect.note, names)}`, effect.note.what === "admission");
+      if (effect.kind === "note" && this.#shouldLog(effect.note))
+        this.log(node, `* ${formatNote(effect.note, names)}`, effect.note.what === "admission");
       else if (this.#shown === "messages" && effect.kind === "send" && isAboutKeys(effect.message))
-        this.tell(node, `> ${names.node(effect.to)}: ${formatMessage(effect.message, names)}`);
+        this.log(node, `> ${names.node(effect.to)}: ${formatMessage(effect.message, names)}`);
     }
   }
 
-  #tells(note: Note): boolean {
+  #shouldLog(note: Note): boolean {
     if (this.#shown === "events" && BACKGROUND.has(note.what)) return false;
     return (
       isNotable(note) ||

@@ -17,14 +17,14 @@ export function idOf(name: string): NodeId {
 
 export function kindOf(word: string | undefined): Message["kind"] | undefined {
   const kind = messageKinds.find((one) => one === word);
-  if (word !== undefined && kind === undefined) throw new ScenarioError(`${word} is no kind of message`);
+  if (word !== undefined && kind === undefined) throw new ScenarioError(`unknown message kind "${word}"`);
   return kind;
 }
 
 /** Converts `3s` or `200ms` to milliseconds. */
 export function duration(word: string | undefined): Millis {
   const match = /^(\d+)(ms|s|min|h)$/.exec(word ?? "");
-  if (match === null) throw new ScenarioError(`${word ?? "nothing"} is no duration; 3s and 200ms are`);
+  if (match === null) throw new ScenarioError(`expected a duration such as 3s or 200ms, but got ${word ?? "nothing"}`);
   const unit = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000 }[match[2] as "ms" | "s" | "min" | "h"];
   return Number(match[1]) * unit;
 }
@@ -37,7 +37,7 @@ export function signedDuration(word = ""): Millis {
 /** Converts `50x` to the number 50. */
 export function factor(word: string | undefined): number {
   const match = /^(\d+)x$/.exec(word ?? "");
-  if (match === null) throw new ScenarioError(`${word ?? "nothing"} is no factor; 50x is`);
+  if (match === null) throw new ScenarioError(`expected a factor such as 50x, but got ${word ?? "nothing"}`);
   return Number(match[1]);
 }
 

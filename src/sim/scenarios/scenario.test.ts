@@ -37,12 +37,12 @@ describe("the language", () => {
     expect(() => runScenario("cluster a\n\na dance")).toThrow(ScenarioError);
     expect(() => runScenario("cluster a\n\na dance")).toThrow(/^line 3: /);
     expect(() => runScenario("heal")).toThrow(/no cluster/);
-    expect(() => runScenario("cluster a b\nwait 3")).toThrow(/no duration/);
-    expect(() => runScenario("cluster a b\nslow a 3")).toThrow(/no factor/);
+    expect(() => runScenario("cluster a b\nwait 3")).toThrow(/expected a duration/);
+    expect(() => runScenario("cluster a b\nslow a 3")).toThrow(/expected a factor/);
     expect(() => runScenario("cluster a b\ncut a z")).toThrow(/no node z/);
-    expect(() => runScenario("cluster a b\njoin a")).toThrow(/no name for a new node/);
-    expect(() => runScenario("cluster a b\ncheck a weather = fine")).toThrow(/check what of a/);
-    expect(() => runScenario("cluster a b\ndrop a b smalltalk")).toThrow(/no kind of message/);
+    expect(() => runScenario("cluster a b\njoin a")).toThrow(/cannot add node "a"/);
+    expect(() => runScenario("cluster a b\ncheck a weather = fine")).toThrow(/unknown property in a check of a/);
+    expect(() => runScenario("cluster a b\ndrop a b smalltalk")).toThrow(/unknown message kind/);
     expect(() => runScenario("cluster a b\na put x y seen")).toThrow(/no context/);
   });
 
@@ -50,7 +50,7 @@ describe("the language", () => {
     const transcript = runScenario("# a story\nseed 113 without=crashes,loss callers=1");
     expect(transcript).toMatch(/^# a story\nseed 113 without=crashes,loss callers=1\n {2}/);
     expect(transcript).toMatch(/holds; \d+ puts acknowledged, transcript [0-9a-f]{8}\n$/);
-    expect(() => runScenario("seed 3 with=everything")).toThrow(/no options/);
+    expect(() => runScenario("seed 3 with=everything")).toThrow(/invalid options/);
   });
 
   test("the same script gives the same transcript", () => {
@@ -78,7 +78,7 @@ describe("the language", () => {
       "owners carts/bob = c b a",
     ]) {
       expect(() => runScenario(`${put}check ${check}`), check).toThrow(ScenarioFailure);
-      expect(() => runScenario(`${put}check ${check}`), check).toThrow(/^line 5, check .*: not so: /);
+      expect(() => runScenario(`${put}check ${check}`), check).toThrow(/^line 5, check .*: the actual value is /);
     }
     expect(() => runScenario(`${put}check a answer = none`)).toThrow(/a put carts\/bob eggs/);
     const so = "a get carts/bob = eggs, milk\ncheck a answer = ok\ncheck a hints = 0\ncheck copies carts/bob milk >= 2";
@@ -90,7 +90,7 @@ describe("the language", () => {
     const cluster = "cluster s:0 a b c n=3 r=2 w=2\nshow answers\ncheck owners carts/bob = a b c\n";
     const script = `${cluster}drop a c replica-put\na put carts/bob milk\nwipe a x\nwipe b y\n`;
     expect(() => runScenario(`${script}check lost nothing`)).toThrow(/no-lost-write: put 0 of carts\/bob/);
-    expect(() => runScenario(`${script}check copies carts/bob milk >= 1`)).toThrow(/not so: 0/);
+    expect(() => runScenario(`${script}check copies carts/bob milk >= 1`)).toThrow(/the actual value is 0/);
   });
 
   test("a broken invariant is the cause of the failure", () => {
@@ -105,7 +105,7 @@ describe("the language", () => {
 
   test("a cluster that does not settle ends the scenario", () => {
     expect(() => runScenario(`${calm}partition a | b c\nwait 8s\na put carts/bob milk w=1\nsettle`)).toThrow(
-      /no rest within/,
+      /the cluster did not settle within/,
     );
   });
 

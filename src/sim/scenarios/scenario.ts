@@ -59,7 +59,7 @@ function replaySeed(line: string): readonly string[] {
   const [, number, ...words] = line.split(/\s+/);
   const seed = Number(number);
   const options = parseOptions(words);
-  if (options === undefined) throw new ScenarioError(`seed ${seed}: ${words.join(" ")} are no options`);
+  if (options === undefined) throw new ScenarioError(`seed ${seed}: invalid options "${words.join(" ")}"`);
   const { failure, shape, actions, acknowledged, transcriptHash, timeline } = runSeed(seed, {
     ...options,
     trace: true,
@@ -159,7 +159,7 @@ class Scenario {
 }
 
 function limitDisks(cluster: ScenarioCluster, [rate = "", ...names]: readonly string[]): void {
-  if (!/^[1-9]\d*\/s$/.test(rate)) throw new ScenarioError(`${rate} is no rate`);
+  if (!/^[1-9]\d*\/s$/.test(rate)) throw new ScenarioError(`expected a rate such as 100/s, but got "${rate}"`);
   const limited = (profile: StorageProfile) => ({ ...profile, commitsPerSecond: Number.parseInt(rate) });
   if (names.length === 0) cluster.simulator.setStorageProfile(limited);
   for (const disk of cluster.several(names).map((node) => cluster.simulator.diskOf(node)))
@@ -169,16 +169,17 @@ function limitDisks(cluster: ScenarioCluster, [rate = "", ...names]: readonly st
 function drop(cluster: ScenarioCluster, words: readonly string[]): void {
   const [from, to, word, count = "1"] = words;
   const kind = kindOf(word);
-  if (kind === undefined || !/^\d+$/.test(count)) throw new ScenarioError("drop what?");
+  if (kind === undefined || !/^\d+$/.test(count))
+    throw new ScenarioError("drop needs a message kind and an optional integer count: drop FROM TO KIND [COUNT]");
   cluster.simulator.network.drop(cluster.node(from), cluster.node(to), kind, Number(count));
 }
 
 function fail(cluster: ScenarioCluster, words: readonly string[]): void {
   const [name, what, count = "", ...how] = words;
   const disk = cluster.simulator.diskOf(cluster.node(name));
-  if (!/^\d+$/.test(count)) throw new ScenarioError("fail how many?");
+  if (!/^\d+$/.test(count)) throw new ScenarioError("fail needs an integer count: fail NODE reads|commits COUNT");
   if (what === "reads") return disk.failReads(Number(count));
-  if (what !== "commits") throw new ScenarioError("fail reads or commits?");
+  if (what !== "commits") throw new ScenarioError('fail needs "reads" or "commits" after the node name');
   const stores: readonly Write["store"][] = ["records", "hints", "meta", "leaves"];
   const store = stores.find((one) => how.includes(one));
   disk.failCommits(Number(count), store, how.includes("applied"));

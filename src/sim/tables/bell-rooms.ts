@@ -98,7 +98,7 @@ export class RoomOfGroups implements Room {
   readonly #prng: Prng;
   /** One for each running node. */
   readonly #desks = new Map<NodeId, Desk>();
-  readonly #asked: Answered[] = [];
+  readonly #requests: Answered[] = [];
   #members: readonly GroupMember[] = [];
 
   constructor(seed: number, time = new EventQueue()) {
@@ -140,7 +140,7 @@ export class RoomOfGroups implements Room {
   }
 
   ask(node: NodeId, ask: TableAsk, answered: Answered): void {
-    this.#step(node, { kind: "client", request: this.#asked.push(answered) - 1, ask });
+    this.#step(node, { kind: "client", request: this.#requests.push(answered) - 1, ask });
   }
 
   groupOf(node: NodeId): Group | undefined {
@@ -168,7 +168,7 @@ export class RoomOfGroups implements Room {
     node.wall += time.now - node.now;
     node.now = time.now;
     for (const effect of node.step(event))
-      if (effect.kind === "answer") this.#asked[effect.request]!(effect.result);
+      if (effect.kind === "answer") this.#requests[effect.request]!(effect.result);
       else if (effect.kind === "store") {
         cost.stores++;
         time.after(this.#sample(FLUSH_MS), () => this.#step(id, { kind: "stored" }));

@@ -222,7 +222,7 @@ export function sleepingCost(groups: number): { readonly awake: Cost; readonly a
     const room = new RoomOfGroups(seed, time);
     const [pupils, tab] = [new Pupils(room), room.open(["a", "b", "c", "d"])[0]!];
     pupils.define(tab);
-    assert(pupils.canWrite(tab), "a calm group does not write");
+    assert(pupils.canWrite(tab), "a write failed in a group without faults");
     return { room, pupils, tab };
   });
   const takeCost = (): Cost => {

@@ -54,7 +54,7 @@ export class GroupChecker {
   readonly #seen = new Map<NodeId, Seen>();
   readonly #leaders = new Map<string, NodeId>();
   /** The era that was bootstrapped last, keyed by the members that its founder knew. */
-  readonly #founded = new Map<string, string>();
+  readonly #bootstrapped = new Map<string, string>();
   readonly #branches = new BranchChecker();
   /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
@@ -189,7 +189,7 @@ export class GroupChecker {
     if (!isLater && !isKept && !isVoid)
       throw new InvariantViolation(
         "durable-before-ack",
-        `${this.#name(node)} votes in term ${message.term} before that is flushed`,
+        `${this.#name(node)} votes in term ${message.term} before the vote is flushed`,
       );
   }
 
@@ -197,11 +197,14 @@ export class GroupChecker {
     this.#count(`table ${change}`);
     if (this.mayBranch(era)) return;
     if (change === "diverged")
-      throw new InvariantViolation("same-log", `${this.#name(node)} finds two histories, but no disk was restored`);
+      throw new InvariantViolation("same-log", `${this.#name(node)} detects diverged logs, but no disk was restored`);
     if (change !== "elected") return;
     const other = this.#leaders.get(`${era} ${term}`);
     if (other !== undefined)
-      throw new InvariantViolation("one-leader", `${this.#name(other)} and ${this.#name(node)} lead term ${term}`);
+      throw new InvariantViolation(
+        "one-leader",
+        `${this.#name(other)} and ${this.#name(node)} are both leaders of term ${term}`,
+      );
     this.#leaders.set(`${era} ${term}`, node);
     const committed = this.tree.committed.get(era)!;
     const seen = this.#seen.get(node);
@@ -220,7 +223,7 @@ export class GroupChecker {
     const slowest = call.at + Math.min(...[...this.#skews.values()].map(({ least }) => least));
     for (const { table, key } of call.ask.keys)
       if (expiryOf(state, find(state, table, key)) < slowest - CLOCK_SLACK_MS)
-        throw new InvariantViolation("expiry", `${call.name} shows an item that has expired by all clocks`);
+        throw new InvariantViolation("expiry", `${call.name} returned an item that has expired on every clock`);
   }
 
   #mayBeOfBranch(result: TableResult): boolean {
@@ -255,7 +258,7 @@ export class GroupChecker {
     if (clocks.length < (isAlone ? 1 : 2))
       throw new InvariantViolation(
         "expiry",
-        `${this.#name(leader)} deletes ${nameOfItem(table, key)}, which has expired by ${clocks.length} clocks`,
+        `${this.#name(leader)} deletes ${nameOfItem(table, key)}, which has expired on only ${clocks.length} clocks`,
       );
   }
 
@@ -269,9 +272,9 @@ export class GroupChecker {
       const isPlanned = this.mayBranch("") || this.#plans.some(({ era, source }) => era === "" && source === node);
       if (!isPlanned) this.#checkBootstrap(node);
       // If a crash kept a bootstrap from reaching the disk, it elects no leader, and any node may bootstrap again.
-      if (this.#leaders.has(`${this.#founded.get(members.join())} 1`) && !isPlanned)
-        throw new InvariantViolation("one-leader", `${members.join(" ")} have founded two groups`);
-      if (!isPlanned) this.#founded.set(members.join(), note.era);
+      if (this.#leaders.has(`${this.#bootstrapped.get(members.join())} 1`) && !isPlanned)
+        throw new InvariantViolation("one-leader", `${members.join(" ")} have bootstrapped two groups`);
+      if (!isPlanned) this.#bootstrapped.set(members.join(), note.era);
       this.tree.beginEra(replica, undefined, now);
     } else if (note.change === "recovered") {
       // The winner of two branches begins an era without a plan, and a plan promises nothing about a branch.
@@ -297,7 +300,7 @@ export class GroupChecker {
     if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
     for (const [era, { index }] of this.tree.committed)
       if (index > 0 && members.some((member) => era.includes(member.node)))
-        throw new InvariantViolation("one-leader", `${this.#name(node)} founds a second group`);
+        throw new InvariantViolation("one-leader", `${this.#name(node)} bootstraps a second group`);
   }
 
   /**
@@ -306,7 +309,7 @@ export class GroupChecker {
    */
   #violationOf(plan: RecoveryPlan, { log }: Replica, seen: Seen | undefined): string | undefined {
     if (plan.lastIndex === 0 || plan.isDoubtful) return undefined;
-    if (seen === undefined) return "from rows that it doubts, and the plan did not say so";
+    if (seen === undefined) return "from untrusted rows, and the plan did not report that";
     const difference = differenceOf(log.rows.all(), seen.last.state);
     if (difference !== undefined) return `with ${difference}`;
     let named: Logged | undefined = seen.last;

@@ -183,7 +183,7 @@ describe("the checker finds", () => {
     checker.begin(put, "it");
     checker.apply(START, 1, "x");
     const rival = checker.apply(START, 1, "x");
-    expect(() => checker.apply(rival, 2, "x")).toThrow(/^once: it is entry 1 and 2/);
+    expect(() => checker.apply(rival, 2, "x")).toThrow(/^once: it was applied twice, as entries 1 and 2/);
   });
 
   test("a write that takes effect after all its calls were told that it would not", () => {

@@ -90,10 +90,12 @@ export class HistoryChecker {
    */
   apply(before: Moment, index: number, id: string, isRefused = false): Moment {
     const operation = this.#operations.get(id);
-    if (operation === undefined) throw new InvariantViolation("linearizable", `nobody has asked for entry ${index}`);
+    if (operation === undefined)
+      throw new InvariantViolation("linearizable", `entry ${index} matches no client request`);
     const { first, indexes } = operation;
     const earlier = indexes.find((each) => momentAt(before, each)?.operation === id);
-    if (earlier !== undefined) throw new InvariantViolation("once", `${first.name} is entry ${earlier} and ${index}`);
+    if (earlier !== undefined)
+      throw new InvariantViolation("once", `${first.name} was applied twice, as entries ${earlier} and ${index}`);
     indexes.push(index);
     operation.wasRefused = operation.wasRefused === true || isRefused;
     this.#checkRefusal(operation);
@@ -107,7 +109,7 @@ export class HistoryChecker {
     const first = this.#operations.get(moment.operation ?? "")?.first;
     const shown = first?.shown.get(era)?.index ?? -1;
     if (first !== undefined && moment.index <= shown)
-      fail(first, `is entry ${moment.index}, but entry ${shown} was shown before it began`);
+      fail(first, `was committed as entry ${moment.index}, but entry ${shown} was visible before the request began`);
   }
 
   end(call: Call, result: TableResult): void {
@@ -126,7 +128,7 @@ export class HistoryChecker {
     const isReuse = ask.kind === "write" && operation?.first.ask.kind === "write" && differ(ask, operation.first.ask);
     if (failure.code === "invalid" && failure.isReused === true) {
       if (isReuse) return;
-      throw new InvariantViolation("once", `${call.name} was told that its operation id belongs to another write`);
+      throw new InvariantViolation("once", `${call.name} was wrongly rejected for reusing an operation id`);
     }
     // All other failures are log entries, which keep the operation from being committed again.
     const isUnlogged = ["no-majority", "overloaded", "not-ready", "forgotten", "older-node"].includes(failure.code);
@@ -135,29 +137,33 @@ export class HistoryChecker {
       this.#checkRefusal(operation);
     }
     if (failure.code === "invalid" && operation?.wasRefused === false)
-      throw new InvariantViolation("refused", `${call.name} was told that it is invalid, but is in a log`);
+      throw new InvariantViolation("refused", `${call.name} was rejected as invalid, but is in a log`);
     // The failure does not report its era, and a retried operation gets its first result.
     if (failure.code !== "no-table" || this.#committed.size > 1) return;
     for (const { state } of (operation?.first.shown ?? shown).values())
-      if (state.tables.has(failure.table)) fail(call, `was told that there is no table ${failure.table}`);
+      if (state.tables.has(failure.table)) fail(call, `wrongly reported that table ${failure.table} does not exist`);
   }
 
   #checkRefusal({ first, open, indexes }: Operation): void {
     if (open === 0 && indexes.length > 0)
-      throw new InvariantViolation("refused", `${first.name} was told that nothing was written, but is in a log`);
+      throw new InvariantViolation("refused", `${first.name} reported that nothing was written, but is in a log`);
   }
 
   #checkWrite(call: Call, ask: WriteAsk, { report, failed, items }: Answer<"written">): void {
     const first = this.#operations.get(ask.operation)!.first.ask;
     if (ask.kind === "write" && first.kind === "write" && differ(ask, first))
-      throw new InvariantViolation("once", `${call.name} was given the answer of another write with its operation id`);
+      throw new InvariantViolation(
+        "once",
+        `${call.name} returned the result of a different write with the same operation id`,
+      );
     // An era that began from untrusted rows has no known past here, but may remember operations from that past.
     const isBeforeAll = momentAt(this.#committed.get(report.era), report.index) === undefined;
     if (isBeforeAll && this.#operations.get(ask.operation)?.indexes.includes(report.index) === true) return;
     const moment = this.#committedAt(call, report.era, report.index);
-    if (moment.operation !== ask.operation) fail(call, `was answered by entry ${report.index}, which is another's`);
+    if (moment.operation !== ask.operation)
+      fail(call, `returned the result of entry ${report.index}, which belongs to another request`);
     if (failed !== moment.failed)
-      fail(call, `was told that the failed condition is ${failed ?? "none"}, but it is ${moment.failed ?? "none"}`);
+      fail(call, `reported failed condition ${failed ?? "none"}, but the model expects ${moment.failed ?? "none"}`);
     if (ask.kind === "write" && items.length > 0) {
       const expected = ask.writes.map(({ table, item }) => find(moment.state, table, item));
       assertSame(call, items.map(describeItem), expected.map(describeItem), `after entry ${moment.index}`);
@@ -192,7 +198,10 @@ export class HistoryChecker {
   #checkChanges(call: Call, { table, since }: TableAsk & { kind: "changes" }, answer: Answer<"changes">): void {
     const [from, to] = [placeOf(since ?? answer.cursor), placeOf(answer.cursor)];
     if (from.era !== to.era || to.index < from.index)
-      throw new InvariantViolation("changes", `${call.name} led from ${since} to ${answer.cursor}`);
+      throw new InvariantViolation(
+        "changes",
+        `${call.name} moved its cursor backwards or to another era, from ${since} to ${answer.cursor}`,
+      );
     const last = this.#committedAt(call, to.era, to.index - 1);
     const changes: ModelItem[] = [];
     for (let at: Moment | undefined = last; at !== undefined && at.index >= from.index; at = at.before)
@@ -206,7 +215,10 @@ export class HistoryChecker {
         `${nameOfItem(table, keyIn(last.state, table, change.key))}@${change.version} ${describeItem(change)}`,
     );
     if (told.join() !== expected.join())
-      throw new InvariantViolation("changes", `${call.name} was told ${listed(told)}, not ${listed(expected)}`);
+      throw new InvariantViolation(
+        "changes",
+        `${call.name} returned ${listed(told)}, but the model expects ${listed(expected)}`,
+      );
     answer.changes.forEach(({ cursor, version }, i) =>
       this.#passed.set(cursor, passed + i + 1 - changes.findIndex((change) => change.version === version)),
     );
@@ -214,7 +226,7 @@ export class HistoryChecker {
 
   #committedAt(call: Call, era: string, index: number): Moment {
     const moment = momentAt(this.#committed.get(era), index);
-    if (moment?.index !== index) fail(call, `was answered by entry ${index}, which is not committed`);
+    if (moment?.index !== index) fail(call, `returned a result from entry ${index}, which is not committed`);
     return moment;
   }
 
@@ -233,7 +245,8 @@ export function placeOf(cursor: string): { readonly era: string; readonly index:
 }
 
 function assertSame(call: Call, told: readonly string[], expected: readonly string[], when: string): void {
-  if (told.join() !== expected.join()) fail(call, `was told ${listed(told)}, but it was ${listed(expected)} ${when}`);
+  if (told.join() !== expected.join())
+    fail(call, `returned ${listed(told)}, but the state was ${listed(expected)} ${when}`);
 }
 
 function listed(texts: readonly string[]): string {

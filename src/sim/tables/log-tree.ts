@@ -60,12 +60,16 @@ export class LogTree {
     while (index > log.base.index && !this.#compared.has(log.entry(index)!)) index--;
     const made: Logged[] = [];
     let before = this.at(era, { index, term: log.termAt(index)! });
-    if (before === undefined) throw new InvariantViolation("same-log", `no leader has made entry ${index} of ${name}`);
+    if (before === undefined)
+      throw new InvariantViolation("same-log", `entry ${index} in the log of ${name} was not created by any leader`);
     for (let entry = log.entry(++index); entry !== undefined; entry = log.entry(++index)) {
       let logged = this.at(era, { index, term: entry.term });
       if (logged === undefined) made.push((logged = this.#add(era, before, entry, now)));
       else if (logged.before !== before || textOf(logged.entry!) !== textOf(entry))
-        throw new InvariantViolation("same-log", `${name} has another log up to entry ${index} of term ${entry.term}`);
+        throw new InvariantViolation(
+          "same-log",
+          `the log of ${name} diverges at or before entry ${index} of term ${entry.term}`,
+        );
       this.#compared.add(entry);
       before = logged;
     }
@@ -79,7 +83,7 @@ export class LogTree {
     if (!contains(entry, last))
       throw new InvariantViolation(
         "committed-stays",
-        `${name} commits ${placeText(entry)}, which does not agree with ${placeText(last)}, committed before`,
+        `${name} commits ${placeText(entry)}, which conflicts with the previously committed ${placeText(last)}`,
       );
     const fresh: Logged[] = [];
     for (let at = entry; at !== last; at = at.before!) fresh.unshift(at);

@@ -71,7 +71,7 @@ const sleeps = Object.values(sleeping.asleep).every((count) => count === 0) && s
 const passed = recoveriesWithServers === 0 && lostWithoutRecovery === 0 && sleeps;
 const seconds = Math.round((performance.now() - startedAt) / 1_000);
 const costs = Object.entries(sleeping.asleep).map(([name, count]) => `${count} ${name}`);
-say("\nearly: while three tabs or more were open. lost: answered writes that a recovery lost.");
+say("\nearly: while three or more tabs were open. lost: acknowledged writes that a recovery lost.");
 say(`Recoveries with tableVotes "servers": ${recoveriesWithServers}.`);
 say(`Writes lost without a recovery: ${lostWithoutRecovery}.`);
 say(`${SLEEPING_GROUPS} groups asleep for an hour: ${costs.join(", ")}; ${sleeping.woke} served again afterwards.`);

@@ -104,7 +104,7 @@ export class TableRun {
    * Call this about once a second after the faults have healed. It recovers the tables if necessary, because a voter
    * cannot leave the cluster until there is a leader.
    */
-  mend(): void {
+  repair(): void {
     const { now } = this.#simulator;
     this.#healedAt = Math.min(this.#healedAt, now);
     if (now - this.#healedAt < CALM_MS || this.#hasMajority(this.#callers.members)) return;
@@ -117,14 +117,17 @@ export class TableRun {
     if (this.#callers.members.length === 0) return;
     yield* this.#awaitMajority();
     const node = this.#prng.pick(this.#callers.members)!;
-    for (const table of Object.keys(SETTINGS)) this.#demand(node, this.#callers.define(table), "at rest");
+    for (const table of Object.keys(SETTINGS)) this.#assertServed(node, this.#callers.define(table), "at rest");
     yield* this.#awaitService();
     yield* this.#checkStreams();
     yield* this.#checkRest();
     const { activity } = this.#checker;
     yield simulator.now + QUIET_MS;
     if (this.#checker.activity > activity)
-      throw new InvariantViolation("quiet", "the tables' group sends or writes, although nobody has asked it anything");
+      throw new InvariantViolation(
+        "quiet",
+        "the table group sends messages or writes to disk while it has no requests",
+      );
     yield* this.#checkFailover();
   }
 
@@ -158,7 +161,8 @@ export class TableRun {
     const until = simulator.now + REST_MS_MAX;
     // Only a leader compares branches, and only a request triggers an election.
     for (let rounds = this.#checker.mayBranch() ? 2 : 0; rounds-- > 0 || !this.#hasMajority(this.#callers.members);) {
-      if (simulator.now > until) throw new InvariantViolation("recovery", "no recovery brings back a majority");
+      if (simulator.now > until)
+        throw new InvariantViolation("recovery", "recovery did not restore a majority in time");
       this.#callers.ask(this.#prng.pick(this.#callers.members), this.#callers.get(), 2_000, () => this.#operate());
       yield simulator.now + 5_000;
     }
@@ -167,10 +171,11 @@ export class TableRun {
   // Service
 
   #assertService(nodes: readonly NodeId[], where: string): void {
-    for (const ask of [this.#callers.add(), this.#callers.get()]) this.#demand(this.#prng.pick(nodes)!, ask, where);
+    for (const ask of [this.#callers.add(), this.#callers.get()])
+      this.#assertServed(this.#prng.pick(nodes)!, ask, where);
   }
 
-  #demand(node: NodeId, ask: TableAsk, where: string): void {
+  #assertServed(node: NodeId, ask: TableAsk, where: string): void {
     const simulator = this.#simulator;
     const from = simulator.now;
     let last: TableResult | undefined;
@@ -208,7 +213,7 @@ export class TableRun {
     const others = this.#callers.members.filter((node) => node !== leader);
     if (!this.#hasMajority(others)) return;
     // Renew the lease first, so that the next leader has to wait as long as possible.
-    this.#demand(leader, this.#callers.get(), "at rest");
+    this.#assertServed(leader, this.#callers.get(), "at rest");
     yield* this.#awaitService();
     this.#prng.pick([
       () => simulator.crash(leader),
@@ -257,7 +262,7 @@ export class TableRun {
       const leaders = simulator.tablesOf(leaderIn(simulator)!)!.group!.replica.log.rows.all();
       if (!this.#checker.mayBranch(replica.era)) this.#checker.checkRows(node, replica);
       else if (JSON.stringify(replica.log.rows.all()) !== JSON.stringify(leaders))
-        throw new InvariantViolation("convergence", `${simulator.nameOf(node)} has other rows than the leader`);
+        throw new InvariantViolation("convergence", `the rows of ${simulator.nameOf(node)} differ from the leader's`);
     }
   }
 
@@ -269,15 +274,15 @@ export class TableRun {
     const { era, log } = simulator.tablesOf(leader)!.group!.replica;
     const { members } = this.#callers;
     const gone = votersOf(log.config).find((seat) => !members.includes(seat));
-    if (gone !== undefined) return `${simulator.nameOf(gone)} is gone and still has a seat`;
+    if (gone !== undefined) return `${simulator.nameOf(gone)} is gone but is still a voter`;
     for (const node of members) {
       const name = simulator.nameOf(node);
       const group = simulator.tablesOf(node)?.group;
       if (group?.replica.era !== era) return `${name} is not in the leader's era`;
       const { replica, view } = group;
-      if (replica.isDoubtful) return `${name} still doubts its disk`;
-      if (replica.left.length > 0) return `${name} has not handed in what was left behind`;
-      if (view?.isAsleep !== true) return `the group does not sleep at ${name}`;
+      if (replica.isDoubtful) return `the disk of ${name} is still untrusted`;
+      if (replica.left.length > 0) return `${name} has not submitted its left-behind items`;
+      if (view?.isAsleep !== true) return `the group is not idle at ${name}`;
       if ((replica.log.hasRows || votersOf(log.config).includes(node)) && replica.log.commitIndex !== log.last.index)
         return `${name} has committed ${replica.log.commitIndex} of ${log.last.index} entries`;
     }

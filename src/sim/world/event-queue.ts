@@ -61,7 +61,7 @@ export class EventQueue {
 
   push(time: Millis, run: () => void): void {
     const heap = this.#heap;
-    assert(heap.length < SCHEDULED_MAX, `more than ${SCHEDULED_MAX} things are scheduled`);
+    assert(heap.length < SCHEDULED_MAX, `more than ${SCHEDULED_MAX} events are scheduled`);
     const item: Scheduled = { time, sequence: this.#sequence++, run };
     let at = heap.length;
     while (at > 0) {

@@ -213,14 +213,14 @@ export class Host {
   reconfigure(config: Config): void {
     const { name, config: before } = this.#options;
     if (config.protocolMax !== before.protocolMax)
-      this.#tell(`${name} gets a build that reads up to version ${Math.min(config.protocolMax, PROTOCOL_VERSION)}`);
+      this.#emit(`${name} gets a build that reads up to version ${Math.min(config.protocolMax, PROTOCOL_VERSION)}`);
     this.#options = { ...this.#options, config };
   }
 
   /** Stops the node immediately. Its disk keeps the durable data, and possibly some of the commits in flight. */
   crash(): void {
     if (this.#node === undefined) return;
-    this.#tell(`crash ${this.#options.name}`);
+    this.#emit(`crash ${this.#options.name}`);
     this.#end();
     this.#world.network.nodeCrashed(this.id);
   }
@@ -228,7 +228,7 @@ export class Host {
   /** Closes the tab as a user does. This is like a crash, except that peers are notified. */
   close(): void {
     if (this.#node === undefined) return;
-    this.#tell(`close ${this.#options.name}`);
+    this.#emit(`close ${this.#options.name}`);
     this.#end();
     this.#world.network.nodeLeft(this.id);
   }
@@ -236,14 +236,14 @@ export class Host {
   /** Restarts a crashed node from its disk. */
   restart(): void {
     if (this.state !== "down") return;
-    this.#tell(`restart ${this.#options.name}`);
+    this.#emit(`restart ${this.#options.name}`);
     this.start();
   }
 
   /** Destroys the node and its disk permanently. */
   wipe(): void {
     this.crash();
-    this.#tell(`wipe ${this.#options.name}`);
+    this.#emit(`wipe ${this.#options.name}`);
     this.#wiped = true;
   }
 
@@ -252,7 +252,7 @@ export class Host {
     if (this.#node === undefined) return;
     this.#end();
     this.#world.network.nodeLeft(this.id);
-    this.#tell(`${this.#options.name} has departed (${standing})`);
+    this.#emit(`${this.#options.name} has departed (${standing})`);
     this.#wiped = true;
     for (const store of ["records", "hints"] as const)
       for (const [address, record] of [...this.storage.all(store)])
@@ -284,7 +284,7 @@ export class Host {
   freeze(durationMs: Millis): void {
     const { queue } = this.#world;
     if (this.#node === undefined) return;
-    this.#tell(`freeze ${this.#options.name} for ${durationMs} ms`);
+    this.#emit(`freeze ${this.#options.name} for ${durationMs} ms`);
     const held = this.#held ?? this.#batch.splice(0);
     this.#frozenUntil = Math.max(this.#held === undefined ? 0 : this.#frozenUntil, queue.now + durationMs);
     this.#held = held;
@@ -296,7 +296,7 @@ export class Host {
   /** Like `freeze`, but the node's clock pauses while the wall clock keeps running, as in a closed laptop. */
   sleep(durationMs: Millis): void {
     if (this.#node === undefined) return;
-    this.#tell(`the clock of ${this.#options.name} stands still`);
+    this.#emit(`the clock of ${this.#options.name} stands still`);
     this.#asleepSince ??= this.#world.queue.now;
     this.freeze(durationMs);
   }
@@ -304,7 +304,7 @@ export class Host {
   /** Sets the rate of both the monotonic clock and the wall clock. The rate must be a multiple of 1/128. */
   setClockRate(rate: number): void {
     const { now } = this.#world.queue;
-    this.#tell(`the clocks of ${this.#options.name} run at ${rate}`);
+    this.#emit(`the clocks of ${this.#options.name} run at ${rate}`);
     this.#clockOrigin += now * (this.#clockRate - rate);
     this.wallSkewMs += Math.floor(now * this.#wallRate) - Math.floor(now * rate);
     this.#clockRate = this.#wallRate = rate;
@@ -316,7 +316,7 @@ export class Host {
   thaw(): void {
     const held = this.#held;
     if (held === undefined) return;
-    this.#tell(`thaw ${this.#options.name}`);
+    this.#emit(`thaw ${this.#options.name}`);
     this.#held = undefined;
     this.#thawedAt = this.#world.queue.now;
     if (this.#asleepSince !== undefined) {
@@ -331,7 +331,7 @@ export class Host {
    * foreground.
    */
   setVisibility(hidden: boolean, throttleMs: Millis = 1): void {
-    if (hidden) this.#tell(`hide ${this.#options.name}, timers every ${throttleMs} ms`);
+    if (hidden) this.#emit(`hide ${this.#options.name}, timers every ${throttleMs} ms`);
     this.#throttleMs = hidden ? throttleMs : 1;
     // Wake-ups that were delayed by throttling are due immediately.
     this.#armedAt = undefined;
@@ -425,7 +425,9 @@ export class Host {
       this.#stepsThen = 0;
     }
     if (++this.#stepsThen > STEPS_PER_MOMENT_MAX)
-      throw new SimulationError(`${name} took ${STEPS_PER_MOMENT_MAX} steps at one moment: it spins`);
+      throw new SimulationError(
+        `${name} is in a livelock: it took ${STEPS_PER_MOMENT_MAX} steps without time advancing`,
+      );
     world.steps++;
     this.#inspected = undefined;
     // Object spread is slow here, because events have many different shapes.
@@ -440,7 +442,7 @@ export class Host {
         earlier.length === 0 ? node.step(event) : node.stepAll!([...earlier, event], event.at, false, ends, event.wall);
     } catch (error) {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      throw new SimulationError(`${name} threw out of step on ${event.kind}: ${text}`);
+      throw new SimulationError(`${name} threw an exception in step() on ${event.kind}: ${text}`);
     }
     const { observer } = world.options;
     if (earlier.length > 0) observer?.batched?.(earlier.length + 1);
@@ -516,7 +518,7 @@ export class Host {
     });
   }
 
-  #tell(what: string): void {
+  #emit(what: string): void {
     this.#world.options.observer?.told?.(what);
   }
 }

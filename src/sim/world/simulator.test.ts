@@ -164,7 +164,7 @@ test("a node that throws, or keeps waking without time advancing, ends the run",
     return [];
   });
   spinning.simulator.add(host);
-  expect(() => spinning.simulator.runUntil(10)).toThrow(/it spins/);
+  expect(() => spinning.simulator.runUntil(10)).toThrow(/is in a livelock/);
 });
 
 // Paper: D49.

@@ -251,7 +251,7 @@ export class Simulator extends EventQueue {
   }
 
   partition(groups: readonly (readonly NodeId[])[]): void {
-    this.#tell(`partition ${groups.map((group) => group.map((node) => this.nameOf(node)).join(" ")).join(" | ")}`);
+    this.#emit(`partition ${groups.map((group) => group.map((node) => this.nameOf(node)).join(" ")).join(" | ")}`);
     this.network.partition(groups, [...this.#hosts.keys()]);
   }
 
@@ -262,19 +262,19 @@ export class Simulator extends EventQueue {
     for (const from of everybody)
       for (const to of everybody)
         if (from !== to && isCut(from, to)) pairs.push(`${this.nameOf(from)}>${this.nameOf(to)}`);
-    this.#tell(
+    this.#emit(
       `cut (${shape}) ${pairs.slice(0, CUT_PAIRS_TOLD).join(" ")}${pairs.length > CUT_PAIRS_TOLD ? " …" : ""}`,
     );
     this.network.cutWhere(everybody, isCut);
   }
 
   mute(nodes: readonly NodeId[]): void {
-    this.#tell(`mute ${nodes.map((node) => this.nameOf(node)).join(" ")}`);
+    this.#emit(`mute ${nodes.map((node) => this.nameOf(node)).join(" ")}`);
     this.network.mute(nodes, [...this.#hosts.keys()]);
   }
 
   heal(): void {
-    this.#tell("heal");
+    this.#emit("heal");
     this.network.heal();
   }
 
@@ -427,7 +427,7 @@ export class Simulator extends EventQueue {
     return links < limit || isServer(config) || isServer(this.configOf(peer));
   }
 
-  #tell(what: string): void {
+  #emit(what: string): void {
     this.#world.options.observer?.told?.(what);
   }
 

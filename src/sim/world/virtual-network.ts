@@ -275,13 +275,13 @@ export class VirtualNetwork {
   send(from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message, protocol?: number): void {
     const end = this.#ends.get(from)?.get(to);
     if (end === undefined) {
-      this.#tellLost(from, to, message, "dead-link", epoch, protocol);
+      this.#reportLost(from, to, message, "dead-link", epoch, protocol);
       return;
     }
     const { profile } = this;
     const prng = this.#prng;
     if (profile.lossProbability > 0 && prng.chance(profile.lossProbability)) {
-      this.#tellLost(from, to, message, "loss", epoch, protocol);
+      this.#reportLost(from, to, message, "loss", epoch, protocol);
       return;
     }
     const bytes = this.#codec?.encode(message, epoch, protocol, from);
@@ -407,7 +407,7 @@ export class VirtualNetwork {
     this.#stalled = [];
     for (const parcel of stalled) {
       const delay = draw(this.#prng, { min: 1, max: 200 });
-      this.#goesOn(parcel, delay);
+      this.#continueDelivery(parcel, delay);
       this.#host.schedule(delay, () => this.#arrive(parcel));
     }
   }
@@ -481,13 +481,13 @@ export class VirtualNetwork {
     this.#held.delete(`${from} ${to}`);
     for (const parcel of parcels) {
       const released = { ...parcel, late: true };
-      this.#goesOn(released, 1);
+      this.#continueDelivery(released, 1);
       this.#host.schedule(1, () => this.#arrive(released));
     }
   }
 
   /** Reports a message that was lost before it left the sender. */
-  #tellLost(
+  #reportLost(
     from: NodeId,
     to: NodeId,
     message: Message,
@@ -501,7 +501,7 @@ export class VirtualNetwork {
     this.#watched.watcher.lost(flight, reason);
   }
 
-  #goesOn(parcel: Parcel, delayMs: Millis): void {
+  #continueDelivery(parcel: Parcel, delayMs: Millis): void {
     const inFlight = this.#watched?.inFlight.get(parcel.flight);
     if (this.#watched === undefined || inFlight === undefined) return;
     const dueAt = this.#now() + delayMs;

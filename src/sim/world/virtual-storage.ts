@@ -175,7 +175,7 @@ export class VirtualStorage {
    */
   readonly #unflushed: Unflushed[] = [];
   /** The addresses of the corrupt records in each store. */
-  readonly #damaged: Record<RecordStore, Set<string>> = { records: new Set(), hints: new Set(), history: new Set() };
+  readonly #corrupt: Record<RecordStore, Set<string>> = { records: new Set(), hints: new Set(), history: new Set() };
   /** The disk is full: every commit that would write a record fails. */
   full = false;
   /** Whether the database was closed while the node was using it. Every operation then fails. */
@@ -216,13 +216,13 @@ export class VirtualStorage {
 
   /** The durable record at this address; undefined if it is missing or corrupt. */
   get(store: RecordStore, address: string): StoredRecord | undefined {
-    return this.#damaged[store].has(address) ? undefined : this.#shelves[store].get(address);
+    return this.#corrupt[store].has(address) ? undefined : this.#shelves[store].get(address);
   }
 
   /** The record as it would be if the power failed now and nothing unflushed survived. */
   flushed(store: RecordStore, address: string): StoredRecord | undefined {
     this.#flushOld();
-    if (this.#damaged[store].has(address)) return undefined;
+    if (this.#corrupt[store].has(address)) return undefined;
     const name = `${store} ${address}`;
     const first = this.#unflushed.find(({ before }) => before.has(name));
     return first === undefined ? this.get(store, address) : first.before.get(name);
@@ -240,7 +240,7 @@ export class VirtualStorage {
    * only while the node is down. Returns the number of commits lost.
    */
   losePower(share: number): number {
-    assert(this.#waiting.length === 0, "the power fails under a node that has ended");
+    assert(this.#waiting.length === 0, "losePower() requires a stopped node, but commits are pending");
     this.#flushOld();
     const gone = this.#unflushed.splice(Math.floor(this.#unflushed.length * share));
     for (const { undo } of gone.reverse()) for (const back of undo.reverse()) back();
@@ -291,7 +291,7 @@ export class VirtualStorage {
   /** Simulates a flipped bit: the record reads as corrupt until it is rewritten. */
   damage(store: RecordStore, address: string): void {
     this.#unflushed.length = 0;
-    if (this.#shelves[store].get(address) !== undefined) this.#damaged[store].add(address);
+    if (this.#shelves[store].get(address) !== undefined) this.#corrupt[store].add(address);
   }
 
   damageTable(key: string): void {
@@ -300,14 +300,14 @@ export class VirtualStorage {
   }
 
   isDamaged(store: RecordStore, address: string): boolean {
-    return this.#damaged[store].has(address);
+    return this.#corrupt[store].has(address);
   }
 
   /** Removes the record silently, as if it had never been written. */
   lose(store: RecordStore, address: string): void {
     this.#unflushed.length = 0;
     this.#shelves[store].delete(address);
-    this.#damaged[store].delete(address);
+    this.#corrupt[store].delete(address);
   }
 
   /** The durable digest of a Merkle leaf. */
@@ -331,7 +331,7 @@ export class VirtualStorage {
 
   /** Restores an earlier snapshot. Call this only while the node is down. */
   goBackTo(picture: DiskPicture): void {
-    assert(this.#waiting.length === 0, "a disk goes back only while nobody writes to it");
+    assert(this.#waiting.length === 0, "a disk snapshot cannot be restored while commits are pending");
     this.#unflushed.length = 0;
     this.#meta = picture.meta;
     this.tables.clear();
@@ -339,7 +339,7 @@ export class VirtualStorage {
     this.#leaves.clear();
     for (const [leaf, digest] of picture.leaves) this.#leaves.set(leaf, digest);
     for (const store of ["records", "hints", "history"] as const) {
-      this.#damaged[store].clear();
+      this.#corrupt[store].clear();
       for (const [address] of [...this.#shelves[store].all()]) this.#shelves[store].delete(address);
       for (const [address, record] of picture.shelves[store]) this.#shelves[store].set(address, record);
     }
@@ -442,7 +442,7 @@ export class VirtualStorage {
   }
 
   #complete(commit: Commit): void {
-    assert(this.#waiting[0] === commit, "commits complete in their order");
+    assert(this.#waiting[0] === commit, "commits must complete in order");
     this.#waiting.shift();
     const { ticket } = commit;
     const failing = this.#commitsToFail;
@@ -509,7 +509,7 @@ export class VirtualStorage {
       const shelf = this.#shelves[write.store];
       const before = shelf.get(write.address) ?? null;
       const after = write.record === null ? null : (this.#codec?.roundTrip(write.record) ?? write.record);
-      const damaged = this.#damaged[write.store].delete(write.address);
+      const damaged = this.#corrupt[write.store].delete(write.address);
       const { store, address } = write;
       unflushed.before.set(`${store} ${address}`, damaged ? undefined : (before ?? undefined));
       unflushed.undo.push(() => {
@@ -524,7 +524,7 @@ export class VirtualStorage {
 
   #read(store: RecordStore, address: string): ReadRecord | undefined {
     if (this.#failsRead()) return "failed";
-    return this.#damaged[store].has(address) ? "damaged" : this.#shelves[store].get(address);
+    return this.#corrupt[store].has(address) ? "damaged" : this.#shelves[store].get(address);
   }
 
   #failsRead(): boolean {
