@@ -9,6 +9,7 @@
  * Limit: RELAYS_MAX relays.
  */
 
+import { memberOf } from "../membership/membership.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
@@ -80,6 +81,9 @@ export class Router {
     }
     if (least < distance(placeOf(this.#env.self), target)) return nearest;
     // A server has a link to every tab, so it is the shortest detour.
-    return unvisited.find((node) => this.#node.isServer(node)) ?? nearest;
+    const detour = unvisited.find((node) => this.#node.isServer(node)) ?? nearest;
+    // Right after a start, none of the linked peers has announced itself yet. Any member among them can take the
+    // message further, but an unknown peer may turn out to be a light client.
+    return detour ?? unvisited.find((node) => memberOf(this.#env.ring!.view, node) !== undefined);
   }
 }

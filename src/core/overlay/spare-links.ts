@@ -36,7 +36,7 @@ interface Link {
   closingSince: Millis | undefined;
 }
 
-type Detector = Pick<FailureDetector, "isLight" | "turnAway">;
+type Detector = Pick<FailureDetector, "isLight" | "reachable" | "turnAway">;
 
 export class SpareLinks {
   readonly #env: Environment;
@@ -104,7 +104,10 @@ export class SpareLinks {
     for (const [peer, link] of spare.sort(([, a], [, b]) => a.usedAt - b.usedAt)) {
       // Do not close an idle link to an older build, which would redial immediately.
       const isIdle = now - link.usedAt >= IDLE_MS && this.#env.reads(peer, "unlink");
-      const mustYield = surplus > 0 && (isLive(peer) || now - link.upAt >= NEWCOMER_MS);
+      // `unlink` cannot be sent before the peer's first message. If the link were closed without it, the peer would
+      // report this node as absent and redial, possibly forever.
+      const canBeAsked = isLive(peer) && this.#detector.reachable(peer);
+      const mustYield = surplus > 0 && (canBeAsked || now - link.upAt >= NEWCOMER_MS);
       if (!isIdle && !mustYield) continue;
       surplus--;
       this.#env.note({ what: "unlinked", peer, why: isIdle ? "idle" : "full" });
