@@ -29,6 +29,8 @@ import type { Simulator } from "./world/simulator.ts";
 
 /** All other nodes must see a restarted node as up within this time. */
 const RETURN_MS: Millis = 20_000;
+/** The time for a restarted member of a large ring to link to its neighbours and announce itself. */
+const ANNOUNCE_MS: Millis = 10_000;
 /** A read must repair a stale replica within this time. It is short so that other repairs rarely come first. */
 const MEND_MS: Millis = 2_500;
 /** How long the idle checker observes the settled cluster. */
@@ -244,6 +246,10 @@ export class SettledCluster {
 
   *#isBack(node: NodeId): Phase<boolean> {
     const { simulator } = this.#env;
+    // Members without a link to the node do not notice a quick restart. They report it as up throughout, but address
+    // its previous run until its announcement reaches them.
+    if (simulator.running.some((each) => (simulator.inspect(each)?.sizes["liveness"] ?? 0) > 0))
+      yield simulator.now + ANNOUNCE_MS;
     const until = simulator.now + RETURN_MS;
     const sees = (one: NodeId, other: NodeId): boolean =>
       simulator.inspect(one)?.peers.some((peer) => peer.node === other && peer.reachability === "up") === true;

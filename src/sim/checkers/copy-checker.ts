@@ -77,6 +77,9 @@ export class CopyChecker {
           this.#onSentOn(node, message.key);
         if (message.kind === "replica-put" && message.purpose === "hint")
           this.#delivering.get(node)?.set(message.request, { key: message.key, to: effect.to });
+      } else if (effect.kind === "load") {
+        for (const { store, address } of effect.reads)
+          if (store === "hints") this.#onHintLoaded(node, parseHintAddress(address).key);
       } else if (effect.kind === "note" && effect.note.what === "merged" && effect.note.purpose === "hint")
         // A node may merge a hint into its own records, in which case it sends no message.
         this.#onSentOn(node, effect.note.key);
@@ -87,6 +90,16 @@ export class CopyChecker {
       else if (effect.kind === "note" && effect.note.what === "partition-opened")
         this.#onOpened(node, effect.note.partition);
     }
+  }
+
+  /**
+   * A sole owner delivers a hint only to itself, and sends no message that would show which ring it went by. It first
+   * loads the key, and the ring may change before the merge.
+   */
+  #onHintLoaded(node: NodeId, key: Key): void {
+    const { before, now } = this.#rings.get(node)!;
+    for (const list of [before?.listOf(key), now?.listOf(key)])
+      if (list?.owners.length === 1 && list.owners[0] === node) this.#remember(`${node} ${key}`, list);
   }
 
   #onAnswered(node: NodeId, from: NodeId, { request, outcome }: ReplicaPutReply): void {

@@ -13,7 +13,7 @@
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/requests/forwarded-request.ts";
-import type { Key, Millis, NodeId, RingDigest } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis, NodeId, RequestId, RingDigest } from "../../core/protocol/identifiers.ts";
 import { type View, mergeView } from "../../core/membership/membership.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import type { NodeView } from "../../core/node.ts";
@@ -81,6 +81,8 @@ interface LightBook {
   readonly digests: Set<RingDigest>;
   /** The digests of the latest replies that contained, or appeared to contain, updates. */
   answers: RingDigest[];
+  /** The latest view request. The light client ignores late replies to earlier ones. */
+  request?: RequestId;
   view: View | undefined;
   questions: number;
   at: Millis;
@@ -128,6 +130,7 @@ export class RoutingChecker {
     if (event.kind === "started")
       this.#books.set(light, { digests: new Set(), answers: [], view: undefined, questions: 0, at: event.at });
     const book = this.#books.get(light)!;
+    const awaited = book.request;
     for (const effect of effects) {
       if (effect.kind === "send") {
         const { message } = effect;
@@ -136,14 +139,17 @@ export class RoutingChecker {
           this.#complain(light, `is a light client and sent the table message ${message.topic}`);
         if ("hops" in message && message.hops !== 0)
           this.#complain(light, `is a light client and counted itself among the ${message.hops} forwarding nodes`);
-        if (message.kind === "view-request") this.#onViewRequest(light, book, event.at);
+        if (message.kind === "view-request") {
+          book.request = message.request;
+          this.#onViewRequest(light, book, event.at);
+        }
       } else if (DISK.has(effect.kind))
         this.#complain(light, `is a light client and requested the disk operation ${effect.kind}`);
     }
     if (event.kind !== "message-received") return;
     const { message } = event;
-    if (message.kind === "view-reply") {
-      book.digests.add(message.digest);
+    if (message.kind === "view-reply") book.digests.add(message.digest);
+    if (message.kind === "view-reply" && message.request === awaited) {
       if (message.outcome === "news") book.answers = [...book.answers, message.digest].slice(-LOST_ANSWERS);
       else if (message.outcome === "same") book.answers = [];
     }
