@@ -6,11 +6,10 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
 import { exploredMutants } from "./explored-mutants.ts";
 import { exploredTableMutants } from "./explored-table-mutants.ts";
 import { CommandLine } from "../run-arguments.ts";
-import { makeTree, removeTree } from "../mutants/run-mutated.ts";
+import { bundleIn, makeTree, removeTree } from "../mutants/run-mutated.ts";
 
 const MINUTES_MAX = 10;
 const USAGE = "npm run sim:explore:mutants -- [--tables] [NAME]...";
@@ -18,16 +17,15 @@ const options = new CommandLine(USAGE, process.argv.slice(2), { flags: ["tables"
 const mutants = options.has("tables") ? exploredTableMutants : [...exploredMutants, ...exploredTableMutants];
 const names = options.words;
 const unknown = names.find((name) => !mutants.some((mutant) => mutant.name === name));
-if (unknown !== undefined) options.fail(`no mutant is called ${unknown}`);
+if (unknown !== undefined) options.fail(`unknown mutant ${unknown}`);
 let missed = 0;
 for (const mutant of mutants) {
   if (names.length > 0 && !names.includes(mutant.name)) continue;
   const tree = makeTree(mutant);
   try {
-    const words = ["--import", "tsx", join(tree, "sim", "exhaustive", "run-explore.ts"), "--world", mutant.world];
+    const words = [bundleIn(tree, "sim/exhaustive/run-explore.ts"), "--world", mutant.world];
     const { stderr } = spawnSync(process.execPath, words, {
       encoding: "utf8",
-      env: { ...process.env, TSX_DISABLE_CACHE: "1" },
       timeout: MINUTES_MAX * 60_000,
       maxBuffer: 2 ** 28,
     });

@@ -24,7 +24,7 @@ describe("a patch", () => {
   test("that matches nowhere or twice, or changes nothing, is rejected", () => {
     expect(() => patched("if (a < b) c();", patch)).toThrow("does not contain");
     expect(() => patched("b > a || b > a", patch)).toThrow("contains 2 times");
-    expect(() => patched("b > a", { ...patch, replace: patch.find })).toThrow("stays as it is");
+    expect(() => patched("b > a", { ...patch, replace: patch.find })).toThrow("changes nothing");
   });
 });
 
@@ -75,7 +75,7 @@ describe("a mutated tree", () => {
   });
 
   test("is made only for a known mutant", () => {
-    expect(() => mutantNamed("nobody")).toThrow("no mutant is called nobody");
+    expect(() => mutantNamed("nobody")).toThrow("unknown mutant nobody");
   });
 });
 

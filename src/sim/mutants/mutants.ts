@@ -61,7 +61,7 @@ export function patched(text: string, { file, find, replace = "" }: Patch): stri
   const [before, after, ...more] = text.split(find);
   assert(before !== undefined && after !== undefined, `${file} does not contain: ${find}`);
   assert(more.length === 0, `${file} contains ${more.length + 1} times: ${find}`);
-  assert(find !== replace, `${file} stays as it is`);
+  assert(find !== replace, `the patch of ${file} changes nothing`);
   return before + replace + after;
 }
 

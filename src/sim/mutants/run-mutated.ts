@@ -10,6 +10,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { buildSync } from "esbuild";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
@@ -38,7 +39,7 @@ export const mutants = [
 export function mutantNamed(name: string): Mutant {
   const mutant = mutants.find((known) => known.name === name);
   if (mutant === undefined)
-    throw new Error(`no mutant is called ${name}; there are ${mutants.map((known) => known.name).join(", ")}`);
+    throw new Error(`unknown mutant ${name}; choose from ${mutants.map((known) => known.name).join(", ")}`);
   return mutant;
 }
 
@@ -74,6 +75,19 @@ export function removeTree(tree: string): void {
   rmSync(tree, { recursive: true, force: true });
 }
 
+/**
+ * Bundles a script of a copied tree, and returns the bundle's path. Every mutant starts a new process, and compiling
+ * each module separately would take longer than most mutants take to fail. The bundle is written next to the script, so
+ * that paths relative to the script still resolve.
+ */
+export function bundleIn(tree: string, script: string): string {
+  const outfile = join(tree, script.replace(/\.ts$/, ".mjs"));
+  const entryPoints = [join(tree, script)];
+  // Mutants contain deliberately suspicious code, so warnings are not shown.
+  buildSync({ entryPoints, outfile, bundle: true, format: "esm", platform: "node", logLevel: "error" });
+  return outfile;
+}
+
 /** Child processes and their folders. If this process is terminated, it kills the children and deletes the folders. */
 const running = new Map<ChildProcess, string>();
 
@@ -85,17 +99,14 @@ function endAll(): never {
   process.exit(1);
 }
 
-/**
- * Starts a command of the simulator in a copied tree. Its output goes to the terminal or, with "pipe", to the caller.
- */
+/** Starts Node for a copied tree. Its output goes to the terminal or, with "pipe", to the caller. */
 function startIn(
   tree: string,
   mutant: Mutant | undefined,
-  script: string,
-  words: readonly string[],
+  args: readonly string[],
   output: "inherit" | "pipe",
 ): ChildProcess {
-  const child = spawn(process.execPath, ["--import", "tsx", join(tree, script), ...words], {
+  const child = spawn(process.execPath, args, {
     cwd: PROJECT,
     // Each tree is used only once, so caching its compiled files would only fill the disk.
     env: { ...process.env, TABRING_MUTANT: mutant?.name ?? "", TSX_DISABLE_CACHE: "1" },
@@ -118,7 +129,7 @@ function startIn(
 export async function runSeeds(mutant: Mutant | undefined, words: readonly string[]): Promise<SeedsReport> {
   const tree = makeTree(mutant);
   try {
-    const child = startIn(tree, mutant, "sim/mutants/run-to-failure.ts", words, "pipe");
+    const child = startIn(tree, mutant, [bundleIn(tree, "sim/mutants/run-to-failure.ts"), ...words], "pipe");
     const overdue = setTimeout(() => child.kill("SIGKILL"), MINUTES_MAX * 60_000);
     let output = "";
     child.stdout?.setEncoding("utf8").on("data", (text: string) => (output += text));
@@ -129,7 +140,9 @@ export async function runSeeds(mutant: Mutant | undefined, words: readonly strin
     clearTimeout(overdue);
     const line = output.trim().split("\n").at(-1) ?? "";
     if (line.startsWith("{")) return JSON.parse(line) as SeedsReport;
-    throw new Error(signal === "SIGKILL" ? `it did not end within ${MINUTES_MAX} minutes` : "it printed no report");
+    throw new Error(
+      signal === "SIGKILL" ? `the process did not end within ${MINUTES_MAX} minutes` : "the process printed no report",
+    );
   } finally {
     removeTree(tree);
   }
@@ -144,7 +157,7 @@ export async function runMutated(name: string, words: readonly string[]): Promis
   try {
     const mutant = mutantNamed(name);
     tree = makeTree(mutant);
-    const child = startIn(tree, mutant, "sim/run.ts", words, "inherit");
+    const child = startIn(tree, mutant, ["--import", "tsx", join(tree, "sim/run.ts"), ...words], "inherit");
     return await new Promise((resolve, reject) => {
       child.once("error", reject);
       child.once("exit", (code) => resolve(code ?? 1));
