@@ -58,6 +58,8 @@ export class Overlay {
   readonly #spare: SpareLinks;
   #routes: Routes | undefined;
   #isRouting = false;
+  /** The ring has too many members for a full mesh. */
+  #isLarge = false;
   #ring: Ring | undefined;
   /** The other members that currently participate in the ring. */
   #members: readonly NodeId[] = [];
@@ -138,9 +140,13 @@ export class Overlay {
     const { ring, self } = this.#env;
     if (ring === undefined || ring === this.#ring) return;
     this.#ring = ring;
-    this.#members = presentMembers(ring.view).flatMap(({ node }) => (node === self ? [] : [node]));
+    const present = presentMembers(ring.view);
+    this.#members = present.flatMap(({ node }) => (node === self ? [] : [node]));
+    // This depends on the view alone. A removed node has one more peer than the members do, and if it routed while they
+    // did not, they would drop the data that it hands over.
+    this.#isLarge = present.length - 1 > linkBudget(this.#env.config.linksMax);
     this.#coOwners = this.#kept = undefined;
-    if (this.#isRouting || !this.#isLarge()) return;
+    if (this.#isRouting || !this.#isLarge) return;
     this.#isRouting = true;
     this.#tickedAt = this.#env.now;
     this.#sought = this.#env.random.below(this.#members.length);
@@ -229,7 +235,7 @@ export class Overlay {
         (peer) => liveness.epochOf(peer) > 0,
       );
       this.#seek(liveness);
-    } else if (!this.#isLarge() && this.#members.every((node) => !this.routes(node))) {
+    } else if (!this.#isLarge && this.#members.every((node) => !this.routes(node))) {
       this.#isRouting = false;
       liveness.clear();
       this.#env.note({ what: "routing", isOn: false });
@@ -306,13 +312,9 @@ export class Overlay {
     return (this.#kept = new Set([...needed].slice(0, budget)));
   }
 
-  #isLarge(): boolean {
-    return this.#members.length > linkBudget(this.#env.config.linksMax);
-  }
-
   /** Whether this node has to ration its links. A server is linked to every tab. */
   #hasLimit(): boolean {
-    return this.#isRouting && this.#isLarge() && !isServer(this.#env.config);
+    return this.#isRouting && this.#isLarge && !isServer(this.#env.config);
   }
 
   #isServer(node: NodeId): boolean {
