@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
+import { defaultConfig } from "../../src/core/protocol/config.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { ServerProcess, type Tab, waitUntil } from "../support/cluster.ts";
 import { BrowserProcess } from "./browser-process.ts";
@@ -27,6 +28,11 @@ const POLL_MS = 250;
 /** A read from two of three owners overlaps with every write that two of them have acknowledged. */
 const STRICT = 2;
 const OWNERS = 3;
+/**
+ * Members that return together claim some of the same tokens, and the ring evens that out only once its view has been
+ * unchanged for `rebalanceAfterMs`. Every tab is online in between, but strict reads fail while the new owners copy.
+ */
+const BALANCED_MS = 3 * defaultConfig.rebalanceAfterMs;
 
 interface StageOptions {
   readonly browsers: number;
@@ -175,11 +181,12 @@ export class Stage {
   }
 
   /**
-   * Ends all faults. Resolves when every tab sees every other one, and no tab has hints or partitions left to
-   * hand over.
+   * Ends all faults. Resolves when every tab sees every other one, no tab has hints or partitions left to hand over,
+   * and tokens have stopped moving.
    */
   async rest(): Promise<void> {
     await Promise.all(this.tabs.map(({ page }) => page.evaluate(() => window.tabring!.store.faults.endAll())));
+    let [shares, unchangedSince] = ["", 0];
     await until("the cluster settles", async () => {
       const states = await Promise.all(this.tabs.map((tab) => tab.status()));
       const unsettled = states.filter(
@@ -189,7 +196,10 @@ export class Stage {
           status.partitionsJoining > 0 ||
           status.hintsOwed > 0,
       );
-      return unsettled.length === 0 || unsettled.map((status) => `${status?.node}: ${status?.reason}`).join("\n");
+      const current = states.map((status) => `${status?.partitionsOwned}/${status?.partitionsHeld}`).join(" ");
+      if (unsettled.length > 0 || current !== shares) [shares, unchangedSince] = [current, performance.now()];
+      if (unsettled.length > 0) return unsettled.map((status) => `${status?.node}: ${status?.reason}`).join("\n");
+      return performance.now() - unchangedSince >= BALANCED_MS || `partitions owned and held still change: ${shares}`;
     });
   }
 

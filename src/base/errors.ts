@@ -102,7 +102,7 @@ interface Shortfall {
   readonly counted: number;
   /** The r or w of the request. `needed` is larger if pr, pw or dw require more. */
   readonly replicas: number;
-  /** True if the put was abandoned before anything was written. */
+  /** True if the request failed immediately because too few owners were available. Nothing was written. */
   readonly unsent: boolean;
 }
 
@@ -170,14 +170,16 @@ function shortfallMessage(facts: Shortfall): string {
     return silent.length === 0
       ? `${wanted}, but no node accepted it in time.`
       : `${wanted} and was sent to ${shortNames(silent)}, which did not answer in time.`;
-  if (unsent) return `The put needed ${owners.needed} owners of the key (pw), but too few are available.`;
+  const option = isPut ? "pw" : "pr";
+  if (unsent)
+    return `The ${operation} needed ${owners.needed} owners of the key (${option}), but too few are available.`;
   if (onlyFallbacksAnswered(facts))
     return `No replica of this key could be reached; only fallback nodes replied (${shortNames(answered)}).`;
   const sentences = [
     `${wanted} and got ${answered.length}.`,
     owners.needed === 0
       ? ""
-      : `It needed ${owners.needed} from the key's owners (${isPut ? "pw" : "pr"}) and got ${owners.answered}.`,
+      : `It needed ${owners.needed} from the key's owners (${option}) and got ${owners.answered}.`,
     strict.needed === 0 ? "" : `It needed ${strict.needed} flushed to disk (dw) and got ${strict.answered}.`,
     refused.length === 0
       ? ""
@@ -198,7 +200,7 @@ function shortfallAdvice(facts: Shortfall): string {
   const isPut = operation === "put";
   const again = isPut ? "Retry with the same operation id" : "Retry";
   if (coordinator === undefined) return `${again}.`;
-  if (unsent) return "Retry when more owners are back or have copied the partition, or lower pw.";
+  if (unsent) return `Retry when more owners are back or have copied the partition, or lower ${isPut ? "pw" : "pr"}.`;
   if (onlyFallbacksAnswered(facts)) return `Retry when one of ${shortNames(silent)} is back.`;
   const away = [...facts.unreachable, ...facts.late];
   const first =

@@ -101,12 +101,11 @@ function quorumError(
       counted,
       replicas: Math.min(replicas, needed),
       // A put that can reach too few owners fails before anything is sent. A put that fails later has left a hint,
-      // or a disk has refused it.
+      // or a disk has refused it. If a get fails immediately although every node is up, its owners are still copying.
       unsent:
-        what.kind === "put" &&
         ownersNeeded > 0 &&
         elapsedMs === 0 &&
-        answered.length + refused.length + hintedFor.length === 0,
+        refused.length + (what.kind === "put" ? answered.length + hintedFor.length : away.length) === 0,
     },
   );
 }

@@ -96,6 +96,21 @@ test("a put writes nothing when too few owners can be reached, and says so", asy
   expect((await first.inspector.recordsOf("carts/ada")).record).toBeUndefined();
 });
 
+test("a strict get while owners are still copying does not blame the nodes that are up", async () => {
+  const [first] = await clusterOf(3);
+  const keys = Array.from({ length: 20 }, (_, i) => `carts/${i}`);
+  await cluster!.clock.during(Promise.all(keys.map((key) => first.put(key, value))));
+  const newcomer = await cluster!.start(4);
+  newcomer.faults.addLatency(200);
+  const isMoving = (key: string) => first.preferenceList(key).some(({ role }) => role === "joining");
+  for (let steps = 0; steps < 500 && !keys.some(isMoving); steps++) await cluster!.clock.pass(10);
+  const key = keys.find(isMoving)!;
+  expect((await errorOf(first.get(key, { pr: 3 }))).message).toBe(
+    "The get needed 3 owners of the key (pr), but too few are available. Nothing was changed. " +
+      "Retry when more owners are back or have copied the partition, or lower pr.",
+  );
+});
+
 test("when the coordinator does not answer, the error names it and the quorum", async () => {
   const [first, ...others] = await clusterOf(4);
   const key = keyOf(first, false);
