@@ -304,7 +304,12 @@ test("the next day a lone tab names the missing ones and continues without them 
   await expect(back.page.getByTestId("cart-item")).toHaveAttribute("data-quantity", "1", PATIENT);
   await expect(back.page.getByTestId("node-closed")).toHaveCount(0);
 
+  // A tab that closes before it holds any data becomes dormant promptly, and the shop would not miss it.
+  const holdsData = async (): Promise<boolean> =>
+    (await tab.nodes()).some(({ self, partitionsHeld }) => !self && partitionsHeld > 0);
+  await waitUntil(holdsData, { what: "the second tab holds partitions" });
   await cluster.closeTab(back);
+  await expect(page.getByTestId("missing-tabs")).toBeVisible(PATIENT);
   await click(tab, "Start over");
   await expect(page.getByTestId("cart-empty")).toBeVisible(PATIENT);
   expect(inviteParts(page.url()).cluster).not.toBe(inviteParts(cluster.invite).cluster);

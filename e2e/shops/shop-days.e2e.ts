@@ -116,11 +116,13 @@ test("a phone has its own cart, and each Add counts once after any interruption 
 
   for (const tab of FULL ? [guest, first] : [guest]) {
     await addAndReload(tab, reloaded);
-    await kept(tab, "confirmed");
     for (const each of [tab, second]) {
       await expect(inCart(each, reloaded)).toHaveAttribute("data-quantity", String(RELOADS), PATIENT);
       await expect(each.page.getByTestId("siblings")).toHaveCount(0);
     }
+    // If the last change was confirmed while the page was still unloading, the new page has no progress to show.
+    await expect(tab.page.getByTestId("cart")).toHaveAttribute("data-kept", /^(confirmed|nothing-yet)$/, PATIENT);
+    await expect.poll(() => tab.page.evaluate(() => window.tabring!.store.unspread.current), PATIENT).toBe(0);
     const books = await inCart(second, reloaded).getAttribute("data-quantity");
     console.log(`${(await tab.status())?.role}: ${RELOADS} times Add and reload, ${books} books`);
     if (tab === guest) await click(second, "Back to your own cart");

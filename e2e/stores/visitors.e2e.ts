@@ -103,7 +103,14 @@ test("after many visitors beside a keeping server, the next one is online, write
   const page = await arrive();
   await expect.poll(() => stateOf(page), PATIENT).toBe("online");
   expect(await keysAt(page)).toEqual(expect.arrayContaining(keys));
-  console.log(`The next visitor was online with its list after ${Date.now() - arrivedAt} ms.`);
+  const live = await page.evaluateHandle(() => {
+    const notes = window.tabring!.store.bucket("notes").live();
+    notes.subscribe(() => undefined);
+    return notes;
+  });
+  await expect.poll(() => live.evaluate(({ state }) => state), PATIENT).toBe("live");
+  expect(await live.evaluate(({ current }) => current.map(({ key }) => key))).toEqual(keys);
+  console.log(`The next visitor was online with a live list after ${Date.now() - arrivedAt} ms.`);
   expect(await page.evaluate(() => window.tabring!.store.status)).toMatchObject({ members: 2, dormant: VISITORS });
   await hundredPuts(page);
 
