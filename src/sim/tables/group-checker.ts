@@ -120,10 +120,18 @@ export class GroupChecker {
       else if (effect.kind === "answer" && effect.what.kind === "table-result")
         this.#onAnswer(node, effect.request, effect.what.result);
       else if (effect.kind === "send" && effect.message.kind === "table-message") {
-        this.activity++;
         const { topic, text } = effect.message;
+        if (topic !== "news" || !this.#hasNewPath(node, effect.to, effects)) this.activity++;
         if (topic === "vote" || topic === "vote-reply") this.#onVote(node, effect.to, JSON.parse(text) as GroupMessage);
       }
+  }
+
+  /** A large ring opens and closes links even while it is idle, and the two ends then greet each other again. */
+  #hasNewPath(node: NodeId, peer: NodeId, effects: readonly Effect[]): boolean {
+    const isOfLink = (note: Note): boolean =>
+      (note.what === "peer-up" || note.what === "peer-down") && note.peer === peer;
+    if (!effects.some((effect) => effect.kind === "note" && isOfLink(effect.note))) return false;
+    return (this.#simulator.inspect(node)?.sizes["liveness"] ?? 0) > 0;
   }
 
   /** Compares all rows of this replica with the model. */
