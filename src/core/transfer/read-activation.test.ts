@@ -5,6 +5,7 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { Config } from "../protocol/config.ts";
 import type { NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { nextMergeMark } from "../membership/buckets.ts";
 import { type Member, type View, memberOf, noHolders } from "../membership/membership.ts";
@@ -32,10 +33,10 @@ class Fixture {
   activation: ReadActivation;
   readonly #cluster: Cluster;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, config: Partial<Config> = {}) {
     this.#cluster = cluster;
     const { others, n, r, w } = cluster;
-    this.env = new StubEnvironment(nodeNamed(others + 1), viewOf({ nodes: others + 1, n, r, w }));
+    this.env = new StubEnvironment(nodeNamed(others + 1), viewOf({ nodes: others + 1, n, r, w }), config);
     this.activation = this.#make();
   }
 
@@ -691,9 +692,12 @@ describe("when no holder serves reads", () => {
   });
 });
 
-test("after two clusters merge, holders that serve no reads are also compared with", () => {
-  const fixture = new Fixture(three);
-  fixture.see({ ...fixture.env.ring!.view, buckets: [nextMergeMark([], nodeNamed(1))] });
+test.each([
+  ["after two clusters merge", {}, [nextMergeMark([], nodeNamed(1))]],
+  ["if members can return from dormancy", { dormantAfterMs: "auto" }, []],
+] as const)("%s, holders that serve no reads are also compared with", (_, config, buckets) => {
+  const fixture = new Fixture(three, config);
+  fixture.see({ ...fixture.env.ring!.view, buckets });
   fixture.tell(5, [0]);
   const round = (isKnownTo: (node: NodeId) => boolean): void => {
     fixture.tick();

@@ -183,11 +183,13 @@ export class ReadActivation {
   }
 
   /**
-   * After two clusters have merged, a holder that serves no reads may be an old holder that has restarted
-   * (`cluster-merge.ts`). It may have acknowledged writes that the serving holders lack, so compare with it too.
+   * A holder that serves no reads may be an old holder that has returned from dormancy, or has restarted after two
+   * clusters merged (`cluster-merge.ts`). It may have acknowledged writes that the serving holders lack, so compare
+   * with it too.
    */
   #awaitsMerging(partition: Partition, others: readonly NodeId[]): boolean {
-    if (bucketNamed(this.#env.ring?.view.buckets ?? [], MERGE_MARK) === undefined) return false;
+    const hasMerged = bucketNamed(this.#env.ring?.view.buckets ?? [], MERGE_MARK) !== undefined;
+    if (!hasMerged && this.#env.config.dormantAfterMs === undefined) return false;
     const closed = others.filter((node) => this.#peers.get(node)?.unopened.has(partition) === true);
     return closed.some((node) => this.#env.reachable(node) && !this.#isCompared(node, partition));
   }
