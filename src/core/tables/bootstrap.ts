@@ -18,11 +18,18 @@ import type { Seat, VoteCount } from "./table-request.ts";
 
 /** How long the founder also waits for members whose promise it does not need, in case one knows of a group. */
 const REPLY_WAIT_MS = 1_000;
+/**
+ * A server needs no promise but its own. If it has only just joined, the news of an existing group may still be on its
+ * way, so it asks again while most reachable members are silent. The number of attempts is limited, because a member
+ * with a full disk never replies.
+ */
+const SILENT_ATTEMPTS_MAX = 5;
 
 export class Bootstrap {
   readonly #replica: Replica;
   /** The members that were asked, and the node that each has promised. */
   readonly #replies = new Map<NodeId, NodeId | undefined>();
+  #silentAttempts = 0;
   wakeAt: Millis = Infinity;
 
   constructor(replica: Replica) {
@@ -30,7 +37,7 @@ export class Bootstrap {
   }
 
   get memory(): unknown {
-    return [this.#replies, this.wakeAt];
+    return [this.#replies, this.#silentAttempts, this.wakeAt];
   }
 
   get count(): VoteCount {
@@ -85,8 +92,10 @@ export class Bootstrap {
     if (this.wakeAt === Infinity) return false;
     const isOpen = era === "" && promised === host.self && this.#witnesses().length === 0;
     const isOver = host.now >= this.wakeAt;
-    const hasAll = [...this.#replies].every(([node, reply]) => reply !== undefined || !host.reachable(node));
-    const founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#supports(node));
+    const silent = [...this.#replies].filter(([node, reply]) => reply === undefined && host.reachable(node)).length;
+    const hasAll = silent === 0;
+    let founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#supports(node));
+    if (founds && 2 * silent >= this.#replies.size) founds = ++this.#silentAttempts >= SILENT_ATTEMPTS_MAX;
     if (founds || isOver || !isOpen) this.wakeAt = Infinity;
     if (founds || !isOpen) this.#replies.clear();
     return founds;

@@ -86,6 +86,13 @@ export const historyMutants = mutantsIn<Mutant>({
       find: 'acquaintance !== "newcomer"',
       replace: "true",
     },
+    "bootstrap-ignores-silence": {
+      trap: SOLD_TWICE,
+      bug: "A new server bootstraps a group after one second although no member has replied.",
+      ...by("created-while-a-server-joins"),
+      find: "const SILENT_ATTEMPTS_MAX = 5;",
+      replace: "const SILENT_ATTEMPTS_MAX = 1;",
+    },
     "founded-against-gossip": {
       trap: SOLD_TWICE,
       bug: "A member that has missed every status message bootstraps a group although gossip says that one exists.",
