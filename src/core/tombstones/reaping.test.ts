@@ -215,6 +215,16 @@ describe("the member that starts a round", () => {
     expect(asker.dropped).toEqual([KEY]);
   });
 
+  test("is blocked by a member that is downgraded between the two phases", () => {
+    const { asker, others, all } = clusterOf([]);
+    const { self: downgraded } = others[0]!.in;
+    asker.scrub();
+    asker.in.olderPeers.set(downgraded, 1);
+    deliver(all);
+    expect(asker.dropped).toEqual([]);
+    expect(asker.reaping.view.blockedBy).toEqual([{ node: downgraded, why: "older" }]);
+  });
+
   test("retries an unresponsive member three times", () => {
     const { asker, others } = clusterOf([]);
     asker.scrub();

@@ -293,6 +293,8 @@ export class Reaping {
     if (this.#round !== round) return;
     if (phase === "watching")
       this.#node.ask(node, { kind: "reap-watch-request", request, members: round.membersDigest, records });
+    // A member may have restarted with an older build since it began to watch.
+    else if (!this.#env.reads(node, "reap-proof-request")) this.#stop(node, "older");
     else if (node !== this.#env.self || missing.size === 1)
       this.#node.ask(node, { kind: "reap-proof-request", request, watch: round.watches.get(node) ?? "" });
   }
