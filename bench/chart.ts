@@ -23,7 +23,7 @@ function panelsOf(all: readonly Measurement[]): Panel[] {
   const fromThree = <Row extends { drivers: number }>(rows: Row[]): Row[] => rows.filter((row) => row.drivers === 3);
   const ycsb = (workload: string, title: string): Panel => ({
     title,
-    unit: "requests a second by requests in flight; more is better",
+    unit: "requests per second by requests in flight; more is better",
     bars: fromThree(rowsOf(all, "closed"))
       .filter((row) => row.workload === workload)
       .slice(-3)
@@ -48,7 +48,7 @@ function panelsOf(all: readonly Measurement[]): Panel[] {
     },
     {
       title: "Converged writes",
-      unit: "writes a second, one a call; more is better",
+      unit: "writes per second, one per call; more is better",
       bars: fromThree(rowsOf(all, "converged"))
         .filter((row) => row.perCall === 1)
         .map(({ system, perSecond }) => ({ system, value: perSecond }))

@@ -36,6 +36,12 @@ export function manualTablesOf(all: readonly Measurement[]): Record<string, stri
       "CPU per request, µs": (row) => row.cpuMicrosPerRequest,
       "idle bytes/s per tab": (row) => row.idleBytes,
     }),
+    "Large rings": table(rowsOf(all, "routed"), {
+      members: (row) => row.nodes,
+      "messages per request": (row) => row.request.messages,
+      "idle bytes/s per member": (row) => row.idle.bytes,
+      "one join, s": (row) => row.joinMs / 1_000,
+    }),
     Lists: table(rowsOf(all, "lists"), {
       "other keys": (row) => row.otherKeys,
       "first list, ms": (row) => row.firstMs,

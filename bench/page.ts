@@ -77,6 +77,10 @@ export class BenchPage {
     );
   }
 
+  directLinks(): number {
+    return this.store!.nodes().filter(({ link }) => link === "webrtc").length;
+  }
+
   ringInWords(): string {
     const nodes = this.store!.nodes().map(
       ({ self, state, link, partitionsHeld }) => `${self ? "self" : (link ?? "no link")}, ${state}, ${partitionsHeld}`,

@@ -40,7 +40,7 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
   --records LIST    reopen: 100000,1000000
   --tabs LIST       rings: 3,6,12. scale takes the highest
   --nodes LIST      simulated: 3,10,30,100,300
-  --routed LIST     crowds: simulated nodes with the link limit, 1000
+  --routed LIST     crowds: simulated nodes with the link limit, 100,1000
   --members LIST    crowds: 70,150
   --quick           small sizes and short rounds
   --profile         closed, live, rings, scale: also where the first tab spends its time; tables: the leader;
@@ -143,7 +143,7 @@ export function planOf(args: string[]): Plan {
     records: numbers("records", 100, 10_000_000, quick ? [1_000, 10_000] : [100_000, 1_000_000]),
     tabs: numbers("tabs", 3, 32, quick ? [3, 6] : [3, 6, 12]),
     nodes: numbers("nodes", 3, 500, quick ? [3, 30] : [3, 10, 30, 100, 300]),
-    routed: numbers("routed", 3, 1_000, quick ? [100] : [1_000]),
+    routed: numbers("routed", 3, 1_000, quick ? [100] : [100, 1_000]),
     members: numbers("members", 3, 500, quick ? [70] : [70, 150]),
     keys: number("keys", 100, 1_000_000, quick ? 1_000 : 10_000),
     rounds: number("rounds", 1, 100, 3),

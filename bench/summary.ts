@@ -62,8 +62,8 @@ function linesOf(all: readonly Measurement[], drivers: number): Line[] {
     ["put to visible elsewhere × best other library", beside(over(liveOf("tabring"), quickest?.p50Ms), quickest)],
     ["converged writes × best other library", converged(1, "perSecond")],
     ["the same until it has stored them too", converged(1, "storedPerSecond")],
-    [`the same if it gets ${BATCH} writes a call, stored or not`, converged(BATCH, "perSecond")],
-    [`CPU a request, ${shown(many)} keys × ${shown(few)}, A / B`, growth("tabring")],
+    [`the same if it gets ${BATCH} writes per call, stored or not`, converged(BATCH, "perSecond")],
+    [`CPU per request, ${shown(many)} keys × ${shown(few)}, A / B`, growth("tabring")],
     ["the same for the baseline", growth("floor")],
     [`throughput × baseline, ${shown(many)} keys, A / B`, ofBoth(large, (row) => row.ratio.throughput)],
     [

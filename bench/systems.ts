@@ -49,13 +49,16 @@ export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenSto
 
 /** Opens a store in each tab, and waits until the ring has settled. */
 export async function joinTabring({ pages }: Tabs, options: OpenStoreOptions): Promise<void> {
-  for (const page of pages) await call(page, "openTabring", options);
-  for (const page of pages)
-    await page
-      .waitForFunction((members) => window.bench.settled(members), pages.length, LINKING)
-      .catch(async (cause: unknown) => {
-        throw new Error(`The ring did not settle. One tab sees: ${await call(page, "ringInWords")}`, { cause });
-      });
+  const waitFor = (page: Page, condition: (count: number) => boolean, count: number) =>
+    page.waitForFunction(condition, count, LINKING).catch(async (cause: unknown) => {
+      throw new Error(`The ring did not settle. One tab sees: ${await call(page, "ringInWords")}`, { cause });
+    });
+  for (const [earlier, page] of pages.entries()) {
+    await call(page, "openTabring", options);
+    // If many tabs negotiate their links at once on a small machine, some time out and stay relayed by the server.
+    await waitFor(page, (others) => window.bench.directLinks() >= others, earlier);
+  }
+  for (const page of pages) await waitFor(page, (members) => window.bench.settled(members), pages.length);
 }
 
 async function openPeer({ scope, pages, builtFolder }: Tabs, name: PeerName): Promise<void> {

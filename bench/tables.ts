@@ -52,7 +52,7 @@ const both =
 const SPEED: Columns<Compared> = {
   "requests/s": both("throughput"),
   ratio: (row) => row.ratio.throughput,
-  "of single turns": (row) => row.spread?.map(shown).join(" to "),
+  "range of ratios": (row) => row.spread?.map(shown).join(" to "),
 };
 const CPU: Columns<Compared> = { "CPU µs": both("cpuMicrosPerRequest"), "of it deferred": both("deferredMicros") };
 const LEADER: Columns<TablesRow> = { leader: (row) => row.leader, "in flight": (row) => row.inFlight };
@@ -87,23 +87,23 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       "put p50": both("putP50Ms"),
       "put p99": both("putP99Ms"),
     }),
-    "CPU a request, Tabring / baseline": table<Compared>(closed, {
+    "CPU per request, Tabring / baseline": table<Compared>(closed, {
       ...LOAD,
       ...CPU,
       renderers: both("renderersMicros"),
       "browser process": both("browserMicros"),
       "network service": both("networkMicros"),
     }),
-    "Disk and wire a request, Tabring / baseline": table<Compared>(closed, {
+    "Disk and network per request, Tabring / baseline": table<Compared>(closed, {
       ...LOAD,
       transactions: both("transactionsPerRequest"),
-      "rows a write": both("recordsPerTransaction"),
-      "rows a read": both("readsPerTransaction"),
+      "rows per write": both("recordsPerTransaction"),
+      "rows per read": both("readsPerTransaction"),
       frames: both("framesPerRequest"),
-      "messages a frame": both("messagesPerFrame"),
+      "messages per frame": both("messagesPerFrame"),
       bytes: both("bytesPerRequest"),
     }),
-    "Other libraries, requests a second / put p50 ms": table<Setting>(
+    "Other libraries, requests/s / put p50 ms": table<Setting>(
       peers.filter((row) => row.system === peers[0]!.system),
       {
         ...LOAD,
@@ -139,7 +139,7 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
         system: (row) => nameOf(row.system) + (row.isEarly ? ", not stored yet" : ""),
         "p50 ms": (row) => row.p50Ms,
         p90: (row) => row.p90Ms,
-        most: (row) => row.maxMs,
+        max: (row) => row.maxMs,
         samples: (row) => row.samples,
       },
     ),
@@ -147,10 +147,10 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       rowsOf(all, "converged").sort((a, b) => a.perCall - b.perCall || b.drivers - a.drivers),
       {
         ...SYSTEM,
-        "writes a call": (row) => row.perCall,
-        "in all tabs, a second": (row) => row.perSecond,
+        "writes per call": (row) => row.perCall,
+        "in all tabs, per second": (row) => row.perSecond,
         "on all disks": (row) => row.storedPerSecond,
-        "CPU µs a write": (row) => row.cpuMicros,
+        "CPU µs per write": (row) => row.cpuMicros,
       },
     ),
     "More keys, Tabring / baseline": table(rowsOf(all, "keys"), {
@@ -194,7 +194,7 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       ],
       {
         keys: (row) => row[0],
-        "bytes a value": (row) => row[1],
+        "bytes per value": (row) => row[1],
         "right after writing": (row) => row[2],
         "after a checkpoint": (row) => row[3],
         reopened: (row) => row[4],
@@ -220,8 +220,8 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
     "Costs of scale": table(rowsOf(all, "ratio"), {
       cost: (row) => row.what,
       measured: (row) => row.value,
-      beside: (row) => row.base,
-      there: (row) => row.baseValue,
+      "compared with": (row) => row.base,
+      "its value": (row) => row.baseValue,
       ratio: (row) => row.value / row.baseValue,
     }),
     "Writes, table / bucket": table(rowsOf(all, "tables"), {
@@ -236,29 +236,29 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       open: (row) => row.open,
       closed: (row) => row.closed,
       "others reached": (row) => row.reached,
-      "bytes, a tab and second": (row) => row.idleBytes,
+      "bytes/s per tab": (row) => row.idleBytes,
       "× none closed": (row) => row.idleBytes / row.idleBytesWithoutClosed,
     }),
     "Members beyond the link limit": table(rowsOf(all, "crowd"), {
       members: (row) => row.members,
       online: (row) => row.online,
-      "links, least / most": (row) => several(row.linksMin, row.linksMax),
+      "links, min / max": (row) => several(row.linksMin, row.linksMax),
       "failed puts": (row) => `${row.failedPuts} of ${row.puts}`,
       "failed gets": (row) => row.failedGets,
       "complete lists": (row) => `${row.completeLists} of ${row.lists}`,
     }),
     "Simulated rings with the link limit, messages / bytes": table(rowsOf(all, "routed"), {
       nodes: (row) => row.nodes,
-      "idle, a node and second": ({ idle }) => several(idle.messages, idle.bytes),
-      "a request": ({ request }) => several(request.messages, request.bytes),
-      "a join, for each node": ({ join }) => several(join.messages, join.bytes),
+      "idle, per node and second": ({ idle }) => several(idle.messages, idle.bytes),
+      "per request": ({ request }) => several(request.messages, request.bytes),
+      "one join, per node": ({ join }) => several(join.messages, join.bytes),
       "join, s": (row) => row.joinMs / 1_000,
     }),
     "Simulated rings, messages / bytes / CPU µs": table(rowsOf(all, "simulated"), {
       nodes: (row) => row.nodes,
-      "idle, a node and second": (row) => costOf(row.idle),
-      "a request": (row) => costOf(row.request),
-      "a join, for each node": (row) => costOf(row.join),
+      "idle, per node and second": (row) => costOf(row.idle),
+      "per request": (row) => costOf(row.request),
+      "one join, per node": (row) => costOf(row.join),
       "join, s": (row) => row.joinMs / 1_000,
     }),
     "An idle tab, in one second": table(idle, {

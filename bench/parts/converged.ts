@@ -69,8 +69,10 @@ export async function* converged(job: Job): AsyncGenerator<ConvergedRow> {
         const setting = { system, drivers, writes, perCall };
         const rounds: Rates[] = [];
         const first = written;
-        // A slow system gets fewer rounds, because each of its rounds takes long.
-        const until = performance.now() + plan.rounds * plan.roundMs;
+        // A slow system gets fewer rounds, because each of its rounds takes long. The setting that the manual shows
+        // always gets all of them, or one stalled round would be published as the median.
+        const isInManual = drivers === TABS && perCall === 1;
+        const until = isInManual ? Infinity : performance.now() + plan.rounds * plan.roundMs;
         const { cpu } = await tabs.timed(async () => {
           for (; rounds.length < plan.rounds && performance.now() < until; written += writes)
             rounds.push(await burst(job, setting, written));
@@ -78,7 +80,8 @@ export async function* converged(job: Job): AsyncGenerator<ConvergedRow> {
         });
         await tabs.all("check", system, someOf(first, written), 0);
         const rates = medians(rounds);
-        job.progress(`${system}, from ${drivers}, ${perCall} a call: ${rates.perSecond.toFixed(0)}/s`);
+        const each = rounds.map(({ perSecond }) => `${perSecond.toFixed(0)}/s`).join(", ");
+        job.progress(`${system}, from ${drivers}, ${perCall} per call: ${each}`);
         yield { kind: "converged", ...setting, ...rates, cpuMicros: (totalOf(cpu) * 1e6) / (written - first) };
       }
   }

@@ -15,7 +15,7 @@ export async function* counts({ progress }: Job): AsyncGenerator<RatioRow> {
     progress(`${inFlight} in flight`);
     await turn();
     const { messages, answered, failed } = loadCost(inFlight);
-    const what = `simulated: messages a request, ${inFlight} in flight (${answered} answered, ${failed} failed)`;
+    const what = `simulated: messages per request, ${inFlight} in flight (${answered} answered, ${failed} failed)`;
     yield { kind: "ratio", what, value: messages, ...calm };
   }
   progress("rings form");

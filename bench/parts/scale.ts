@@ -52,9 +52,9 @@ export async function* scale(job: Job): AsyncGenerator<RatioRow> {
   const few = await form(job, TABS);
   yield row(`messages to form a ring of ${size} tabs`, await form(job, size), `${TABS} tabs`, few);
   await tabs.rest();
-  yield row(`idle CPU ms, a tab and second, ${size} tabs`, await idleCpuMs(job), "bare data channels", baseline.idle);
+  yield row(`idle CPU ms per tab and second, ${size} tabs`, await idleCpuMs(job), "bare data channels", baseline.idle);
   yield row(
-    `CPU µs a request, ${titleOf(setting)} tabs`,
+    `CPU µs per request, ${titleOf(setting)} tabs`,
     await cpuMicros("tabring"),
     "sharded baseline",
     baseline.request,

@@ -22,6 +22,8 @@ const START_MS = 24_000;
 const IDLE_MS = 10_000;
 const KEYS = 1_000;
 const JOIN_MS_MAX = 60_000;
+const SLICE_MS = 100;
+const REPORT_MS = 10_000;
 
 type Cost = Record<"micros" | "messages" | "bytes", number>;
 
@@ -74,9 +76,15 @@ export async function simulate(
     cost.micros = cost.messages = cost.bytes = 0;
     return each;
   };
-  const pass = (ms: number): Promise<void> => {
-    simulator.runUntil(simulator.now + ms);
-    return turn();
+  let reportedAt = performance.now();
+  // A thousand nodes take minutes. Without progress reports, the runner would abort the measurement as stalled.
+  const pass = async (ms: number): Promise<void> => {
+    for (const end = simulator.now + ms; simulator.now < end; await turn()) {
+      simulator.runUntil(Math.min(end, simulator.now + SLICE_MS));
+      if (performance.now() - reportedAt < REPORT_MS) continue;
+      reportedAt = performance.now();
+      progress(`${nodes} nodes, ${(simulator.now / 1_000).toFixed(1)} simulated seconds`);
+    }
   };
   const random = Prng.fromNumber(nodes);
   const hex = (): string =>
