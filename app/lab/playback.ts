@@ -28,7 +28,7 @@ interface Viewer {
 }
 
 export class Playback {
-  /** The explanation of the stop at which playback is paused. */
+  /** The text that explains the event at which playback has paused. */
   stoppedAt: string | undefined;
   readonly #viewer: Viewer;
   readonly #act: (act: LabAction) => void;

@@ -441,7 +441,7 @@ describe("during an exchange", () => {
             settled++;
             // Records that were sent are durable at the other side.
             if (direction !== "pull") expect(covers(there, before.here, EVERYTHING)).toEqual([]);
-            // Fetched records are durable here, unless a write that the trees had counted has failed since.
+            // Fetched records must be durable at this node, unless a write failed after the trees were compared.
             const sound = EVERYTHING.filter(
               (p) => here.forest.failuresIn(p) === failures[p] && !here.forest.isDoubtful(p),
             );
