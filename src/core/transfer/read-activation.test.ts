@@ -712,3 +712,24 @@ test.each([
   round(() => true);
   expect(fixture.opened).toEqual([0]);
 });
+
+test("a holder that served no reads and then became unreachable is waited for, as it may have been returning", () => {
+  const fixture = new Fixture({ ...three, others: 2 }, { dormantAfterMs: "auto" });
+  const [serving, returning] = fixture.others;
+  fixture.tell(5, [0]);
+  fixture.tick();
+  for (const { to, request } of fixture.questions()) fixture.answer(to, request, true, to === serving ? [] : [0]);
+  fixture.env.down.add(returning!);
+  fixture.activation.onPeerDown(returning!);
+  const compare = (): void => {
+    fixture.tick();
+    for (const { peer, serial } of fixture.begun()) fixture.activation.onExchanged(peer, serial, true);
+    fixture.tick();
+  };
+  compare();
+  expect(fixture.opened).toEqual([]);
+  expect(fixture.activation.waitsFor.get(0)).toEqual([returning]);
+  fixture.env.down.clear();
+  compare();
+  expect(fixture.opened).toEqual([0]);
+});

@@ -183,13 +183,17 @@ export class ReadActivation {
   }
 
   /**
-   * A holder that serves no reads may be an old holder that has returned from dormancy, or has restarted after two
-   * clusters merged (`cluster-merge.ts`). It may have acknowledged writes that the serving holders lack, so compare
-   * with it too.
+   * Whether a holder that serves no reads may be an old holder: one that has returned from dormancy, or belongs to one
+   * of two merged clusters (`cluster-merge.ts`). It may then have acknowledged writes that the serving holders lack.
    */
-  #awaitsMerging(partition: Partition, others: readonly NodeId[]): boolean {
+  get #mayHaveOldHolders(): boolean {
     const hasMerged = bucketNamed(this.#env.ring?.view.buckets ?? [], MERGE_MARK) !== undefined;
-    if (!hasMerged && this.#env.config.dormantAfterMs === undefined) return false;
+    return hasMerged || this.#env.config.dormantAfterMs !== undefined;
+  }
+
+  /** Whether a reachable holder that may be an old one has yet to be compared with. */
+  #awaitsMerging(partition: Partition, others: readonly NodeId[]): boolean {
+    if (!this.#mayHaveOldHolders) return false;
     const closed = others.filter((node) => this.#peers.get(node)?.unopened.has(partition) === true);
     return closed.some((node) => this.#env.reachable(node) && !this.#isCompared(node, partition));
   }
@@ -221,8 +225,13 @@ export class ReadActivation {
     const { ring, self } = this.#env;
     const others = (ring?.preferenceList(partition).counted ?? []).filter((node) => node !== self);
     const { n = 1, r = 1, w = 1 } = ring?.view.parameters ?? {};
-    // A member that has not replied yet is assumed to serve reads.
-    const alreadyOpen = others.filter((node) => this.#peers.get(node)?.unopened.has(partition) !== true);
+    // A member that has not replied yet is assumed to serve reads. So is a possible old holder that became unreachable
+    // before it was compared with.
+    const isMissed = (node: NodeId): boolean =>
+      this.#mayHaveOldHolders && !this.#env.reachable(node) && !this.#isCompared(node, partition);
+    const alreadyOpen = others.filter(
+      (node) => this.#peers.get(node)?.unopened.has(partition) !== true || isMissed(node),
+    );
     const missed = n - Math.min(r, w, n);
     const needed = others.length === 0 ? 0 : Math.max(1, Math.min(missed + 1, alreadyOpen.length));
     return { others, alreadyOpen, needed };

@@ -1240,8 +1240,8 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A new holder starts to serve reads after comparing only with holders that do not serve reads themselves.",
       caughtBy: ["strict-quorum", "placement"],
       theme: "crowds",
-      find: "others.filter((node) => this.#peers.get(node)?.unopened.has(partition) !== true);",
-      replace: "others;",
+      find: "this.#peers.get(node)?.unopened.has(partition) !== true || isMissed(node)",
+      replace: "true",
     },
     "opens-unknown": {
       trap: "A read misses an acknowledged write.",
