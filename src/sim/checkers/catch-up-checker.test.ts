@@ -76,7 +76,7 @@ class TwoNodes {
   }
 }
 
-const WRONG = /catch-up: ada claims to have caught up with the log of ben, but never had its carts/;
+const WRONG = /catch-up: ada claims to have caught up with the log of ben, but never had that peer's version of carts/;
 let two: TwoNodes;
 beforeEach(() => {
   two = new TwoNodes();
