@@ -87,6 +87,8 @@ export class ScenarioTables {
         return view?.isDoubtful === true ? "doubtful" : (view?.role ?? "nothing");
       case "era":
         return Number.parseInt(view?.era ?? "0");
+      case "term":
+        return simulator.tablesOf(node)?.group?.replica.term ?? 0;
       case "committed":
         return view?.committed ?? 0;
       case "asleep":
