@@ -1,0 +1,64 @@
+/** The values that hosts, members and guests exchange about access. */
+
+import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { Person } from "./person.ts";
+import type { GuestTerms } from "./rights.ts";
+import type { Role } from "./role.ts";
+
+/**
+ * Identifies a grant: 12 random hexadecimal digits, then 8 with its expiry in seconds since 1970. The expiry is part of
+ * the id so that members know when a revocation is no longer needed.
+ */
+export type GrantId = string;
+
+export function expiryOfGrant(grant: GrantId): Millis {
+  return Number.parseInt(grant.slice(12), 16) * 1_000;
+}
+
+/** What the handshake has verified about a guest. The gate checks expiry, revocation and the role. */
+export interface GuestPass {
+  readonly person: Person;
+  readonly role: string;
+  readonly scopes: readonly string[];
+  readonly grant: GrantId;
+  /**
+   * Set if the guest presented a shared grant, which names no person: the same grant, issued to this person. The guest
+   * receives it only once it is admitted. Otherwise a newcomer could get around a revocation with `keepGuests`.
+   */
+  readonly personalGrant: string | undefined;
+}
+
+/** Why a member does not admit a guest. Only "revoked" and "expired" are final for a grant. */
+export const GUEST_REFUSALS = ["revoked", "expired", "unknown-role", "too-many-links"] as const;
+export type GuestRefusal = (typeof GUEST_REFUSALS)[number];
+
+/** A member's decision about a guest. */
+export type GuestStanding =
+  | (GuestTerms & {
+      readonly type: "admitted";
+      /** Orders the definitions of the role, because members may learn of a change at different times. */
+      readonly version: number;
+      /** The time that the grant had left by the member's clock. The guest's clock may be wrong. */
+      readonly expiresInMs: Millis;
+      readonly personalGrant?: string | undefined;
+    })
+  | { readonly type: "refused"; readonly why: GuestRefusal };
+
+export type AccessChange =
+  | { readonly kind: "set-role"; readonly name: string; readonly role: Role }
+  | { readonly kind: "revoke-person"; readonly person: Person }
+  /** With `keepGuests`, only the shared grant is refused, and not the personal grants that were issued for it. */
+  | { readonly kind: "revoke-grant"; readonly grant: GrantId; readonly keepGuests: boolean }
+  /** Changes nothing. It is answered once this member has compared its list with another, or has waited long enough. */
+  | { readonly kind: "compare" };
+
+export type AccessChangeResult =
+  /** The change is durable here. `unconfirmed` lists the members that did not report it as durable in time. */
+  | { readonly outcome: "changed"; readonly unconfirmed: readonly NodeId[] }
+  /** After "storage", the change is in force and spreads, but is not on this disk yet. Otherwise nothing changed. */
+  | { readonly outcome: "failed"; readonly code: "not-ready" | "overloaded" | "full" | "invalid" | "storage" };
+
+/** A guest that is connected to a member and admitted by it. */
+export interface LinkedGuest extends Omit<GuestPass, "personalGrant"> {
+  readonly node: NodeId;
+}

@@ -1,0 +1,122 @@
+/**
+ * Decides what one guest may do, from its role, person and scopes. Members enforce these decisions. The guest's own
+ * store makes the same ones, so that it can refuse a call immediately, even offline.
+ */
+
+import type { Person } from "./person.ts";
+import { type Role, type RoleLimits, limitsOf } from "./role.ts";
+
+/**
+ * Something that a guest may be allowed to do. The target of "read" and "write" is a key, of "list" a key prefix, of
+ * "listen" and "send" a channel, of the table actions `table` or `table/partition key`, of the document actions a Yjs
+ * document's name, and of "presence" a room.
+ */
+export type AccessAction =
+  | "read"
+  | "write"
+  | "list"
+  | "listen"
+  | "send"
+  | "read-table"
+  | "write-table"
+  | "read-document"
+  | "write-document"
+  | "presence";
+
+/** A member's description of a guest that it has admitted. */
+export interface GuestTerms {
+  readonly person: Person;
+  /** The role's name. */
+  readonly role: string;
+  readonly scopes: readonly string[];
+  readonly definition: Role;
+}
+
+const DOCUMENTS = "$yjs/";
+const PRESENCE = "$presence/";
+
+export class Rights {
+  readonly terms: GuestTerms;
+  readonly limits: RoleLimits;
+  readonly #patterns: Readonly<Record<AccessAction, readonly string[]>>;
+
+  constructor(terms: GuestTerms) {
+    const { read = [], write = [], channels, tables, documents, presence = [] } = terms.definition;
+    this.terms = terms;
+    this.limits = limitsOf(terms.definition);
+    this.#patterns = {
+      read: [...read, ...write],
+      write,
+      // Rules are not filters: a list is allowed only if every key that it could return is readable.
+      list: [...read, ...write].filter((pattern) => pattern.endsWith("/")),
+      listen: channels?.listen ?? [],
+      send: channels?.send ?? [],
+      "read-table": [...(tables?.read ?? []), ...(tables?.write ?? [])],
+      "write-table": tables?.write ?? [],
+      "read-document": [...(documents?.read ?? []), ...(documents?.write ?? [])],
+      "write-document": documents?.write ?? [],
+      presence,
+    };
+  }
+
+  can(asked: AccessAction, name: string): boolean {
+    const [action, target] = underlying(asked, name);
+    // Wildcards never reach the library's own buckets and channels. The empty prefix would include them.
+    if (target === "" || target.startsWith("$")) return false;
+    const segments = target.split("/");
+    const isTable = action === "read-table" || action === "write-table";
+    return this.#patterns[action].some(
+      (pattern) =>
+        this.#matches(pattern, segments) ||
+        (isTable && this.#matches(pattern === "/" ? pattern : pattern.replace(/\/$/, ""), segments.slice(0, 1))),
+    );
+  }
+
+  /** The patterns that allow this action, with the guest's person and scopes filled in. For error messages. */
+  allowed(action: AccessAction): string[] {
+    const { person, scopes } = this.terms;
+    const filled = this.#patterns[action]
+      .map((pattern) => pattern.replaceAll("{self}", person))
+      .flatMap((pattern) =>
+        pattern.includes("{scope}") ? scopes.map((scope) => pattern.split("{scope}").join(scope)) : [pattern],
+      );
+    return [...new Set(filled)];
+  }
+
+  /** Compares segment by segment instead of substituting text, so that a scope such as "*" is never a wildcard. */
+  #matches(pattern: string, segments: readonly string[]): boolean {
+    if (pattern === "/") return true;
+    const isTree = pattern.endsWith("/");
+    const wanted = (isTree ? pattern.slice(0, -1) : pattern).split("/");
+    if (isTree ? segments.length <= wanted.length : segments.length !== wanted.length) return false;
+    return wanted.every((part, i) => {
+      const segment = segments[i]!;
+      if (part === "{self}") return segment === this.terms.person;
+      if (part === "{scope}") return this.terms.scopes.includes(segment);
+      return part === "*" || part === segment;
+    });
+  }
+}
+
+/** Translates the keys and channels that Yjs and presence use internally into the right that covers them. */
+export function underlying(action: AccessAction, target: string): readonly [AccessAction, string] {
+  const isChannel = action === "listen" || action === "send";
+  if (isChannel && target.startsWith(PRESENCE)) return underlying("presence", target.slice(PRESENCE.length));
+  if (!target.startsWith(DOCUMENTS)) return [action, target];
+  const rest = target.slice(DOCUMENTS.length);
+  // A provider saves the updates that it hears, so sending on a document's channel is writing the document.
+  if (action === "send") return ["write-document", rest];
+  if (action === "listen" || action === "presence") return ["read-document", rest];
+  const name = action === "read" || action === "write" || action === "list" ? quotedName(rest) : undefined;
+  return name === undefined ? [action, target] : [action === "write" ? "write-document" : "read-document", name];
+}
+
+/** The keys of a document start with its name as a JSON string, followed by a slash. */
+function quotedName(key: string): string | undefined {
+  const [quoted] = /^"(?:[^"\\]|\\.)*"(?=\/)/.exec(key) ?? [];
+  try {
+    return quoted && (JSON.parse(quoted) as string);
+  } catch {
+    return undefined;
+  }
+}

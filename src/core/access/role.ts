@@ -1,0 +1,125 @@
+/** A role: the keys, channels, tables and documents that its guests may use, and their limits. */
+
+import { VALUE_BYTES_MAX } from "../protocol/identifiers.ts";
+import { Misfit, type Shape, integer, list, object, or, text, where } from "../protocol/shapes.ts";
+
+/**
+ * What the guests of a role may do. Anything that is not listed is refused.
+ *
+ * A pattern names one key or, with a final `/`, everything below it. The segment `*` matches any one segment, `{self}`
+ * the guest's person, and `{scope}` each scope of its grant. The pattern `/` matches everything.
+ */
+export interface Role {
+  /** Keys that guests may get, list and follow, as `bucket/key`. */
+  readonly read?: readonly string[] | undefined;
+  /** Keys that guests may also put and delete. */
+  readonly write?: readonly string[] | undefined;
+  /** Channels that guests may listen to and send on. Neither right includes the other. */
+  readonly channels?:
+    | { readonly listen?: readonly string[] | undefined; readonly send?: readonly string[] | undefined }
+    | undefined;
+  /** Whole tables, as `table`, or the items with one partition key, as `table/key`. */
+  readonly tables?: ReadWritePatterns | undefined;
+  /** Yjs documents, by name. Readers and writers both share their cursors. */
+  readonly documents?: ReadWritePatterns | undefined;
+  /** Presence rooms that guests may enter. */
+  readonly presence?: readonly string[] | undefined;
+  /** Overrides the default limits. */
+  readonly limits?: { readonly [Name in keyof RoleLimits]?: number | undefined } | undefined;
+}
+
+/** The patterns of a role for tables or for documents. */
+export interface ReadWritePatterns {
+  /** What guests may read. */
+  readonly read?: readonly string[] | undefined;
+  /** What guests may read and change. */
+  readonly write?: readonly string[] | undefined;
+}
+
+/** The limits for one person. Each member counts separately. */
+export interface RoleLimits {
+  /** The largest value, channel message or table request. The default is 64 KiB. */
+  readonly valueBytes: number;
+  /** The average rate of requests and, counted separately, of channel messages. The default is 50. */
+  readonly requestsPerSecond: number;
+  /** The average rate of bytes written and sent. The default is 256 KiB. */
+  readonly bytesPerSecond: number;
+  /** The number of live values and lists that one tab has open at once. The default is 64. */
+  readonly follows: number;
+  /** The number of tabs and devices that are connected at once. The default is 8. */
+  readonly links: number;
+}
+
+export const ROLE_NAME = /^[\w.-]{1,32}$/;
+const PATTERNS_MAX = 64;
+const PATTERN_LENGTH_MAX = 256;
+const LIMITS_MAX: RoleLimits = {
+  valueBytes: VALUE_BYTES_MAX,
+  requestsPerSecond: 10_000,
+  bytesPerSecond: 64 * 1_048_576,
+  follows: 1_024,
+  links: 64,
+};
+
+export function limitsOf({ limits = {} }: Role): RoleLimits {
+  const { valueBytes = 65_536, requestsPerSecond = 50, bytesPerSecond = 262_144, follows = 64, links = 8 } = limits;
+  return { valueBytes, requestsPerSecond, bytesPerSecond, follows, links };
+}
+
+/** Rejects patterns that would silently match something other than what their author meant. */
+function patternFault(pattern: string): string | undefined {
+  if (pattern === "/") return undefined;
+  if (pattern.includes("[object ")) return "contains an object; write {self} without a dollar sign";
+  if (pattern.startsWith("$")) return 'starts with "$", which is reserved; use `documents` or `presence`';
+  const segments = pattern.replace(/\/$/, "").split("/");
+  if (segments.includes("")) return "has an empty segment";
+  const odd = segments.find((segment) => /[*{}]/.test(segment) && !["*", "{self}", "{scope}"].includes(segment));
+  return odd && `has the segment "${odd}", but only *, {self} and {scope} exist, and each must be a whole segment`;
+}
+
+const pattern = where(text(1, PATTERN_LENGTH_MAX), (given) => patternFault(given) === undefined);
+const patterns = or(undefined, list(PATTERNS_MAX, pattern));
+const readWrite = or(undefined, object({ read: patterns, write: patterns }, "refused"));
+const limitFields = Object.entries(LIMITS_MAX).map(([name, max]) => [name, or(undefined, integer(1, max))] as const);
+
+export const roleShape: Shape<Role> = object(
+  {
+    read: patterns,
+    write: patterns,
+    channels: or(undefined, object({ listen: patterns, send: patterns }, "refused")),
+    tables: readWrite,
+    documents: readWrite,
+    presence: patterns,
+    limits: or(undefined, object(Object.fromEntries(limitFields), "refused")),
+  },
+  "refused",
+);
+
+/** Describes the first mistake in a role's name or definition, as a clause; undefined if both are valid. */
+export function roleFault(name: unknown, role: unknown): string | undefined {
+  if (typeof name !== "string" || !ROLE_NAME.test(name))
+    return 'a role\'s name must have 1 to 32 letters, digits, "_", "." or "-"';
+  try {
+    roleShape(role, []);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof Misfit)) throw error;
+    return misfitText(role, error);
+  }
+}
+
+function misfitText(role: unknown, { path, isTooLong }: Misfit): string {
+  const field = `\`${["role", ...path].join(".")}\``;
+  const given = path.reduce((value, name) => (value as Record<string, unknown>)[name], role);
+  if (isTooLong) return `${field} exceeds ${PATTERNS_MAX} patterns or ${PATTERN_LENGTH_MAX} characters per pattern`;
+  if (path[0] === "limits") {
+    const ranges = Object.entries(LIMITS_MAX).map(([name, max]) => `${name} (1 to ${max})`);
+    return `${field} is invalid; the limits are the whole numbers ${ranges.join(", ")}`;
+  }
+  const fault = typeof given === "string" ? patternFault(given) : undefined;
+  if (fault !== undefined) return `the pattern ${JSON.stringify(given)} in ${field} ${fault}`;
+  return (
+    `${field} is unknown or has the wrong type; a role has arrays of patterns in read, write, channels.listen, ` +
+    "channels.send, tables.read, tables.write, documents.read, documents.write and presence"
+  );
+}
