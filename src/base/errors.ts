@@ -21,6 +21,52 @@ export class TabringError extends Error {
   }
 }
 
+/**
+ * Why access was refused.
+ *
+ * - `rights`: the guest's role does not allow the action
+ * - `limit`: the request exceeds a limit for guests
+ * - `members-only`: the call needs the cluster's secret
+ * - `invalid-grant`: the grant is corrupt, or was issued with another secret
+ * - `revoked`, `expired`: the grant is no longer valid
+ * - `unknown-role`: the members do not know the grant's role
+ * - `too-many-links`: the person has too many tabs open
+ */
+export type AccessReason =
+  | "rights"
+  | "limit"
+  | "members-only"
+  | "invalid-grant"
+  | "revoked"
+  | "expired"
+  | "unknown-role"
+  | "too-many-links";
+
+/** A guest tried something that its role or its grant does not allow. */
+export class AccessError extends TabringError {
+  /** Why access was refused. */
+  readonly reason: AccessReason;
+  /** The name of the guest's role. */
+  readonly role: string | undefined;
+  /** What the guest tried, such as "write". */
+  readonly action: string | undefined;
+  /** The key, prefix, channel, table or document concerned. */
+  readonly target: string | undefined;
+  /** The patterns for which the role allows this action. */
+  readonly allowed: readonly string[] | undefined;
+  constructor(
+    message: string,
+    details: Pick<AccessError, "reason"> & Partial<Pick<AccessError, "role" | "action" | "target" | "allowed">>,
+  ) {
+    super("access", message);
+    this.reason = details.reason;
+    this.role = details.role;
+    this.action = details.action;
+    this.target = details.target;
+    this.allowed = details.allowed;
+  }
+}
+
 /** The key is empty, longer than 1,024 bytes of UTF-8, or not a valid string. Nothing was sent. */
 export class InvalidKeyError extends TabringError {
   constructor(message: string) {

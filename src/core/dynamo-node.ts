@@ -1,7 +1,9 @@
 /** Nodes that already include the parts that a page loads lazily. Used by the simulator and by tests. */
 
+import { OwnStanding } from "./access/own-standing.ts";
 import { PartitionReader } from "./backup/partition-reader.ts";
 import { LightClient } from "./light-client.ts";
+import { MemberAccess } from "./member-access.ts";
 import { MemberNode, type NodeOptions } from "./node.ts";
 import { Tables } from "./tables/tables.ts";
 import { Reaping } from "./tombstones/reaping.ts";
@@ -12,6 +14,7 @@ export class DynamoNode extends MemberNode {
     this.addReader(PartitionReader);
     this.addReaper(Reaping);
     this.addTables(Tables, options.savedTables ?? new Map());
+    this.addAccess(MemberAccess, options.savedAccess);
   }
 }
 
@@ -19,5 +22,6 @@ export class DynamoClient extends LightClient {
   constructor(options: NodeOptions) {
     super(options);
     this.addTables(Tables);
+    this.addAccess(OwnStanding);
   }
 }

@@ -20,9 +20,11 @@ import { crc32 } from "../base/crc32.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
+import type { OwnStanding } from "./access/own-standing.ts";
+import { isGuestId } from "./access/person.ts";
 import { StatisticsRecorder } from "./statistics/statistics-recorder.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
-import { type Answer, NO_TABLES } from "./protocol/answer.ts";
+import { type Answer, NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
 import type { Config } from "./protocol/config.ts";
 import type { Effect, NodePhase, Note } from "./protocol/effect.ts";
 import type { NodeEvent } from "./protocol/event.ts";
@@ -81,6 +83,8 @@ export class LightClient {
   readonly #env: Environment;
   /** Undefined until the host calls `addTables`. */
   tables: Tables | undefined;
+  /** Undefined until the host calls `addAccess`. */
+  access: OwnStanding | undefined;
   #now: Millis = 0;
   #phase: NodePhase = "starting";
   #effects: Effect[] = [];
@@ -142,6 +146,11 @@ export class LightClient {
       versionWith: (peer: NodeId) => this.#sender.versionWith(peer),
     };
     this.tables ??= new TablesClass(this.#env, node, new Map());
+  }
+
+  /** A guest's host calls this before the first link comes up. */
+  addAccess(Standing: typeof OwnStanding): void {
+    this.access ??= new Standing(this.#env, this.#detector);
   }
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
@@ -225,6 +234,7 @@ export class LightClient {
       follower: this.#follower.memory,
       channels: this.#channels.memory,
       tables: this.tables?.memory,
+      access: this.access?.memory,
     };
   }
 
@@ -289,6 +299,7 @@ export class LightClient {
       this.#answer(request, { kind: "bucket-set", refusal: { code: "invalid", fault } });
     },
     "change-membership": ({ request }) => this.#answer(request, { kind: "report-change", refusal: NOT_READY }),
+    "change-access": ({ request }) => this.#answer(request, NO_ACCESS),
     "client-gather": ({ request }) => this.#answer(request, NOTHING_GATHERED),
     "client-gather-more": ({ request }) => this.#answer(request, NOTHING_GATHERED),
     "client-follow": (event) => this.#follower.start(event.request, event),
@@ -307,7 +318,9 @@ export class LightClient {
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
     "peer-connected": ({ peer, protocol }) => {
-      if (peer !== this.#id) this.#detector.onConnected(peer, protocol);
+      // A light client has no gate, so it must never listen to a guest.
+      if (isGuestId(peer)) this.#effects.push({ kind: "disconnect", peer });
+      else if (peer !== this.#id) this.#detector.onConnected(peer, protocol);
     },
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
@@ -384,6 +397,9 @@ export class LightClient {
       case "table-message":
         this.tables?.onMessage(from, message);
         break;
+      case "access-message":
+        this.access?.onMessage(from, message);
+        break;
       case "probe":
         this.#detector.onProbe(from, message);
         break;
@@ -426,6 +442,7 @@ export class LightClient {
   }
 
   #peerDown(peer: NodeId): void {
+    this.access?.onPeerDown(peer);
     this.#absent.onPeerDown(peer);
     this.#forwarding.onPeerDown(peer);
     this.#refresh.onPeerDown(peer);
@@ -443,7 +460,8 @@ export class LightClient {
   #onView(): void {
     const members = this.#refresh.ring?.view.members ?? [];
     const rank = ({ node }: { readonly node: NodeId }): number => crc32(utf8Encode(`${this.#id} ${node}`));
-    const isOlder = (member: Member): number => (reads(member.protocolMax, "light-hello") ? 0 : 1);
+    const needed = isGuestId(this.#id) ? "access-message" : "light-hello";
+    const isOlder = (member: Member): number => (reads(member.protocolMax, needed) ? 0 : 1);
     // A member that ran an older build may have been upgraded since, so it is sorted last rather than excluded.
     this.#wanted = members
       .filter((member) => !isGone(member))

@@ -5,6 +5,7 @@
 
 import { unreachable } from "../base/assert.ts";
 import type { Seed } from "../base/prng.ts";
+import { isGuestId } from "./access/person.ts";
 import { HistoryLedger } from "./backup/history-ledger.ts";
 import { HistoryPruner } from "./backup/history-pruner.ts";
 import { PartitionReadServer } from "./backup/partition-read-server.ts";
@@ -19,6 +20,7 @@ import { Admission } from "./load/admission.ts";
 import { LoadGossip } from "./load/load-gossip.ts";
 import { PeerLimits } from "./load/peer-limits.ts";
 import { SlowPeers } from "./load/slow-peers.ts";
+import type { MemberAccess } from "./member-access.ts";
 import { AutoRemoval } from "./membership/auto-removal.ts";
 import { ClusterMerge } from "./membership/cluster-merge.ts";
 import { Departure } from "./membership/departure.ts";
@@ -82,6 +84,8 @@ export interface NodeOptions {
   readonly hasTables?: boolean | undefined;
   /** The stored table rows. Only for a `DynamoNode`, which calls `addTables` itself. */
   readonly savedTables?: SavedTables | undefined;
+  /** The stored access list. Only for a `DynamoNode`, which calls `addAccess` itself. */
+  readonly savedAccess?: string | undefined;
 }
 
 export interface NodeHost {
@@ -146,6 +150,7 @@ export class NodeParts {
   readonly requests: ClientRequests;
   readonly sender: PeerSender;
   readonly eligibility: Eligibility;
+  access: MemberAccess | undefined;
 
   constructor(env: Environment, options: NodeOptions, host: NodeHost) {
     this.#env = env;
@@ -223,7 +228,8 @@ export class NodeParts {
         if (!this.merge.delays(request, what, plan, timeoutMs)) this.forwarding.start(request, what, plan, timeoutMs);
       },
       drop: () => undefined,
-      answerPeer: (to, message, asked) => this.sender.answer(to, message, asked),
+      answerPeer: (to, message, asked) =>
+        isGuestId(to) ? this.access?.requests.onReply(message) : this.sender.answer(to, message, asked),
       taken: () => this.admission.onForeground(),
       served: (tookMs) => this.admission.onTook("requests", tookMs),
     });
@@ -257,10 +263,12 @@ export class NodeParts {
       env,
       this.detector,
       {
-        mayReceive: (peer, message) =>
-          message.kind === "gossip-news"
+        mayReceive: (peer, message) => {
+          if (isGuestId(peer)) return this.access?.gate.mayReceive(peer, message) === true;
+          return message.kind === "gossip-news"
             ? !this.membership.isFounding
-            : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer),
+            : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer);
+        },
         sent: (peer, message) => {
           this.slowPeers.onSent(peer, message);
           this.overlay.onSent(peer, message);
@@ -391,6 +399,7 @@ export class NodeParts {
       !this.puts.concerns(key) &&
       !this.gets.concerns(key) &&
       !this.forwarding.concerns(key) &&
+      this.access?.requests.concerns(key) !== true &&
       this.partitionReader?.concerns(this.#partitionOf(key)) !== true &&
       !this.handoff.concerns(key) &&
       !this.treeServer.concerns(key) &&
@@ -399,7 +408,8 @@ export class NodeParts {
   }
 
   #peerUp(peer: NodeId): void {
-    if (this.detector.isLight(peer)) return;
+    if (this.detector.isLight(peer)) return this.access?.sessions.sendStanding(peer);
+    this.access?.lists.onPeerUp(peer);
     this.gossip.onPeerUp(peer);
     this.overlay.onLinkUp(peer);
     this.#peerReached(peer);
@@ -420,6 +430,7 @@ export class NodeParts {
   }
 
   #peerDown(peer: NodeId): void {
+    this.access?.lists.onPeerDown(peer);
     this.gossip.onPeerDown(peer);
     this.dormancy.onPeerDown(peer);
     this.puts.onPeerDown(peer);

@@ -192,7 +192,7 @@ class Bench {
       case "store":
         for (const write of effect.writes) {
           if (write.store === "meta") disk.meta = write.meta;
-          else if (write.store === "leaves" || write.store === "table") continue;
+          else if (write.store === "leaves" || write.store === "table" || write.store === "access") continue;
           else if (write.record === null) disk[write.store].delete(write.address);
           else disk[write.store].set(write.address, write.record);
         }

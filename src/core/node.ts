@@ -19,15 +19,17 @@
 
 import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
+import { isGuestId } from "./access/person.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
 import { refusalOf, refusedPage } from "./load/refusals.ts";
+import type { MemberAccess } from "./member-access.ts";
 import { bucketNamed, MERGE_MARK } from "./membership/buckets.ts";
 import { isGone, memberOf, type View } from "./membership/membership.ts";
 import { viewReplyTo } from "./membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
 import { sendAbsentMembers } from "./overlay/absent-members.ts";
-import { NO_TABLES } from "./protocol/answer.ts";
+import { NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
 import { type Config, durabilityOf } from "./protocol/config.ts";
 import type { Effect, NodePhase, Note, ScannedRecord } from "./protocol/effect.ts";
 import type { Completion, Environment, Origin } from "./protocol/environment.ts";
@@ -46,7 +48,7 @@ export type { LightState, NodeView } from "./node-view.ts";
 
 const REQUESTS_FROM = 2 ** 32;
 
-/** A node without the parts that a page loads lazily: the partition reader, the tombstone reaper and tables. */
+/** A node without the parts that a page loads lazily: the partition reader, the reaper, tables and the gate. */
 export class MemberNode {
   readonly #id: NodeId;
   readonly #config: Config;
@@ -117,6 +119,21 @@ export class MemberNode {
       versionWith: (peer: NodeId) => this.#parts.sender.versionWith(peer),
     };
     this.tables ??= new TablesClass(this.#env, node, saved);
+  }
+
+  /** `saved` is the access list on the node's disk. Until this call, the node serves no guests. */
+  addAccess(Access: typeof MemberAccess, saved: string | undefined): void {
+    this.#parts.access ??= new Access(this.#env, this.#parts, saved, {
+      wall: () => this.#wall ?? this.#wallAtZero + this.#now,
+      isReady: () => this.#phase !== "starting" && this.#phase !== "waiting",
+      tables: () => this.tables,
+      pass: (from, message) => this.#onAccepted(from, message),
+    });
+  }
+
+  /** Undefined until the host calls `addAccess`. */
+  get access(): MemberAccess | undefined {
+    return this.#parts.access;
   }
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
@@ -203,6 +220,7 @@ export class MemberNode {
       timers: this.#timers.memory,
       ...memoryOf(this.#parts),
       tables: this.tables?.memory,
+      access: this.access?.memory,
     };
   }
 
@@ -300,6 +318,10 @@ export class MemberNode {
       if (this.#phase === "starting") this.#effects.push({ kind: "answer", request, what });
       else this.#parts.membership.setBucket(request, name, properties);
     },
+    "change-access": ({ request, change }) => {
+      if (this.access === undefined) this.#effects.push({ kind: "answer", request, what: NO_ACCESS });
+      else this.access.lists.onChange(request, change);
+    },
     "client-statistics": ({ request, timeoutMs = this.#config.requestTimeoutMs }) =>
       this.#parts.collector.start(request, timeoutMs),
     closing: () => {
@@ -313,14 +335,16 @@ export class MemberNode {
       this.#parts.follower.onAbandoned(request);
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
-    "peer-connected": ({ peer, protocol }) => {
+    "peer-connected": ({ peer, protocol, guest }) => {
       if (peer === this.#id) return;
+      if (guest !== undefined || isGuestId(peer)) return this.access?.onConnected(peer, guest);
       this.#parts.detector.onConnected(peer, protocol);
       this.#parts.overlay.onConnected(peer);
     },
     "peer-lost": ({ peer }) => {
       this.#parts.detector.onLost(peer);
       this.#parts.overlay.onLost(peer);
+      this.access?.sessions.onLost(peer);
     },
     loaded: ({ ticket, records }) => {
       this.#parts.admission.onDiskAnswered(ticket, records.includes("failed"));
@@ -333,6 +357,7 @@ export class MemberNode {
       this.#parts.replica.onStored(ticket);
       this.#parts.scrub.onStored(ticket);
       this.#parts.historyPruner.onStored(ticket);
+      this.access?.lists.onStored(ticket, true);
       this.#maybeReady();
     },
     "storage-failed": ({ ticket, reason }) => this.#onStorageFailed(ticket, reason),
@@ -379,6 +404,7 @@ export class MemberNode {
     detector: () => {
       this.#parts.overlay.onTick();
       this.#parts.detector.onTimer();
+      this.access?.onTick();
     },
     liveness: () => this.#parts.overlay.onFloodTimer(),
     transfer: () => this.#parts.transfer.onTimer(),
@@ -409,7 +435,7 @@ export class MemberNode {
     "view-overdue": () => undefined,
   };
 
-  /** Dispatches queued completions, locally read pages and ring changes to the parts until none are left. */
+  /** Dispatches queued completions, locally read pages, ring changes and replies for guests until none are left. */
   #settle(): void {
     for (;;) {
       const completion = this.#completions.shift();
@@ -417,7 +443,7 @@ export class MemberNode {
       if (completion !== undefined) this.#onCompletion(completion);
       else if (page !== undefined) this.#parts.partitionReader?.onPage(this.#id, page);
       else if (this.#ringChanged) this.#onRingChanged();
-      else return;
+      else if (this.access?.requests.settle() !== true) return;
     }
   }
 
@@ -487,6 +513,7 @@ export class MemberNode {
       this.#parts.exchange.onFailed(ticket) ||
       this.#parts.sizes.onFailed(ticket) ||
       this.#parts.scrub.onFailed(ticket) ||
+      this.access?.lists.onStored(ticket, false) === true ||
       this.#parts.release.onFailed(ticket);
     if (!known) this.#parts.replica.onStorageFailed(ticket);
   }
@@ -561,6 +588,7 @@ export class MemberNode {
   // Peers
 
   #onMessage(from: NodeId, epoch: Epoch, message: Message): void {
+    if (isGuestId(from)) return this.access?.gate.onMessage(from, epoch, message);
     if (this.#phase === "starting" || !this.#parts.detector.passes(from, epoch, message)) return;
     this.#onAccepted(from, message);
   }
@@ -643,6 +671,9 @@ export class MemberNode {
     "follow-renewed": (message, from) => this.#parts.follower.onMessage(from, message),
     "follow-news": (message, from) => this.#parts.follower.onMessage(from, message),
     "follow-version": (message, from) => this.#parts.follower.onMessage(from, message),
+    // Only guests send this, and the gate handles their messages.
+    "follow-end": () => undefined,
+    "access-message": (message, from) => this.access?.lists.onMessage(from, message),
     "channel-message": (message) => this.#parts.channels.onMessage(message),
     "table-message": (message, from) => this.tables?.onMessage(from, message),
     "release-request": (message, from) => this.#parts.release.onRequest(from, message),

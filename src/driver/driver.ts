@@ -8,6 +8,9 @@
 
 import type { Seed } from "../base/prng.ts";
 import { unreachable } from "../base/assert.ts";
+import type { AccessChange, AccessChangeResult, GuestStanding } from "../core/access/guest-protocol.ts";
+import { isGuestId } from "../core/access/person.ts";
+import type { MemberAccess } from "../core/member-access.ts";
 import type { BucketProperties } from "../core/membership/buckets.ts";
 import type { Answer, AnswerOf } from "../core/protocol/answer.ts";
 import type { ClusterParameters, Config } from "../core/protocol/config.ts";
@@ -39,7 +42,7 @@ import type { DiskRecords } from "./disk-records.ts";
 import { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
-import { asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
+import { type AskedNode, asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
 import type { TablesWatch } from "./table-start.ts";
 import { loadedWithin } from "./time-limit.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
@@ -47,13 +50,15 @@ import { WaitingCallers } from "./waiting-callers.ts";
 const lightClients = onDemand("light clients", () => import("../core/light-client.ts"));
 const reaping = onDemand("reaping tombstones", () => import("../core/tombstones/reaping.ts"));
 const tableCode = onDemand("tables", () => import("./table-start.ts"));
+const accessCode = onDemand("roles and guests", () => import("./access-start.ts"));
+const guestCode = onDemand("guests", () => import("./guest-start.ts"));
 
 /**
  * How many table messages are queued while the table code loads. On overflow the oldest is dropped, which is safe
  * because senders retry the messages that matter.
  */
 const TABLE_MESSAGES_MAX = 32;
-const TABLES_AGAIN_MS = 5_000;
+const LOAD_AGAIN_MS = 5_000;
 
 const CLOSED =
   "This node was closed while the request was in flight. A put may still take effect; acknowledged writes are safe.";
@@ -63,6 +68,9 @@ const CLOSED_IN_CHANGE =
 const CLOSED_IN_BUCKET =
   "This node was closed during `setBucket`. The settings may or may not have been applied: call it again. " +
   "No data was lost.";
+const CLOSED_IN_ACCESS =
+  "This node was closed while changing a role or revoking access. The change may or may not have been applied: " +
+  "repeat it. No data was lost.";
 
 export interface DriverOptions {
   readonly id: NodeId;
@@ -92,6 +100,8 @@ export interface DriverOptions {
   readonly onDisk?: () => void;
   /** The leader or the votes of the tables have changed. */
   readonly onTables?: () => void;
+  /** At a guest, `standing` may have changed. At a member, a guest was admitted or refused. */
+  readonly onStanding?: () => void;
 }
 
 /**
@@ -125,7 +135,7 @@ export class Driver {
   readonly #disk: NodeDisk;
   readonly #input: FreezableInput;
   readonly #callers = new WaitingCallers();
-  readonly #links = new Map<NodeId, LinkInfo["kind"]>();
+  readonly #links = new Map<NodeId, LinkInfo>();
   /** Connected peers that were rejected because their cluster parameters differ. Each peer is reported once. */
   readonly #mismatchedPeers = new Set<NodeId>();
   readonly #observers = new Set<NodeObserver>();
@@ -137,6 +147,9 @@ export class Driver {
   tables: TablesWatch | undefined;
   #wantsTables = false;
   readonly #tableMessages: (Happening & { kind: "message-received" })[] = [];
+  #accessStart: Promise<void> | undefined;
+  #accessRetryAt: Millis = -Infinity;
+  #denialError: AskedNode["denialError"];
   #closed = false;
   #overload: OverloadedError | undefined;
   #onStarted = (): void => undefined;
@@ -168,10 +181,15 @@ export class Driver {
     );
     const hasTables = (await this.#disk.tableRows(1)).entries.length > 0;
     const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
+    const guest = isGuestId(id) ? await guestCode() : undefined;
     // The driver may have been closed during the awaits above. Nothing would then close a transport opened below.
     if (this.#closed) throw notOpenError();
     const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [], hasTables };
     const node = (this.#node = new Node(options));
+    if (guest !== undefined && !(node instanceof MemberNode)) {
+      node.addAccess(guest.OwnStanding);
+      this.#denialError = (what, why) => guest.denialError(what, why, this.standing);
+    }
     // Not awaited: if the reaper fails to load, the only effect is that tombstones are kept longer.
     if (node instanceof MemberNode && config.reapAfterMs < Infinity)
       reaping().then(
@@ -180,10 +198,12 @@ export class Driver {
       );
     this.#step({ kind: "started", wall: this.#options.clock.wall() });
     if (hasTables) this.#wantTables();
+    if (this.#disk.accessRow !== undefined) this.#wantAccess();
     await transport.open({
       connected: (peer, link) => {
-        this.#links.set(peer, link.kind);
-        this.#step({ kind: "peer-connected", peer, protocol: link.protocol });
+        this.#links.set(peer, link);
+        if (link.guest !== undefined && this.#lacksAccess()) this.#wantAccess();
+        else this.#onConnected(peer, link);
         this.#options.onLinks?.();
       },
       lost: (peer) => {
@@ -241,6 +261,32 @@ export class Driver {
       if (refusal !== undefined) throw bucketError(refusal);
     };
     return this.#submit({ kind: "set-bucket", name, properties }, read, { closedMessage: CLOSED_IN_BUCKET });
+  }
+
+  /** Changes a role or revokes access. Rejects if the code for guests cannot be loaded. */
+  async changeAccess(change: AccessChange): Promise<AccessChangeResult> {
+    if (this.#lacksAccess()) await this.#startAccess();
+    const read = ({ result }: AnswerOf<"access-changed">) => result;
+    return this.#submit({ kind: "change-access", change }, read, { closedMessage: CLOSED_IN_ACCESS });
+  }
+
+  /** A member's roles, revocations and guests; undefined until the code for them is loaded. */
+  get access(): Pick<MemberAccess, "list" | "guests"> | undefined {
+    return this.#node instanceof MemberNode ? this.#node.access : undefined;
+  }
+
+  /** What the members have decided about this guest; undefined before the first decision, and for other nodes. */
+  get standing(): GuestStanding | undefined {
+    return this.#node instanceof MemberNode ? undefined : this.#node?.access?.standing;
+  }
+
+  /** Replaces a guest's links, so that their handshakes present its new grant. */
+  relink(): void {
+    if (!this.#isOpen()) return;
+    const { transport } = this.#options;
+    const linked = [...this.#links.keys()];
+    for (const peer of linked) transport.disconnect(peer);
+    for (const peer of linked) transport.connect(peer, true);
   }
 
   /** Sends a table request. Rejects if the table code or the stored table rows cannot be loaded. */
@@ -346,7 +392,7 @@ export class Driver {
   }
 
   linkOf(peer: NodeId): LinkInfo["kind"] | undefined {
-    return this.#links.get(peer);
+    return this.#links.get(peer)?.kind;
   }
 
   /** Stops the node and rejects the requests in flight. Acknowledged writes stay on disk. Idempotent. */
@@ -382,7 +428,41 @@ export class Driver {
     this.#wantsTables = true;
     this.#startTables().catch((error: unknown) => {
       this.#options.onRefused?.(asError(error), undefined);
-      this.#options.clock.after(TABLES_AGAIN_MS, () => this.#wantTables());
+      this.#options.clock.after(LOAD_AGAIN_MS, () => this.#wantTables());
+    });
+  }
+
+  #onConnected(peer: NodeId, { protocol, guest }: LinkInfo): void {
+    this.#step({ kind: "peer-connected", peer, protocol, ...(guest && { guest }) });
+  }
+
+  #lacksAccess(): boolean {
+    return this.#node instanceof MemberNode && this.#node.access === undefined;
+  }
+
+  #startAccess(): Promise<void> {
+    return (this.#accessStart ??= accessCode().then(
+      ({ startAccess }) => {
+        const corruption = startAccess(this.#node as MemberNode, this.#disk);
+        if (corruption !== undefined) this.#options.onRefused?.(corruption, undefined);
+        for (const [peer, link] of this.#links) if (link.guest !== undefined) this.#onConnected(peer, link);
+      },
+      (error: unknown) => {
+        this.#accessStart = undefined;
+        throw error;
+      },
+    ));
+  }
+
+  /**
+   * Loads the gate in the background, and then compares lists, which makes up for the access messages that were dropped
+   * in the meantime. After a failure, the next guest or access message causes another attempt.
+   */
+  #wantAccess(): void {
+    if (this.#accessStart !== undefined || this.#options.clock.now() < this.#accessRetryAt) return;
+    this.changeAccess({ kind: "compare" }).catch((error: unknown) => {
+      this.#accessRetryAt = this.#options.clock.now() + LOAD_AGAIN_MS;
+      if (!this.#closed) this.#options.onRefused?.(asError(error), undefined);
     });
   }
 
@@ -401,7 +481,7 @@ export class Driver {
       if (result.outcome !== "failed") return result as Result;
       if (result.failure.code === "overloaded") return this.#overloaded();
       const node = { id: this.#options.id, view: this.view, inspect: () => this.inspect() };
-      return requestError(what, timeoutMs, result, node);
+      return requestError(what, timeoutMs, result, { ...node, denialError: this.#denialError });
     };
     const request = this.#callers.nextRequest();
     const event: Happening =
@@ -438,6 +518,8 @@ export class Driver {
       decoded = decodeMessage(bytes);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
+      // A guest's bad input is not a fault of this cluster, so it must not appear in the status.
+      if (isGuestId(peer)) return this.#options.transport.disconnect(peer);
       this.#options.onRefused?.(error, peer);
       // A newer build may send message kinds that this build does not know. Any other parse error closes the link.
       if (!(error instanceof UnknownMessageError)) this.#options.transport.disconnect(peer);
@@ -448,6 +530,7 @@ export class Driver {
     const { message } = decoded;
     // A member that only forwards a table message does not need to load the table code.
     const { kind } = message.kind === "routed" && message.to === this.#options.id ? message.message : message;
+    if (kind === "access-message" && this.#lacksAccess()) this.#wantAccess();
     if (kind === "table-message" && this.tables === undefined) {
       if (this.#tableMessages.push(received) > TABLE_MESSAGES_MAX) this.#tableMessages.shift();
       if (!this.#wantsTables) this.#wantTables();
@@ -548,6 +631,7 @@ export class Driver {
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":
         if (effect.note.what === "phase") this.#onStarted();
+        if (effect.note.what === "guest") this.#options.onStanding?.();
         if (effect.note.what === "parameters-differ") this.#onMismatchedPeer(effect.note.peer, effect.note.difference);
         return this.#options.onNote?.(effect.note, this.#at);
       default:

@@ -20,6 +20,8 @@ import { asError } from "./request-errors.ts";
 
 /** The key of the node's own state in the store `meta`. */
 export const META_KEY = "node";
+/** The key of the access list in the store `meta`. Older builds leave it alone. */
+const ACCESS_KEY = "access";
 
 const TABLE_PAGE_BYTES = 8 * 1_048_576;
 
@@ -44,7 +46,9 @@ export class NodeDisk {
   #storesInFlight = 0;
   /** Why the disk rejected the latest write of records or hints; undefined if that write succeeded. */
   refusal: string | undefined;
-  /** Set when the table code is loaded, which happens before the node writes any table row. */
+  /** The access list that the disk had when it was opened. */
+  accessRow: Uint8Array | undefined;
+  /** Set when the code for tables or guests is loaded, which happens before the node writes such a row. */
   encodeTableRow!: (text: string) => Uint8Array;
 
   constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
@@ -57,7 +61,8 @@ export class NodeDisk {
   /** Resolves with the node's persisted state, or undefined at its first start. Rejects if the state is corrupt. */
   async open(slicesPerSecond: () => number): Promise<NodeMeta | undefined> {
     await this.#storage.open(slicesPerSecond);
-    const [bytes] = await this.#storage.read([{ store: "meta", key: META_KEY }]);
+    const [bytes, access] = await this.#storage.read([META_KEY, ACCESS_KEY].map((key) => ({ store: "meta", key })));
+    this.accessRow = access;
     return bytes === undefined ? undefined : decodeMeta(bytes);
   }
 
@@ -86,6 +91,8 @@ export class NodeDisk {
     for (const write of writes) {
       if (write.store === "leaves") leaves.push(write);
       else if (write.store === "meta") encoded.push({ store: "meta", key: META_KEY, value: encodeMeta(write.meta) });
+      else if (write.store === "access")
+        encoded.push({ store: "meta", key: ACCESS_KEY, value: this.encodeTableRow(write.text) });
       else if (write.store === "table") {
         const { key, text } = write;
         encoded.push({ store: "meta", key, value: text === null ? null : this.encodeTableRow(text) });

@@ -3,6 +3,7 @@
  * `transport-contract.ts` and `storage-contract.ts` test every adapter for them.
  */
 
+import type { GuestPass } from "../core/access/guest-protocol.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
@@ -118,7 +119,7 @@ export interface RowStorage extends Storage {
 
 export interface TransportHandlers {
   /**
-   * A link is up, and both ends have proved that they know the cluster's secret. Exactly one `lost` follows each
+   * A link is up, and each end has proved that it has the cluster's secret or a grant. Exactly one `lost` follows each
    * `connected`.
    */
   connected(peer: NodeId, link: LinkInfo): void;
@@ -145,6 +146,8 @@ export interface LinkInfo {
   readonly kind: "webrtc" | "websocket" | "relayed" | "memory";
   /** The protocol versions that the peer reads, from its greeting. */
   readonly protocol: ProtocolRange;
+  /** Set if the peer is a guest: what its grant says. */
+  readonly guest?: GuestPass | undefined;
 }
 
 /** Links to peers. Messages arrive whole and in order within their lane, or the link is lost. */

@@ -2,6 +2,7 @@
 
 import { unreachable } from "../base/assert.ts";
 import {
+  AccessError,
   InvalidBucketError,
   NotReadyError,
   OperationReusedError,
@@ -13,7 +14,7 @@ import {
 } from "../base/errors.ts";
 import type { AnswerOf, BucketRefusal } from "../core/protocol/answer.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
-import type { RequestReport } from "../core/protocol/message.ts";
+import type { Denial, RequestReport } from "../core/protocol/message.ts";
 import type { View } from "../core/membership/membership.ts";
 import type { NodeView } from "../core/node.ts";
 import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
@@ -21,6 +22,7 @@ import { getQuorum, putQuorum, unansweredReport } from "../core/requests/request
 
 const NOT_JOINED = "This node has not joined its cluster yet. Nothing was sent. Wait for `ready()`.";
 const STARTING = "This node is still opening its storage. Nothing was sent. Wait for `ready()`.";
+const DENIED = "A member treated this node as a guest and refused the request. Nothing was changed. Reload the page.";
 const MOVING =
   "The key is moving to other nodes, and none of the contacted nodes can serve it yet. " +
   "Nothing was changed. Retry in a moment.";
@@ -35,10 +37,12 @@ const NOT_STORED =
 type Failed = Extract<AnswerOf<"reply">["result"], { outcome: "failed" }>;
 
 /** The node that received the caller's request, as far as error messages need it. */
-interface AskedNode {
+export interface AskedNode {
   readonly id: NodeId;
   readonly view: View | undefined;
   inspect(): NodeView | undefined;
+  /** Only a guest has the code that explains a denial. */
+  readonly denialError?: ((what: ForwardedRequest, why: Denial) => AccessError) | undefined;
 }
 
 export function requestError(
@@ -62,6 +66,8 @@ export function requestError(
       return new OverloadedError();
     case "operation-reused":
       return new OperationReusedError(what.kind === "put" ? what.write.operation : "");
+    case "denied":
+      return node.denialError?.(what, failure.why) ?? new AccessError(DENIED, { reason: "rights", target: what.key });
     case "storage":
       return new StorageError(what.kind === "get" ? NOT_READ : NOT_STORED);
     default:

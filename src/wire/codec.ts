@@ -15,6 +15,7 @@ import { OversizedError, ProtocolVersionError, UnknownMessageError } from "../ba
 import type { Epoch } from "../core/protocol/identifiers.ts";
 import type { Message, RoutableMessage } from "../core/protocol/message.ts";
 import { formOf, FORMS, isRoutable, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
+import { accessMessage } from "./access-messages.ts";
 import { channelMessage } from "./channel-messages.ts";
 import type { Field } from "./fields.ts";
 import * as follow from "./follow-messages.ts";
@@ -108,6 +109,8 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "follow-renew": { id: 80, body: follow.followRenew },
   "follow-renewed": { id: 81, body: follow.followRenewed },
   "follow-version": { id: 82, body: follow.followVersion },
+  "follow-end": { id: 83, body: follow.followEnd },
+  "access-message": { id: 100, body: accessMessage },
   "channel-message": { id: 60, body: channelMessage },
   "table-message": { id: 61, body: tableMessage },
   "sizes-request": { id: 55, body: statistics.sizesRequest },

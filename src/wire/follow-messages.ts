@@ -3,6 +3,7 @@
 import { RENEWED_MAX } from "../core/follow/followed.ts";
 import { KEY_BYTES_MAX } from "../core/protocol/identifiers.ts";
 import type {
+  FollowEnd,
   FollowNews,
   FollowPage,
   FollowRenew,
@@ -56,6 +57,8 @@ export const followPage = message<FollowPage>("follow-page", {
 export const followNews = message<FollowNews>("follow-news", { prefix, key, set: dvvSet });
 
 export const followVersion = message<FollowVersion>("follow-version", { key, clock });
+
+export const followEnd = message<FollowEnd>("follow-end", { id: windowId });
 
 const lease = struct<FollowRenew["leases"][number]>({ prefix, isOneKey, window: bounds, log: logId, position });
 

@@ -22,6 +22,7 @@ import type {
   RequestFailure,
   RequestReport,
 } from "../core/protocol/message.ts";
+import { DENIALS } from "../core/protocol/message.ts";
 import {
   boolean,
   byte,
@@ -247,21 +248,23 @@ const report = struct<RequestReport>({
 });
 
 const FAILURES = { quorum: {}, "too-many-siblings": { siblings }, "not-ready": {}, overloaded: {}, storage: {} };
-type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" }>;
+type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" }>;
 const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);
 const newerFailure = variant<RequestFailure, "code">("code", "the code of a failure", {
   ...FAILURES,
   "operation-reused": {},
+  denied: { why: choice("the reason for a denial", DENIALS) },
 });
 
 /**
  * Form 4 adds "operation-reused". An older peer gets "too-many-siblings" instead, which is the only other failure that
- * means nothing was written and is not retried on another coordinator.
+ * means nothing was written and is not retried on another coordinator. Form 4 also adds "denied", for guests only.
  */
 const failure: Field<RequestFailure> = {
   write(encoder, value, form, whole) {
     if (form >= 4) newerFailure.write(encoder, value, form, whole);
-    else if (value.code !== "operation-reused") olderFailure.write(encoder, value, form, whole);
+    else if (value.code !== "operation-reused" && value.code !== "denied")
+      olderFailure.write(encoder, value, form, whole);
     else olderFailure.write(encoder, { code: "too-many-siblings", siblings: 1 }, form, whole);
   },
   read: (decoder, form, whole) => (form >= 4 ? newerFailure : olderFailure).read(decoder, form, whole),

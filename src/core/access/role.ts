@@ -53,6 +53,7 @@ export interface RoleLimits {
 export const ROLE_NAME = /^[\w.-]{1,32}$/;
 const PATTERNS_MAX = 64;
 const PATTERN_LENGTH_MAX = 256;
+const ROLE_LENGTH_MAX = 16_384;
 const LIMITS_MAX: RoleLimits = {
   valueBytes: VALUE_BYTES_MAX,
   requestsPerSecond: 10_000,
@@ -100,8 +101,10 @@ export function roleFault(name: unknown, role: unknown): string | undefined {
   if (typeof name !== "string" || !ROLE_NAME.test(name))
     return 'a role\'s name must have 1 to 32 letters, digits, "_", "." or "-"';
   try {
-    roleShape(role, []);
-    return undefined;
+    const { length } = JSON.stringify(roleShape(role, []));
+    return length > ROLE_LENGTH_MAX
+      ? `the role has ${length} characters, over the limit of ${ROLE_LENGTH_MAX}`
+      : undefined;
   } catch (error) {
     if (!(error instanceof Misfit)) throw error;
     return misfitText(role, error);

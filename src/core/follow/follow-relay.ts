@@ -126,6 +126,15 @@ export class FollowRelay {
     return true;
   }
 
+  /** Ends a lease early, and drops its waiting requests. */
+  release(node: NodeId, ended: FollowedWindow): void {
+    const relayed = this.#relayed.get(nameOf(windowOf(ended)));
+    const name = leaseName(node, ended);
+    if (relayed?.leases.delete(name) !== true) return;
+    this.#leases--;
+    relayed.waiting.push(...relayed.waiting.splice(0).filter(({ to, asked }) => leaseName(to, asked) !== name));
+  }
+
   onTimer(): void {
     for (const [name, { request, leases }] of this.#relayed) {
       for (const [lease, { endsAt }] of leases) if (endsAt <= this.#env.now && leases.delete(lease)) this.#leases--;

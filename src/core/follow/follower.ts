@@ -12,6 +12,7 @@
  * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values.
  */
 
+import { isGuestId } from "../access/person.ts";
 import { presentMembers } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
@@ -160,7 +161,7 @@ export class Follower {
     this.#followings.delete(request);
     this.#index.delete(following);
     if (request >= 0) this.#callers--;
-    for (const source of following.sources.values()) this.#forgetRequest(source);
+    for (const [node, source] of following.sources) this.#leave(following, node, source);
     if (this.#followings.size > 0) return;
     this.#versions = [];
     this.#env.timers.clear("follow");
@@ -282,7 +283,7 @@ export class Follower {
     );
     for (const [node, source] of following.sources) {
       if (members.has(node)) continue;
-      this.#forgetRequest(source);
+      this.#leave(following, node, source);
       following.sources.delete(node);
       following.state = undefined;
     }
@@ -396,6 +397,12 @@ export class Follower {
     if (node !== this.#env.self) return this.#env.send(node, message, "foreground");
     this.#node.askSelf?.(message);
     return true;
+  }
+
+  /** Other followers let their leases expire. A guest ends each one, because its role limits their number. */
+  #leave({ id }: Following, node: NodeId, source: Source): void {
+    this.#forgetRequest(source);
+    if (isGuestId(this.#env.self)) this.#env.send(node, { kind: "follow-end", id }, "foreground");
   }
 
   #forgetRequest(source: Source): void {

@@ -14,6 +14,7 @@
  * Limits: one state per member or linked peer; `linksMax` links to members; `lightPeersMax` light clients.
  */
 
+import { isGuestId } from "../access/person.ts";
 import { EPOCHS_PER_INCARNATION } from "./epochs.ts";
 import type { Epoch, Millis, NodeId } from "../protocol/identifiers.ts";
 import { memberOf } from "./membership.ts";
@@ -325,6 +326,8 @@ export class FailureDetector {
     for (const peer of this.#peers.values()) {
       if (!peer.linked) continue;
       peer.ourEpoch = this.#nextEpoch();
+      // A guest could block the renewal by never switching, so its earlier epoch ends now. It retries what is dropped.
+      if (isGuestId(peer.node)) peer.oldestEpoch = peer.ourEpoch;
       this.#ping(peer);
     }
     this.#evaluateRenewal();

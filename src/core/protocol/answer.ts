@@ -1,5 +1,6 @@
 /** A node's responses to its callers. The `answer` effect carries each one to the host, with the request id. */
 
+import type { AccessChangeResult } from "../access/guest-protocol.ts";
 import type { Gathered } from "../backup/partition-read.ts";
 import type { Followed } from "../follow/followed.ts";
 import type { ChangeRefusal } from "../membership/membership-change.ts";
@@ -23,6 +24,8 @@ export type Answer =
   | { readonly kind: "followed"; readonly what: Followed }
   /** Answers `set-bucket`. Without a `refusal`, the bucket's entry is durable here. */
   | { readonly kind: "bucket-set"; readonly refusal: BucketRefusal | undefined }
+  /** Answers `change-access`. */
+  | { readonly kind: "access-changed"; readonly result: AccessChangeResult }
   /** Answers `client-statistics`. Both arrays are sorted by node. */
   | {
       readonly kind: "report-statistics";
@@ -39,6 +42,9 @@ export type BucketRefusal =
   | { readonly code: "overloaded" }
   /** `fault` is a message that describes the problem. */
   | { readonly code: "invalid"; readonly fault: string };
+
+/** The answer to `change-access` at a light client, or at a member that has not loaded the code for guests. */
+export const NO_ACCESS: Answer = { kind: "access-changed", result: { outcome: "failed", code: "not-ready" } };
 
 /** The answer to a table request at a node that has not loaded the code for tables. */
 export const NO_TABLES: Answer = {

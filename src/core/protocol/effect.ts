@@ -3,6 +3,7 @@
  * carries the effect's ticket.
  */
 
+import type { GuestRefusal } from "../access/guest-protocol.ts";
 import type { KeyRange } from "../ring/key-range.ts";
 import type { Clock, DvvSet } from "../replica/dvvset.ts";
 import type { Answer } from "./answer.ts";
@@ -52,6 +53,8 @@ export type Write =
   | { readonly store: "meta"; readonly meta: NodeMeta }
   /** A table row, whose key begins with "table/"; null removes it. The host reads all table rows at startup. */
   | { readonly store: "table"; readonly key: string; readonly text: string | null }
+  /** Replaces the access list, as JSON. The host reads it at startup. */
+  | { readonly store: "access"; readonly text: string }
   /** Adds to the sum of a Merkle leaf, modulo 2^52, or sets it; see `merkle-forest.ts`. A leaf without a sum is 0. */
   | { readonly store: "leaves"; readonly leaf: Leaf; readonly change: "add" | "set"; readonly digest: Digest };
 
@@ -213,6 +216,10 @@ export type Note =
   | { readonly what: "rings-differ"; readonly peer: NodeId }
   /** The peer has identified itself as a light client. */
   | { readonly what: "light-client"; readonly peer: NodeId }
+  /** A member's decision about a guest. Both emit it, each with the other as `peer`. */
+  | { readonly what: "guest"; readonly peer: NodeId; readonly verdict: "admitted" | GuestRefusal }
+  /** A guest sent a message that its role does not allow. */
+  | { readonly what: "guest-denied"; readonly peer: NodeId; readonly message: Message["kind"] }
   /** Only at a light client: a member's reply shows that the client's view is stale. */
   | { readonly what: "view-stale"; readonly peer: NodeId }
   /** Only at a light client: a member has confirmed or updated the client's view. */

@@ -1,5 +1,6 @@
 /** The inputs of a node. The host delivers one event at a time, and `at` never decreases. */
 
+import type { AccessChange, GuestPass } from "../access/guest-protocol.ts";
 import type { BucketProperties } from "../membership/buckets.ts";
 import type { ClusterParameters } from "./config.ts";
 import type { ReadRecord, ScannedRecord } from "./effect.ts";
@@ -14,7 +15,7 @@ import type { TableAsk } from "../tables/table-request.ts";
 
 export type NodeEvent = {
   readonly at: Millis;
-  /** The current wall-clock time. History and departures need it at startup, and table leases at every step. */
+  /** The current wall-clock time. History and departures need it at startup; leases and grants at every step. */
   readonly wall?: Millis | undefined;
 } &
   /** The first event. The node reads its list of hints before it answers any request. */
@@ -77,6 +78,8 @@ export type NodeEvent = {
         readonly name: string;
         readonly properties: BucketProperties;
       }
+    /** Changes a role or revokes access; answered by `access-changed`. */
+    | { readonly kind: "change-access"; readonly request: RequestId; readonly change: AccessChange }
     /** Requests the statistics of all members; see `cluster-statistics.ts`. */
     | { readonly kind: "client-statistics"; readonly request: RequestId; readonly timeoutMs: Millis | undefined }
     /** The host is about to stop this node, so buffered writes are sent to the disk now. */
@@ -86,7 +89,13 @@ export type NodeEvent = {
     /** `epoch`: the epoch of this node that the sender addressed; 0 if it knew none. */
     | { readonly kind: "message-received"; readonly from: NodeId; readonly epoch: Epoch; readonly message: Message }
     /** `protocol`: the versions that the peer reads, from its handshake. Defaults to those of this build. */
-    | { readonly kind: "peer-connected"; readonly peer: NodeId; readonly protocol?: ProtocolRange }
+    | {
+        readonly kind: "peer-connected";
+        readonly peer: NodeId;
+        readonly protocol?: ProtocolRange;
+        /** Set if the peer presented a grant instead of proving that it knows the secret. */
+        readonly guest?: GuestPass | undefined;
+      }
     | { readonly kind: "peer-lost"; readonly peer: NodeId }
     /** One entry for each read of the effect, in the same order; see `ReadRecord`. */
     | { readonly kind: "loaded"; readonly ticket: Ticket; readonly records: readonly (ReadRecord | undefined)[] }

@@ -519,6 +519,11 @@ export interface FollowRenewed {
   readonly serves: readonly Partition[];
   readonly upTo: LogPosition;
 }
+/** Ends the lease of this window. Only guests send it, because they may hold few leases. Not answered. */
+export interface FollowEnd {
+  readonly kind: "follow-end";
+  readonly id: number;
+}
 /** Announces a changed record whose value another holder sends. Not answered. */
 export interface FollowVersion {
   readonly kind: "follow-version";
@@ -612,6 +617,8 @@ export type Message =
   | FollowRenew
   | FollowRenewed
   | FollowVersion
+  | FollowEnd
+  | AccessMessage
   | ChannelMessage
   | TableMessage
   | StatisticsRequest
@@ -733,7 +740,18 @@ export type RequestFailure =
   | { readonly code: "not-ready" }
   | { readonly code: "overloaded" }
   | { readonly code: "storage" }
-  | { readonly code: "operation-reused" };
+  | { readonly code: "operation-reused" }
+  | { readonly code: "denied"; readonly why: Denial };
+
+/** Why a member refuses a guest's request (`access/claims.ts`). The order defines the wire encoding. */
+export const DENIALS = ["rights", "value-bytes", "clock-entries", "claim"] as const;
+export type Denial = (typeof DENIALS)[number];
+
+/** Carries an access list or a guest's standing. The body is JSON, so its parser is loaded only when one arrives. */
+export interface AccessMessage {
+  readonly kind: "access-message";
+  readonly text: string;
+}
 
 /** The order defines the wire encoding. `tables/group-message.ts` explains each topic. */
 export const TABLE_TOPICS = [

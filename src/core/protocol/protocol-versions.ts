@@ -16,7 +16,8 @@
  *       member sends a change of its own entry to its peers in one message; followers request windows of keys, renew
  *       their leases together, and get each value from one holder; the version of a member's entry encodes what it
  *       knows of tables (`membership/acquaintance.ts`); dormant members (`membership/dormant-entries.ts`); `label` and
- *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`)
+ *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`);
+ *       guests, roles and revocations (`access/`)
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -88,6 +89,8 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "follow-renew": [4],
   "follow-renewed": [4],
   "follow-version": [4],
+  "follow-end": [4],
+  "access-message": [4],
   "channel-message": [3],
   "table-message": [3],
   "light-hello": [2],

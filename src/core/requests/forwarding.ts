@@ -12,6 +12,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { isGuestId } from "../access/person.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -254,12 +255,17 @@ export class Forwarding {
 
   #ask(forwarded: Forwarded, node: NodeId): boolean {
     const { ring, now, config } = this.#env;
-    const { what, tried, deadline, hops } = forwarded;
+    const { what, tried, deadline } = forwarded;
     if (ring === undefined || tried.has(node) || !this.#env.reachable(node)) return false;
     tried.add(node);
     // An older build does not support DW, and would acknowledge without strict commits.
     const strict = what.kind === "put" ? (putQuorum(ring.view, what.key, what.write).strict ?? 0) : 0;
     if (strict > 0 && !this.#env.reads(node, "recent-request")) return false;
+    // Before protocol 3, a forwarded put has no actor, so a guest's value would appear to be the coordinator's. A
+    // coordinator of protocol 3 keeps the actor, but does not know this rule, so it must not forward the put again.
+    const isByGuest = what.kind === "put" && isGuestId(what.write.actor ?? "");
+    if (isByGuest && !this.#env.reads(node, "follow-request")) return false;
+    const hops = isByGuest && !this.#env.reads(node, "access-message") ? HOPS_MAX : forwarded.hops;
     const request = this.#env.nextRequest();
     const addressed = { request, ring: ring.digest, ttlMs: Math.max(1, deadline - now), key: what.key, hops };
     const sent = this.#env.send(

@@ -138,8 +138,8 @@ export class StatisticsRecorder {
     const operations = kind === "get" ? this.#gets : this.#puts;
     const minute = this.#minutes.at(this.#env.now);
     minute.requests++;
-    // A reused operation id is the caller's mistake, and the cluster did respond, so it counts as answered.
-    if (result.outcome === "failed" && result.failure.code !== "operation-reused") {
+    // A reused operation id or a denial is the caller's mistake, and the cluster did respond, so it counts as answered.
+    if (result.outcome === "failed" && result.failure.code !== "operation-reused" && result.failure.code !== "denied") {
       operations.failed[result.failure.code]++;
       if (result.failure.code === "too-many-siblings") minute.answered++;
       return operations;

@@ -254,6 +254,7 @@ const report: fc.Arbitrary<RequestReport> = record({
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage", "operation-reused") }),
   record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096) }),
+  record({ code: fc.constant("denied"), why: fc.constantFrom("rights", "value-bytes", "clock-entries", "claim") }),
 );
 
 const clientResult: fc.Arbitrary<ClientResult> = fc.oneof(
@@ -377,6 +378,8 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
       .filter((inner) => isRoutable(inner)),
   }),
   unlink: record({}),
+  "follow-end": record({ id: uint }),
+  "access-message": record({ text: fc.string() }),
   "view-request": record({ request: uint, digest: maybe(uint32), known: maybe(versions) }),
   "view-reply": fc.oneof(
     record({

@@ -1,0 +1,78 @@
+/** Builds the errors that tell a guest what was refused and what it may do instead. */
+
+import { AccessError } from "../../base/errors.ts";
+import type { Denial } from "../protocol/message.ts";
+import type { ForwardedRequest } from "../requests/forwarded-request.ts";
+import { GUEST_CLOCK_ENTRIES_MAX } from "./claims.ts";
+import type { GuestRefusal, GuestStanding } from "./guest-protocol.ts";
+import { type AccessAction, Rights, underlying } from "./rights.ts";
+
+const VERBS: Readonly<Record<AccessAction, readonly [verb: string, noun: string]>> = {
+  read: ["read", "key"],
+  write: ["write", "key"],
+  list: ["list", "prefix"],
+  listen: ["listen to", "channel"],
+  send: ["send on", "channel"],
+  "read-table": ["read", "table"],
+  "write-table": ["write to", "table"],
+  "read-document": ["read", "document"],
+  "write-document": ["edit", "document"],
+  presence: ["enter", "presence room"],
+};
+
+const REFUSALS: Readonly<Record<GuestRefusal, readonly [what: string, remedy: string]>> = {
+  revoked: ["This guest's access has been revoked.", "Contact whoever invited you."],
+  expired: ["This guest's grant has expired.", "Ask for a new link, or sign in again."],
+  "unknown-role": ["No reachable member knows this guest's role.", "Define the role with `setRole` at a member."],
+  "too-many-links": ["This guest has more tabs open than its role's `limits.links`.", "Close another tab."],
+};
+
+export function rightsError(rights: Rights, asked: AccessAction, name: string): AccessError {
+  const [action, target] = underlying(asked, name);
+  const [verb, noun] = VERBS[action];
+  const { role } = rights.terms;
+  const allowed = rights.allowed(action);
+  const instead = allowed.length === 0 ? `no ${noun}` : allowed.map((each) => JSON.stringify(each)).join(", ");
+  return new AccessError(
+    `The role "${role}" may not ${verb} the ${noun} ${JSON.stringify(target)}. Nothing was changed. ` +
+      `The role may ${verb} ${instead}; a member can change that with \`setRole\`.`,
+    { reason: "rights", role, action, target, allowed },
+  );
+}
+
+export function sizeError(rights: Rights, action: AccessAction, target: string, bytes: number): AccessError {
+  const { role } = rights.terms;
+  return new AccessError(
+    `The role "${role}" allows ${rights.limits.valueBytes} bytes at once, but the data for ${JSON.stringify(target)} ` +
+      `has ${bytes}. Nothing was changed. Send less, or raise the role's \`limits.valueBytes\`.`,
+    { reason: "limit", role, action, target },
+  );
+}
+
+export function refusalError(reason: GuestRefusal, role?: string): AccessError {
+  const [what, remedy] = REFUSALS[reason];
+  return new AccessError(`${what} Acknowledged writes are safe. ${remedy}`, { reason, role });
+}
+
+/** Explains a member's denial of a get or a put. */
+export function denialError(what: ForwardedRequest, why: Denial, standing: GuestStanding | undefined): AccessError {
+  const rights = standing?.type === "admitted" ? new Rights(standing) : undefined;
+  const action = what.kind === "get" ? "read" : "write";
+  const bytes = what.kind === "put" ? (what.write.value?.length ?? 0) : 0;
+  if (rights?.can(action, what.key) === false) return rightsError(rights, action, what.key);
+  if (rights !== undefined && bytes > rights.limits.valueBytes) return sizeError(rights, action, what.key, bytes);
+  const isChanging = "The member has a different version of this guest's role. Retry in a moment.";
+  const explanations: Readonly<Record<Denial, string>> = {
+    rights: isChanging,
+    "value-bytes": isChanging,
+    "clock-entries":
+      `The key's clock has reached ${GUEST_CLOCK_ENTRIES_MAX} entries, which is the limit for guests. ` +
+      "Use another key, or let a member write this one.",
+    claim: "The write's actor, counter or operation id does not belong to this guest. Read the key, and write again.",
+  };
+  const reason = why === "rights" || why === "claim" ? "rights" : "limit";
+  return new AccessError(
+    `A member refused to ${action} the key ${JSON.stringify(what.key)}. Nothing was changed. ${explanations[why]}`,
+    { reason, role: rights?.terms.role, action, target: what.key, allowed: rights?.allowed(action) },
+  );
+}

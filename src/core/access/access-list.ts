@@ -1,0 +1,125 @@
+/**
+ * The access list: a cluster's roles and revocations. Every member has a copy. Merging is commutative, associative and
+ * idempotent: the newer definition of a role wins, and revocations are never undone. All arrays are sorted, so equal
+ * lists have equal JSON.
+ *
+ * Limits: a member adds nothing beyond ROLES_MAX roles and REVOCATIONS_MAX revocations. A merge may exceed both.
+ */
+
+import type { Millis } from "../protocol/identifiers.ts";
+import { type Shape, integer, list, object, text } from "../protocol/shapes.ts";
+import { type AccessChange, type GrantId, type GuestPass, expiryOfGrant } from "./guest-protocol.ts";
+import type { Person } from "./person.ts";
+import { ROLE_NAME, type Role, roleFault, roleShape } from "./role.ts";
+
+export const ROLES_MAX = 64;
+export const REVOCATIONS_MAX = 4_096;
+/** How long a revoked grant stays listed after its expiry, so that a fast clock does not end valid grants. */
+const KEPT_AFTER_EXPIRY_MS = 30 * 86_400_000;
+const ID = /^[0-9a-f]{20}$/;
+
+export interface RoleEntry {
+  readonly name: string;
+  /** The wall-clock time of the change, or one more than the version before it if that is greater. */
+  readonly version: number;
+  readonly role: Role;
+}
+
+export interface AccessList {
+  readonly roles: readonly RoleEntry[];
+  /** Revoked persons. */
+  readonly persons: readonly Person[];
+  /** Revoked grants. */
+  readonly grants: readonly GrantId[];
+  /** Shared grants that admit no new person. */
+  readonly closedGrants: readonly GrantId[];
+  /**
+   * Grants that expire at or before this time are refused, whatever a member's clock says. Their revocations can
+   * therefore be dropped safely.
+   */
+  readonly expiredUpTo: Millis;
+}
+
+export const EMPTY_LIST: AccessList = { roles: [], persons: [], grants: [], closedGrants: [], expiredUpTo: 0 };
+
+// Only members send lists, and a merged list must never be rejected, so the size of a message is the only bound.
+const ids = list(Infinity, text(20, 20, ID));
+
+export const listShape: Shape<AccessList> = object({
+  roles: list(Infinity, object({ name: text(1, 32, ROLE_NAME), version: integer(0), role: roleShape })),
+  persons: ids,
+  grants: ids,
+  closedGrants: ids,
+  expiredUpTo: integer(0),
+});
+
+export function mergeLists(a: AccessList, b: AccessList): AccessList {
+  const roles = new Map<string, RoleEntry>();
+  for (const entry of [...a.roles, ...b.roles]) {
+    const known = roles.get(entry.name);
+    if (known === undefined || isNewer(entry, known)) roles.set(entry.name, entry);
+  }
+  const expiredUpTo = Math.max(a.expiredUpTo, b.expiredUpTo);
+  const isNeeded = (grant: GrantId) => expiryOfGrant(grant) > expiredUpTo;
+  return {
+    roles: [...roles.values()].sort((x, y) => (x.name < y.name ? -1 : 1)),
+    persons: union(a.persons, b.persons),
+    grants: union(a.grants, b.grants).filter(isNeeded),
+    closedGrants: union(a.closedGrants, b.closedGrants).filter(isNeeded),
+    expiredUpTo,
+  };
+}
+
+/** Applies a caller's change at wall-clock time `wall`, or says why it cannot be applied. */
+export function withChange(before: AccessList, change: AccessChange, wall: Millis): AccessList | "invalid" | "full" {
+  if (change.kind === "compare") return before;
+  if (change.kind === "set-role") {
+    const { name, role } = change;
+    if (roleFault(name, role) !== undefined) return "invalid";
+    const known = roleNamed(before, name);
+    if (known === undefined && before.roles.length >= ROLES_MAX) return "full";
+    // A counter alone would let a member that has missed some changes make a newer change that loses to them.
+    const version = Math.max(Math.floor(wall), (known?.version ?? 0) + 1);
+    return mergeLists(before, { ...EMPTY_LIST, roles: [{ name, version, role: roleShape(role, []) }] });
+  }
+  const id = change.kind === "revoke-person" ? change.person : change.grant;
+  if (!ID.test(id)) return "invalid";
+  const field = change.kind === "revoke-person" ? "persons" : change.keepGuests ? "closedGrants" : "grants";
+  if (before[field].includes(id)) return before;
+  const kept = revocationsIn(before) < REVOCATIONS_MAX ? before : withoutExpired(before, wall);
+  return revocationsIn(kept) < REVOCATIONS_MAX ? mergeLists(kept, { ...EMPTY_LIST, [field]: [id] }) : "full";
+}
+
+/** The role under which the list admits this guest at wall-clock time `wall`, or the reason to refuse the guest. */
+export function admission(
+  access: AccessList,
+  { person, role, grant, personalGrant }: GuestPass,
+  wall: Millis,
+): RoleEntry | "revoked" | "expired" | "unknown-role" {
+  if (access.persons.includes(person) || access.grants.includes(grant)) return "revoked";
+  if (personalGrant !== undefined && access.closedGrants.includes(grant)) return "revoked";
+  if (expiryOfGrant(grant) <= Math.max(wall, access.expiredUpTo)) return "expired";
+  return roleNamed(access, role) ?? "unknown-role";
+}
+
+function roleNamed({ roles }: AccessList, name: string): RoleEntry | undefined {
+  return roles.find((entry) => entry.name === name);
+}
+
+function isNewer(a: RoleEntry, b: RoleEntry): boolean {
+  return a.version === b.version ? JSON.stringify(a.role) > JSON.stringify(b.role) : a.version > b.version;
+}
+
+function union(a: readonly string[], b: readonly string[]): string[] {
+  return [...new Set([...a, ...b])].sort();
+}
+
+function revocationsIn({ persons, grants, closedGrants }: AccessList): number {
+  return persons.length + grants.length + closedGrants.length;
+}
+
+function withoutExpired(access: AccessList, wall: Millis): AccessList {
+  const expiries = [...access.grants, ...access.closedGrants].map(expiryOfGrant);
+  const expiredUpTo = Math.max(0, ...expiries.filter((expiry) => expiry + KEPT_AFTER_EXPIRY_MS <= wall));
+  return mergeLists(access, { ...EMPTY_LIST, expiredUpTo });
+}

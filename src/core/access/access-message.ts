@@ -1,0 +1,41 @@
+/** The JSON inside an `access-message`. Only members send these: lists to each other, and standings to guests. */
+
+import type { AccessMessage } from "../protocol/message.ts";
+import { type Shape, fitting, integer, list, oneOf, or, text, variant } from "../protocol/shapes.ts";
+import type { AccessList } from "./access-list.ts";
+import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
+import { roleShape } from "./role.ts";
+
+export type ListMessage =
+  /** The digests of the sender's list in memory and on its disk. */
+  | { readonly type: "digest"; readonly digest: number; readonly durable: number; readonly wantsReply: boolean }
+  | { readonly type: "list"; readonly list: AccessList };
+
+const TEXT_MAX = 4_096;
+
+export const standingShape: Shape<GuestStanding> = variant({
+  admitted: {
+    person: text(20, 20),
+    role: text(1, TEXT_MAX),
+    scopes: list(TEXT_MAX, text(1, TEXT_MAX)),
+    definition: roleShape,
+    version: integer(0),
+    expiresInMs: integer(),
+    personalGrant: or(undefined, text(1, TEXT_MAX)),
+  },
+  refused: { why: oneOf(...GUEST_REFUSALS) },
+});
+
+export function accessMessage(content: ListMessage | GuestStanding): AccessMessage {
+  return { kind: "access-message", text: JSON.stringify(content) };
+}
+
+/** Returns undefined unless the string is JSON of this shape. */
+export function parseJson<T>(shape: Shape<T>, json: string): T | undefined {
+  try {
+    return fitting(shape, JSON.parse(json));
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}

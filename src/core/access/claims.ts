@@ -1,0 +1,44 @@
+/**
+ * Checks what a guest's request claims. A put names its own actor, operation id, time and causal context, and replicas
+ * believe all four. These functions make sure that a false claim can harm only the guest's own writes.
+ */
+
+import type { ClientWrite, CoordinateGet, CoordinatePut, Denial } from "../protocol/message.ts";
+import { type Clock, counterOf } from "../replica/dvvset.ts";
+import { operationPrefix, personIn } from "./person.ts";
+import type { Rights } from "./rights.ts";
+
+/** A guest cannot add an actor to a clock of this length. The key thus stays far below the limits of the decoders. */
+export const GUEST_CLOCK_ENTRIES_MAX = 4_096;
+const COUNTER_MAX = 2 ** 32 - 1;
+
+/** Why the request is refused, as far as that can be decided without reading the key. */
+export function denialOf(rights: Rights, asked: CoordinateGet | CoordinatePut): Denial | undefined {
+  if (asked.kind === "coordinate-get") return rights.can("read", asked.key) ? undefined : "rights";
+  if (!rights.can("write", asked.key)) return "rights";
+  const { person } = rights.terms;
+  const { value, actor, operation, context } = asked.write;
+  if ((value?.length ?? 0) > rights.limits.valueBytes) return "value-bytes";
+  // Without an actor, the coordinator would use its own, and the value would appear to come from a member.
+  if (actor === undefined || personIn(actor) !== person) return "claim";
+  if (!operation.startsWith(operationPrefix(person))) return "claim";
+  return counterOf(context, actor) < COUNTER_MAX ? undefined : "claim";
+}
+
+/**
+ * Lowers the write's context to the dots that are known to exist. A context with future dots would make replicas
+ * discard the writes that later get those dots. Lowering an honest context can only leave a sibling.
+ *
+ * The entry of the write's own actor stays, because it determines the write's dot, which every retry must share.
+ */
+export function verifiedContext({ context, actor: own }: ClientWrite, found: Clock): Clock {
+  const counters = new Map(found.map(({ actor, counter }) => [actor, counter]));
+  return context.flatMap(({ actor, counter: claimed }) => {
+    const counter = actor === own ? claimed : Math.min(claimed, counters.get(actor) ?? 0);
+    return counter > 0 ? [{ actor, counter }] : [];
+  });
+}
+
+export function overfillsClock({ actor }: ClientWrite, found: Clock): boolean {
+  return found.length >= GUEST_CLOCK_ENTRIES_MAX && !found.some((entry) => entry.actor === actor);
+}

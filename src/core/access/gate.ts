@@ -1,0 +1,211 @@
+/**
+ * The gate: every message from a guest and to a guest passes through here. The decision for incoming messages is
+ * exhaustive, so a new kind of message does not compile until someone has decided whether guests may send it. Outgoing
+ * messages are withheld unless they are listed.
+ */
+
+import { unreachable } from "../../base/assert.ts";
+import { utf8Length } from "../../base/bytes.ts";
+import { refusalOf } from "../load/refusals.ts";
+import type { FailureDetector } from "../membership/failure-detector.ts";
+import type { Environment } from "../protocol/environment.ts";
+import type { Epoch, NodeId } from "../protocol/identifiers.ts";
+import type { ChannelMessage, Message, Ping, Pong, Probe, ViewRequest } from "../protocol/message.ts";
+import type { Tables } from "../tables/tables.ts";
+import type { GuestFollows } from "./guest-follows.ts";
+import type { GuestPass } from "./guest-protocol.ts";
+import { GuestRates, type GuestWork } from "./guest-rates.ts";
+import type { GuestRequests } from "./guest-requests.ts";
+import type { Guest, GuestSessions } from "./guest-sessions.ts";
+
+export interface GateParts {
+  readonly detector: Pick<FailureDetector, "passes">;
+  readonly sessions: Pick<GuestSessions, "admitted" | "sendStanding">;
+  readonly requests: Pick<GuestRequests, "onRequest">;
+  readonly follows: Pick<GuestFollows, "onRequest" | "onRenew" | "onEnd">;
+  tables(): Tables | undefined;
+  /** Handles the message like one from a light client. */
+  pass(from: NodeId, message: ViewRequest | Probe | ChannelMessage): void;
+}
+
+export class Gate {
+  readonly #env: Environment;
+  readonly #parts: GateParts;
+  readonly #rates = new GuestRates();
+  /** The channel stream of each link. */
+  readonly #streams = new WeakMap<GuestPass, number>();
+
+  constructor(env: Environment, parts: GateParts) {
+    this.#env = env;
+    this.#parts = parts;
+  }
+
+  get memory(): unknown {
+    return this.#rates.memory;
+  }
+
+  onMessage(from: NodeId, epoch: Epoch, message: Message): void {
+    const { detector, sessions } = this.#parts;
+    const guest = sessions.admitted(from);
+    if (guest === undefined) {
+      // A refused guest must still exchange epochs, or the refusal could not be sent to it.
+      if (message.kind === "ping" || message.kind === "pong") detector.passes(from, epoch, message);
+      return;
+    }
+    const [work, bytes] = costOf(message);
+    const isWithinRates = this.#rates.admits(guest.pass, guest.rights.limits, work, bytes, this.#env.now);
+    if (!isWithinRates && work === "upkeep") return;
+    if (!detector.passes(from, epoch, message)) return;
+    if (isWithinRates) this.#decide(guest, message);
+    else this.#throttle(from, message);
+  }
+
+  /**
+   * Checks a message on its way out. Its request has been checked already, but the guest's rights may have changed
+   * since, and a fault elsewhere in the node must not become a leak.
+   */
+  mayReceive(to: NodeId, message: Message): boolean {
+    // Access lists go only to members of the view, so this is the guest's own standing.
+    if (message.kind === "access-message") return true;
+    const rights = this.#parts.sessions.admitted(to)?.rights;
+    if (rights === undefined) return false;
+    switch (message.kind) {
+      case "view-reply":
+      case "liveness":
+      case "probe-reply":
+        return true;
+      case "coordinate-reply":
+        // A reply does not name its key, so `guest-requests.ts` has made this check.
+        return true;
+      case "follow-news":
+        return rights.can("read", message.key);
+      case "follow-page":
+        return message.records.every(({ key }) => rights.can("read", key));
+      case "follow-renewed":
+        return message.changes.every(({ key }) => rights.can("read", key));
+      case "channel-message":
+        return rights.can("listen", message.channel);
+      case "table-message":
+        return this.#parts.tables()?.mayTellGuest(to, message, rights) === true;
+      default:
+        return false;
+    }
+  }
+
+  /** Records a denial, and sends the guest its role, which it may not know yet. */
+  onDenied(node: NodeId, { kind }: Message): void {
+    this.#env.note({ what: "guest-denied", peer: node, message: kind });
+    this.#parts.sessions.sendStanding(node);
+  }
+
+  #decide(guest: Guest, message: Exclude<Message, Ping | Pong>): void {
+    const parts = this.#parts;
+    const { node } = guest;
+    switch (message.kind) {
+      case "light-hello":
+        // A guest is treated as a light client whether it says so or not.
+        return;
+      case "probe":
+        return parts.pass(node, message);
+      case "view-request":
+        // Guests ask regularly, so this also replaces a standing that was lost.
+        parts.sessions.sendStanding(node);
+        return parts.pass(node, message);
+      case "coordinate-get":
+      case "coordinate-put":
+        return parts.requests.onRequest(guest, message);
+      case "follow-request":
+        return parts.follows.onRequest(guest, message);
+      case "follow-renew":
+        return parts.follows.onRenew(guest, message);
+      case "follow-end":
+        return parts.follows.onEnd(node, message.id);
+      case "channel-message":
+        return this.#onChannel(guest, message);
+      case "table-message":
+        return parts.tables()?.onGuestMessage(node, message, guest.rights);
+      case "probe-reply":
+      case "gossip-digest":
+      case "gossip-versions":
+      case "load-news":
+      case "gossip-news":
+      case "gossip-entry":
+      case "replica-put":
+      case "replica-put-reply":
+      case "replica-get":
+      case "replica-get-reply":
+      case "coordinate-reply":
+      case "transfer-request":
+      case "transfer-page":
+      case "release-request":
+      case "release-reply":
+      case "known-request":
+      case "known-reply":
+      case "tree-request":
+      case "tree-reply":
+      case "leaf-request":
+      case "leaf-reply":
+      case "fetch-request":
+      case "fetch-reply":
+      case "sizes-request":
+      case "sizes-reply":
+      case "statistics-request":
+      case "statistics-reply":
+      case "recent-request":
+      case "recent-reply":
+      case "reap-watch-request":
+      case "reap-watch-reply":
+      case "reap-proof-request":
+      case "reap-proof-reply":
+      case "reap-drop":
+      case "archive-request":
+      case "archive-page":
+      case "follow-page":
+      case "follow-news":
+      case "follow-renewed":
+      case "follow-version":
+      case "view-reply":
+      case "liveness":
+      case "routed":
+      case "unlink":
+      case "access-message":
+        return this.#env.note({ what: "guest-denied", peer: node, message: message.kind });
+      default:
+        return unreachable(message);
+    }
+  }
+
+  #onChannel({ node, pass, rights }: Guest, message: ChannelMessage): void {
+    if (!rights.can("send", message.channel)) return this.onDenied(node, message);
+    if (message.author !== node) return this.onDenied(node, message);
+    if (utf8Length(message.text) > rights.limits.valueBytes) return this.onDenied(node, message);
+    // Routers track a limited number of streams, so a guest with many streams could evict those of other authors.
+    const stream = this.#streams.get(pass) ?? message.stream;
+    this.#streams.set(pass, stream);
+    // `covered` tells members whom to skip, so a guest could use it to hide a broadcast from some listeners.
+    this.#parts.pass(node, { ...message, stream, covered: [] });
+  }
+
+  #throttle(node: NodeId, message: Message): void {
+    this.#env.note({ what: "peer-limited", peer: node, message: message.kind });
+    if (message.kind === "table-message") return this.#parts.tables()?.onGuestOverLimit(node, message);
+    const refusal = refusalOf(message, this.#env.ring?.digest ?? 0);
+    if (refusal !== undefined) this.#env.send(node, refusal.message, refusal.lane);
+  }
+}
+
+function costOf(message: Message): readonly [GuestWork, bytes: number] {
+  switch (message.kind) {
+    case "coordinate-put":
+      return ["requests", message.write.value?.length ?? 0];
+    case "table-message":
+      return ["requests", utf8Length(message.text)];
+    case "coordinate-get":
+    case "follow-request":
+      return ["requests", 0];
+    case "channel-message":
+      return ["messages", utf8Length(message.text)];
+    default:
+      return ["upkeep", 0];
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Rate limits for guests. Each person has its own token buckets, which outlive its links. Anyone with a shared link can
+ * create new persons at no cost, so all persons of one grant together also get only GRANT_FACTOR times those rates.
+ *
+ * Limits: BUCKETS_MAX buckets, evicting the least recently used.
+ */
+
+import { TokenBucket } from "../../base/token-bucket.ts";
+import type { Millis } from "../protocol/identifiers.ts";
+import type { GuestPass } from "./guest-protocol.ts";
+import type { RoleLimits } from "./role.ts";
+
+const GRANT_FACTOR = 100;
+/** A guest may use this many seconds of its rates at once, for example when a page opens. */
+const BURST_SECONDS = 4;
+/** Pings, view requests and renewals have a fixed rate, so that a strict role cannot break its guests' links. */
+const UPKEEP_PER_SECOND = 100;
+const BUCKETS_MAX = 16_384;
+
+/** Each kind is counted separately, so that moving a cursor never delays a write. */
+export type GuestWork = "requests" | "messages" | "upkeep";
+
+export class GuestRates {
+  readonly #buckets = new Map<string, TokenBucket>();
+
+  get memory(): unknown {
+    return [...this.#buckets].map(([name, bucket]) => [name, bucket.memory]);
+  }
+
+  /** Charges one message with `bytes` of content. Returns false if that exceeds a rate. */
+  admits({ person, grant }: GuestPass, limits: RoleLimits, work: GuestWork, bytes: number, now: Millis): boolean {
+    const perSecond = work === "upkeep" ? UPKEEP_PER_SECOND : limits.requestsPerSecond;
+    const { bytesPerSecond, valueBytes } = limits;
+    const bytesBurst = Math.max(BURST_SECONDS * bytesPerSecond, valueBytes);
+    // An oversized value must reach the check that refuses it by name. Otherwise its sender would retry it forever.
+    const cost = bytes > valueBytes ? 0 : bytes;
+    const charge = (who: string, factor: number): boolean =>
+      this.#bucket(`${who} ${work}`, factor * perSecond, factor * BURST_SECONDS * perSecond, now).tryTake(1, now) &&
+      (cost === 0 ||
+        this.#bucket(`${who} bytes`, factor * bytesPerSecond, factor * bytesBurst, now).tryTake(cost, now));
+    // The person is charged first, so that its excess does not use up what the grant's other guests need.
+    return charge(`person ${person}`, 1) && charge(`grant ${grant}`, GRANT_FACTOR);
+  }
+
+  #bucket(owner: string, perSecond: number, burst: number, now: Millis): TokenBucket {
+    // The name includes the limits, so that a changed role takes effect immediately.
+    const name = `${owner} ${perSecond} ${burst}`;
+    const bucket = this.#buckets.get(name) ?? new TokenBucket(perSecond, burst, now);
+    this.#buckets.delete(name);
+    this.#buckets.set(name, bucket);
+    if (this.#buckets.size > BUCKETS_MAX) this.#buckets.delete(this.#buckets.keys().next().value!);
+    return bucket;
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * Runs the gets and puts of guests through the member's ordinary request path. Stages of a request:
+ *
+ *   queued     guests have only a few requests in flight, so that they cannot crowd out the members' own
+ *   reading    puts only: the key is read from the first replica that replies, to verify the context (`claims.ts`)
+ *   rereading  that replica lacked a dot of the context, so all reachable replicas are read
+ *   serving    the request itself is in flight
+ *
+ * The guest's rights are checked again at every stage, and before a value is sent.
+ *
+ * Limits: RUNNING_MAX requests in flight, QUEUED_MAX and QUEUED_BYTES_MAX waiting; an eighth of each for one person.
+ */
+
+import type { Environment } from "../protocol/environment.ts";
+import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { ClientResult, CoordinateGet, CoordinatePut, CoordinateReply, Denial } from "../protocol/message.ts";
+import { type Clock, clocksEqual, joinClocks } from "../replica/dvvset.ts";
+import { denialOf, overfillsClock, verifiedContext } from "./claims.ts";
+import type { Guest, GuestSessions } from "./guest-sessions.ts";
+import type { Person } from "./person.ts";
+
+const RUNNING_MAX = 64;
+const QUEUED_MAX = 4_096;
+const QUEUED_BYTES_MAX = 64 * 1_048_576;
+const PERSON_SHARE = 1 / 8;
+const CLOCK_ENTRY_BYTES = 100;
+/** The timeout of each verifying read. The guest's own timeout must not shorten it, or a guest could skip the read. */
+const READ_MS: Millis = 1_000;
+
+const OVERLOADED: ClientResult = { outcome: "failed", failure: { code: "overloaded" }, report: undefined };
+
+type Asked = CoordinateGet | CoordinatePut;
+
+interface Request {
+  readonly from: NodeId;
+  readonly person: Person;
+  readonly epoch: Epoch;
+  readonly asked: Asked;
+  readonly deadline: Millis;
+  stage: "queued" | "reading" | "rereading" | "serving";
+  /** The key's clock, as far as the reads have shown it. */
+  found: Clock;
+}
+
+export interface GuestRequestActions {
+  wall(): Millis;
+  /** Starts a request as if the guest had sent it. Its reply must be passed to `onReply`. */
+  coordinate(from: NodeId, asked: Asked): void;
+  answer(to: NodeId, reply: CoordinateReply, asked: Epoch): void;
+  denied(node: NodeId, asked: Asked): void;
+}
+
+export class GuestRequests {
+  readonly #env: Environment;
+  readonly #sessions: Pick<GuestSessions, "admitted">;
+  readonly #node: GuestRequestActions;
+  /** Persons take turns, in the order of this map. */
+  readonly #queues = new Map<Person, Request[]>();
+  readonly #running = new Map<RequestId, Request>();
+  readonly #replies: CoordinateReply[] = [];
+  #queued = 0;
+  #queuedBytes = 0;
+
+  constructor(env: Environment, sessions: Pick<GuestSessions, "admitted">, actions: GuestRequestActions) {
+    this.#env = env;
+    this.#sessions = sessions;
+    this.#node = actions;
+  }
+
+  get memory(): unknown {
+    return [this.#queues, this.#running];
+  }
+
+  /** Whether a put of this key has been accepted and not answered yet. */
+  concerns(key: Key): boolean {
+    return [...this.#running.values(), ...[...this.#queues.values()].flat()].some((each) => isPutOf(each, key));
+  }
+
+  onRequest({ node: from, pass: { person } }: Guest, asked: Asked): void {
+    const { now, config } = this.#env;
+    const deadline = now + Math.min(asked.ttlMs, config.requestTimeoutMs);
+    const epoch = this.#env.epochOf(from);
+    const request: Request = { from, person, epoch, asked, deadline, stage: "queued", found: [] };
+    if (!this.#isAllowed(request)) return;
+    const queue = this.#queues.get(person) ?? [];
+    const ownBytes = queue.reduce((sum, each) => sum + bytesOf(each), 0);
+    const isFull = (count: number, bytes: number, share: number) =>
+      count >= share * QUEUED_MAX || bytes >= share * QUEUED_BYTES_MAX;
+    if (isFull(queue.length, ownBytes, PERSON_SHARE) || isFull(this.#queued, this.#queuedBytes, 1))
+      return this.#answer(request, OVERLOADED);
+    queue.push(request);
+    this.#queues.set(person, queue);
+    this.#queued++;
+    this.#queuedBytes += bytesOf(request);
+    this.#startQueued();
+  }
+
+  /** Replies arrive in the middle of a coordinator's work, so the next stage waits for `settle`. */
+  onReply(reply: CoordinateReply): void {
+    this.#replies.push(reply);
+  }
+
+  /** Handles one reply. Returns false if there was none. */
+  settle(): boolean {
+    const reply = this.#replies.shift();
+    if (reply === undefined) return false;
+    const request = this.#running.get(reply.request)!;
+    this.#running.delete(reply.request);
+    if (request.stage === "serving") this.#onServed(request, reply.result);
+    else this.#onRead(request, reply.result);
+    this.#startQueued();
+    return true;
+  }
+
+  #startQueued(): void {
+    // A person that is served moves to the end of the map, where this loop reaches it again.
+    for (const [person, queue] of this.#queues) {
+      if (this.#running.size >= RUNNING_MAX) return;
+      const own = [...this.#running.values()].filter((each) => each.person === person);
+      if (own.length >= PERSON_SHARE * RUNNING_MAX) continue;
+      // A put's context may cover the put before it, which can be verified only after that one is stored.
+      const at = queue.findIndex(
+        ({ asked }) => asked.kind === "coordinate-get" || !own.some((each) => isPutOf(each, asked.key)),
+      );
+      if (at < 0) continue;
+      const request = queue.splice(at, 1)[0]!;
+      this.#queues.delete(person);
+      if (queue.length > 0) this.#queues.set(person, queue);
+      this.#queued--;
+      this.#queuedBytes -= bytesOf(request);
+      if (!this.#mayContinue(request)) continue;
+      if (request.asked.kind === "coordinate-get") this.#serve(request, request.asked);
+      else this.#read(request, "reading", 1);
+    }
+  }
+
+  #onRead(request: Request, result: ClientResult): void {
+    if (!this.#mayContinue(request)) return;
+    // Without a quorum the put goes ahead with what is known, because the store must stay writable.
+    if (result.outcome === "failed" && result.failure.code !== "quorum") return this.#answer(request, result);
+    if (result.outcome === "got") request.found = joinClocks(request.found, result.set.clock);
+    const asked = request.asked as CoordinatePut;
+    const { write } = asked;
+    const context = verifiedContext(write, request.found);
+    if (request.stage === "reading" && !clocksEqual(context, write.context)) {
+      const replicas = this.#promptReplicasOf(asked.key);
+      if (replicas > 1) return this.#read(request, "rereading", replicas);
+    }
+    if (overfillsClock(write, request.found)) return this.#deny(request, "clock-entries");
+    // The newest timestamp wins under last-write-wins, so a write from the future would beat later writes of others.
+    const at = Math.min(write.at, Math.floor(this.#node.wall()));
+    this.#serve(request, { ...asked, write: { ...write, context, at } });
+  }
+
+  #onServed(request: Request, result: ClientResult): void {
+    // A put that has been stored must not be reported as denied, even if the role has changed since it began.
+    if (request.asked.kind === "coordinate-put" || this.#isAllowed(request)) this.#answer(request, result);
+  }
+
+  #promptReplicasOf(key: Key): number {
+    const env = this.#env;
+    const prompt = (env.listOf(key)?.counted ?? []).filter((node) => env.reachable(node) && !env.slow(node));
+    return Math.min(prompt.length, env.ring?.view.parameters.n ?? 0);
+  }
+
+  #read(request: Request, stage: "reading" | "rereading", r: number): void {
+    const { ring, key } = request.asked;
+    request.stage = stage;
+    this.#run(request, { kind: "coordinate-get", request: 0, ring, ttlMs: READ_MS, key, r, pr: 0, hops: 0 });
+  }
+
+  /** With more hops, a request would bypass load shedding and could make this node coordinate a key of other nodes. */
+  #serve(request: Request, asked: Asked): void {
+    request.stage = "serving";
+    this.#run(request, { ...asked, ttlMs: request.deadline - this.#env.now, hops: 0 });
+  }
+
+  #run(request: Request, asked: Asked): void {
+    const own = this.#env.nextRequest();
+    this.#running.set(own, request);
+    this.#node.coordinate(request.from, { ...asked, request: own });
+  }
+
+  /** A request past its deadline gets no reply, because the guest has already reported a timeout. */
+  #mayContinue(request: Request): boolean {
+    return this.#isAllowed(request) && this.#env.now < request.deadline;
+  }
+
+  /** Denies the request unless the guest's current rights allow it. */
+  #isAllowed(request: Request): boolean {
+    const guest = this.#sessions.admitted(request.from);
+    if (guest === undefined) return false;
+    const why = denialOf(guest.rights, request.asked);
+    if (why !== undefined) this.#deny(request, why);
+    return why === undefined;
+  }
+
+  #deny(request: Request, why: Denial): void {
+    this.#node.denied(request.from, request.asked);
+    this.#answer(request, { outcome: "failed", failure: { code: "denied", why }, report: undefined });
+  }
+
+  #answer({ from, asked: { request }, epoch }: Request, result: ClientResult): void {
+    this.#node.answer(from, { kind: "coordinate-reply", request, ring: this.#env.ring?.digest ?? 0, result }, epoch);
+  }
+}
+
+function isPutOf({ asked }: Request, key: Key): boolean {
+  return asked.kind === "coordinate-put" && asked.key === key;
+}
+
+function bytesOf({ asked }: Request): number {
+  if (asked.kind === "coordinate-get") return 0;
+  return (asked.write.value?.length ?? 0) + CLOCK_ENTRY_BYTES * asked.write.context.length;
+}

@@ -1,0 +1,52 @@
+/**
+ * A guest's knowledge of its own standing. Each member decides separately, and they can disagree for a while, so the
+ * guest counts as refused only if no linked member admits it.
+ */
+
+import type { FailureDetector } from "../membership/failure-detector.ts";
+import type { Environment } from "../protocol/environment.ts";
+import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { AccessMessage } from "../protocol/message.ts";
+import { parseJson, standingShape } from "./access-message.ts";
+import type { GuestStanding } from "./guest-protocol.ts";
+
+/** The delay before redialling a member that has refused this guest. */
+const REDIAL_MS: Millis = 3_000;
+
+type Admitted = Extract<GuestStanding, { type: "admitted" }>;
+
+export class OwnStanding {
+  readonly #env: Environment;
+  readonly #detector: Pick<FailureDetector, "turnAway">;
+  /** The reachable members that admit this guest, most recently heard last. */
+  readonly #admitting = new Map<NodeId, { readonly standing: Admitted; readonly at: Millis }>();
+  /** Undefined until a member has decided. The last decision stays while no member is reachable. */
+  standing: GuestStanding | undefined;
+
+  constructor(env: Environment, detector: Pick<FailureDetector, "turnAway">) {
+    this.#env = env;
+    this.#detector = detector;
+  }
+
+  get memory(): unknown {
+    return [this.#admitting, this.standing];
+  }
+
+  onMessage(from: NodeId, { text }: AccessMessage): void {
+    const told = parseJson(standingShape, text);
+    if (told === undefined) return;
+    const { now } = this.#env;
+    this.#admitting.delete(from);
+    if (told.type === "admitted") this.#admitting.set(from, { standing: told, at: now });
+    const newest = [...this.#admitting.values()].sort((a, b) => a.standing.version - b.standing.version).at(-1);
+    this.standing = newest
+      ? { ...newest.standing, expiresInMs: newest.standing.expiresInMs - (now - newest.at) }
+      : told;
+    this.#env.note({ what: "guest", peer: from, verdict: told.type === "admitted" ? "admitted" : told.why });
+    if (told.type === "refused") this.#detector.turnAway(from, REDIAL_MS);
+  }
+
+  onPeerDown(peer: NodeId): void {
+    this.#admitting.delete(peer);
+  }
+}

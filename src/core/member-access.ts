@@ -1,0 +1,112 @@
+/**
+ * Creates the parts with which a member serves guests (`access/`), and connects them to its other parts. A page loads
+ * this code only if its cluster has roles or guests. Until then, the node drops every message from a guest.
+ */
+
+import type { AccessList } from "./access/access-list.ts";
+import { Gate, type GateParts } from "./access/gate.ts";
+import { GuestFollows } from "./access/guest-follows.ts";
+import type { GuestPass, LinkedGuest } from "./access/guest-protocol.ts";
+import { GuestRequests } from "./access/guest-requests.ts";
+import { GuestSessions } from "./access/guest-sessions.ts";
+import { ListReplication } from "./access/list-replication.ts";
+import { personIn } from "./access/person.ts";
+import type { FollowRelay } from "./follow/follow-relay.ts";
+import type { FailureDetector } from "./membership/failure-detector.ts";
+import type { PeerSender } from "./membership/peer-sender.ts";
+import type { Overlay } from "./overlay/overlay.ts";
+import type { Environment } from "./protocol/environment.ts";
+import type { Millis, NodeId } from "./protocol/identifiers.ts";
+import type { Message } from "./protocol/message.ts";
+import type { ClientRequests } from "./requests/client-requests.ts";
+
+interface NodeParts {
+  readonly detector: FailureDetector;
+  readonly overlay: Overlay;
+  readonly sender: PeerSender;
+  readonly requests: ClientRequests;
+  readonly followRelay: FollowRelay;
+}
+
+export interface AccessHost extends Pick<GateParts, "tables" | "pass"> {
+  wall(): Millis;
+  /** Whether the node has started and knows its cluster. */
+  isReady(): boolean;
+}
+
+export class MemberAccess {
+  readonly #env: Environment;
+  readonly #parts: NodeParts;
+  readonly #follows: GuestFollows;
+  readonly lists: ListReplication;
+  readonly sessions: GuestSessions;
+  readonly requests: GuestRequests;
+  readonly gate: Gate;
+
+  /** `saved` is the access list on the node's disk, if there is one. */
+  constructor(env: Environment, parts: NodeParts, saved: string | undefined, host: AccessHost) {
+    this.#env = env;
+    this.#parts = parts;
+    const { detector } = parts;
+    const wall = () => host.wall();
+    const denied = (node: NodeId, message: Message) => this.gate.onDenied(node, message);
+    this.lists = new ListReplication(env, saved, {
+      wall,
+      isReady: () => host.isReady(),
+      linked: () => detector.up(),
+      changed: () => this.sessions.onListChanged(),
+    });
+    this.#follows = new GuestFollows(env, parts.followRelay, denied);
+    this.sessions = new GuestSessions(env, this.lists, detector, {
+      wall,
+      link: (node) => {
+        detector.onConnected(node);
+        detector.onLightHello(node);
+        parts.overlay.onConnected(node);
+      },
+      changed: (node, rights) => this.#follows.onRights(node, rights),
+    });
+    this.requests = new GuestRequests(env, this.sessions, {
+      wall,
+      denied,
+      coordinate: (from, asked) => parts.requests.onCoordinate(from, asked),
+      answer: (to, reply, asked) => parts.sender.answer(to, reply, asked),
+    });
+    const { sessions, requests } = this;
+    this.gate = new Gate(env, { ...host, detector, sessions, requests, follows: this.#follows });
+  }
+
+  get list(): AccessList {
+    return this.lists.list;
+  }
+
+  get durableList(): AccessList {
+    return this.lists.durableList;
+  }
+
+  get memory(): unknown {
+    if (!this.lists.isActive) return undefined;
+    return [this.lists, this.sessions, this.requests, this.#follows, this.gate].map(({ memory }) => memory);
+  }
+
+  guests(): LinkedGuest[] {
+    return this.sessions.guests();
+  }
+
+  /** A link to a peer with a guest's id has come up. */
+  onConnected(node: NodeId, pass: GuestPass | undefined): void {
+    // The new link may present another grant, so nothing of an earlier link carries over.
+    this.#parts.detector.onLost(node);
+    this.sessions.onLost(node);
+    if (pass === undefined || pass.person !== personIn(node)) return this.#env.emit({ kind: "disconnect", peer: node });
+    this.lists.activate();
+    this.sessions.onConnected(node, pass);
+  }
+
+  onTick(): void {
+    if (!this.lists.isActive) return;
+    this.lists.onTick();
+    this.sessions.onTick();
+    this.#follows.onTick();
+  }
+}
