@@ -1,0 +1,240 @@
+/** Tests whole members against a guest whose messages are written by hand, so that no client-side check applies. */
+
+import { describe, expect, test } from "vitest";
+import type { GuestPass, GuestStanding } from "./access/guest-protocol.ts";
+import { guestId, operationPrefix } from "./access/person.ts";
+import type { Role } from "./access/role.ts";
+import type { Actor, Key, NodeId, OperationId } from "./protocol/identifiers.ts";
+import type { ClientResult, ClientWrite, Message } from "./protocol/message.ts";
+import type { Clock } from "./replica/dvvset.ts";
+import { type Bench, cluster, text, values } from "./testing/node-bench.ts";
+
+const PERSON = "a".repeat(20);
+const hex = (n: number, digits: number) => n.toString(16).padStart(digits, "0");
+const grantUntil = (ms: number) => hex(Math.ceil(ms / 1_000), 20);
+const GRANT = grantUntil(1e9);
+let serial = 0;
+
+class RawGuest {
+  readonly node: NodeId;
+  readonly #bench: Bench;
+  readonly #member: NodeId;
+
+  constructor(bench: Bench, member: NodeId, terms: Partial<GuestPass> = {}) {
+    const guest = { person: PERSON, role: "pupil", scopes: [], grant: GRANT, personalGrant: undefined, ...terms };
+    this.node = guestId(guest.person, hex(++serial, 4));
+    this.#bench = bench;
+    this.#member = member;
+    bench.inboxes.set(this.node, []);
+    bench.deliver(member, { kind: "peer-connected", peer: this.node, guest });
+    this.greet();
+  }
+
+  get standing() {
+    return JSON.parse(this.received("access-message").at(-1)?.text ?? "null") as GuestStanding | null;
+  }
+
+  get isDisconnected() {
+    return this.#bench.inboxes.get(this.node)!.some(({ kind }) => kind === "peer-lost");
+  }
+
+  received<Kind extends Message["kind"]>(kind: Kind) {
+    return this.#bench.inboxes
+      .get(this.node)!
+      .flatMap((event) => (event.kind === "message-received" ? [event.message] : []))
+      .filter((message): message is Extract<Message, { kind: Kind }> => message.kind === kind);
+  }
+
+  send(message: Message) {
+    const epoch = this.received("ping").at(-1)?.epoch ?? 0;
+    this.#bench.deliver(this.#member, { kind: "message-received", from: this.node, epoch, message });
+  }
+
+  greet() {
+    this.send({ kind: "ping", sequence: 1, epoch: 1 });
+  }
+
+  put(key: string, claims: Partial<ClientWrite> = {}) {
+    const request = ++serial;
+    const operation = (operationPrefix(this.node) + hex(request, 16)) as OperationId;
+    const actor = (this.node + hex(request, 16)) as Actor;
+    const write = { value: text("guest"), context: [], operation, actor, at: this.#bench.now, w: undefined, ...claims };
+    this.send({ kind: "coordinate-put", request, ring: 0, ttlMs: 5_000, hops: 0, key: key as Key, write });
+    const result = this.received("coordinate-reply").find((reply) => reply.request === request)?.result;
+    if (result?.outcome !== "failed") return result?.outcome;
+    return result.failure.code === "denied" ? result.failure.why : result.failure.code;
+  }
+
+  follow(prefix: string, isOneKey = true, id = ++serial) {
+    const window = { id, after: undefined, reverse: false, limit: undefined, until: undefined };
+    this.send({ kind: "follow-request", request: id, prefix, isOneKey, window, after: "", since: undefined });
+    return this.received("follow-page").at(-1);
+  }
+}
+
+function classroom(role: Role = { read: ["p/ada"], write: ["shared/"] }) {
+  const { bench, ids } = cluster(3);
+  const [a, b, c] = ids as [NodeId, NodeId, NodeId];
+  bench.changeAccess(a, { kind: "set-role", name: "pupil", role });
+  return { bench, a, b, c, guest: new RawGuest(bench, b) };
+}
+
+const setOf = (result: ClientResult) => (result as Extract<ClientResult, { outcome: "got" }>).set;
+const invented = (count: number, from = 0): Clock =>
+  Array.from({ length: count }, (_, n) => ({ actor: hex(from + n, 48) as Actor, counter: 1 }));
+
+describe("what a guest claims", () => {
+  test("invented actors do not enter the key's clock", () => {
+    const { bench, a, guest } = classroom();
+    for (const from of [0, 25_000]) expect(guest.put("shared/k", { context: invented(25_000, from) })).toBe("put");
+    expect(setOf(bench.get(a, "shared/k")).clock).toHaveLength(2);
+  });
+
+  test.each([50, Number.MAX_SAFE_INTEGER])("the future counter %d does not affect another writer's puts", (counter) => {
+    const { bench, a, b, c, guest } = classroom();
+    const first = bench.put(a, "shared/k", "first");
+    const context = setOf(bench.get(a, "shared/k")).clock.map(({ actor }) => ({ actor, counter }));
+    for (const other of [b, c]) bench.cut.add(`${other} ${a}`);
+    guest.put("shared/k", { context });
+    bench.run(1_500);
+    bench.cut.clear();
+    expect(bench.put(a, "shared/k", "second", first).outcome).toBe("put");
+    expect(values(bench.get(c, "shared/k", 3))).toEqual(["guest", "second"]);
+  });
+
+  test("an honest context is kept although the guest's member has missed the write", () => {
+    const { bench, a, b, guest } = classroom();
+    bench.cut.add(`${a} ${b}`);
+    const first = bench.put(a, "shared/k", "first") as Extract<ClientResult, { outcome: "put" }>;
+    bench.cut.clear();
+    guest.put("shared/k", { context: first.clock });
+    expect(values(bench.get(a, "shared/k", 3))).toEqual(["guest"]);
+  });
+
+  test("another writer's operation id or actor, no actor, and a huge own counter are denied", () => {
+    const { bench, a, guest } = classroom();
+    bench.put(a, "shared/k", "first");
+    const { operation, dots } = setOf(bench.get(a, "shared/k")).siblings[0]!;
+    const actor = (guest.node + hex(0, 16)) as Actor;
+    const huge = { actor, context: [{ actor, counter: Number.MAX_SAFE_INTEGER }] };
+    for (const claims of [{ operation }, { actor: dots[0]!.actor }, { actor: undefined }, huge])
+      expect(guest.put("shared/k", claims)).toBe("claim");
+    expect(values(bench.get(a, "shared/k", 3))).toEqual(["first"]);
+  });
+
+  test("a write is not dated after the member's clock", () => {
+    const { bench, a, guest } = classroom();
+    guest.put("shared/k", { at: bench.now + 9_000 });
+    expect(setOf(bench.get(a, "shared/k")).siblings[0]!.at).toBe(bench.now);
+  });
+
+  test("a guest cannot lengthen a clock of 4,096 entries", () => {
+    const { bench, a, guest } = classroom();
+    bench.put(a, "shared/k", "first", { outcome: "put", clock: invented(4_094) } as ClientResult);
+    expect([guest.put("shared/k"), guest.put("shared/k")]).toEqual(["put", "clock-entries"]);
+  });
+
+  test("following p/ada delivers nothing of p/adam, neither as a key nor as a prefix", () => {
+    const { bench, a, guest } = classroom();
+    for (const key of ["p/ada", "p/adam"]) bench.put(a, key, "before");
+    expect(guest.follow("p/ada")?.records.map(({ key }) => key)).toEqual(["p/ada"]);
+    expect(guest.follow("p/ada", false)).toMatchObject({ outcome: "refused", records: [] });
+    for (const key of ["p/ada", "p/adam"]) bench.put(a, key, "after");
+    expect(guest.received("follow-news").map(({ key }) => key)).toEqual(["p/ada"]);
+  });
+});
+
+describe("limits", () => {
+  test("a person's rate is shared by its links, does not affect others, and recovers", () => {
+    const { bench, b, guest } = classroom({ write: ["/"], limits: { requestsPerSecond: 1 } });
+    expect([1, 2, 3, 4, 5].map((n) => guest.put(`k/${n}`))).toEqual(["put", "put", "put", "put", "overloaded"]);
+    expect(new RawGuest(bench, b).put("k/6")).toBe("overloaded");
+    expect(new RawGuest(bench, b, { person: "b".repeat(20) }).put("k/6")).toBe("put");
+    bench.run(1_000);
+    expect(guest.put("k/7")).toBe("put");
+  });
+
+  test("an oversized value is denied, and too many bytes are throttled", () => {
+    const { guest } = classroom({ write: ["/"], limits: { valueBytes: 100, bytesPerSecond: 10 } });
+    const outcomes = [101, 100, 1].map((bytes) => guest.put("k/1", { value: new Uint8Array(bytes) }));
+    expect(outcomes).toEqual(["value-bytes", "put", "overloaded"]);
+  });
+
+  test("follows and links beyond the role's limits are refused until one ends", () => {
+    const { bench, b, guest } = classroom({ read: ["/"], limits: { follows: 1, links: 1 } });
+    expect([guest.follow("k/1", true, 1)?.isFull, guest.follow("k/2")?.isFull]).toEqual([false, true]);
+    guest.send({ kind: "follow-end", id: 1 });
+    expect(guest.follow("k/2")?.outcome).toBe("page");
+    expect(new RawGuest(bench, b).standing).toEqual({ type: "refused", why: "too-many-links" });
+    bench.deliver(b, { kind: "peer-lost", peer: guest.node });
+    expect(new RawGuest(bench, b).standing?.type).toBe("admitted");
+  });
+});
+
+describe("revocation and expiry", () => {
+  const revocation = { kind: "revoke-person", person: PERSON } as const;
+
+  test("a revocation ends live values and the link at another member, and survives its restart", () => {
+    const { bench, a, b, c, guest } = classroom();
+    guest.follow("p/ada");
+    expect(bench.changeAccess(a, revocation)).toEqual({ outcome: "changed", unconfirmed: [] });
+    bench.put(a, "p/ada", "later");
+    expect(guest.put("shared/k")).toBeUndefined();
+    bench.run(2_000);
+    expect(guest).toMatchObject({ standing: { why: "revoked" }, isDisconnected: true });
+    expect(guest.received("follow-news")).toEqual([]);
+    for (const node of [a, b, c]) bench.stop(node);
+    bench.start(b);
+    bench.run(3_000);
+    expect(new RawGuest(bench, b).standing).toEqual({ type: "refused", why: "revoked" });
+  });
+
+  test("a member that was closed is unconfirmed, and learns of the revocation before it admits the guest", () => {
+    const { bench, a, b, c } = classroom();
+    bench.stop(c);
+    expect(bench.changeAccess(a, revocation)).toEqual({ outcome: "changed", unconfirmed: [c] });
+    for (const other of [a, b]) bench.cut.add(`${other} ${c}`);
+    bench.start(c);
+    const guest = new RawGuest(bench, c);
+    expect(guest.standing).toBeNull();
+    bench.cut.clear();
+    for (const other of [a, b]) bench.link(other, c);
+    guest.greet();
+    expect(guest.standing).toEqual({ type: "refused", why: "revoked" });
+  });
+
+  test("a member with a full disk enforces a revocation, does not confirm it, and stores it later", () => {
+    const { bench, a, b, guest } = classroom();
+    bench.full.add(b);
+    expect(bench.changeAccess(b, revocation)).toEqual({ outcome: "failed", code: "storage" });
+    expect(guest.standing?.type).toBe("refused");
+    expect(bench.changeAccess(a, revocation)).toEqual({ outcome: "changed", unconfirmed: [b] });
+    bench.full.clear();
+    bench.run(1_000);
+    expect(bench.accessRows.get(b)).toContain(PERSON);
+  });
+
+  test("keepGuests refuses newcomers without giving them a personal grant, and keeps admitted guests", () => {
+    const { bench, a, b } = classroom();
+    const early = new RawGuest(bench, b, { personalGrant: "early" });
+    bench.changeAccess(a, { kind: "revoke-grant", grant: GRANT, keepGuests: true });
+    expect(early.standing).toMatchObject({ type: "admitted", personalGrant: "early" });
+    expect(new RawGuest(bench, a).put("shared/k")).toBe("put");
+    expect(new RawGuest(bench, b, { personalGrant: "late" }).standing).toEqual({ type: "refused", why: "revoked" });
+  });
+
+  test("a grant that expires while its guest is linked is refused from then on", () => {
+    const { bench, b } = classroom();
+    const guest = new RawGuest(bench, b, { grant: grantUntil(bench.now + 1_000) });
+    expect(guest.put("shared/k")).toBe("put");
+    bench.run(2_500);
+    expect([guest.put("shared/k"), guest.standing]).toEqual([undefined, { type: "refused", why: "expired" }]);
+  });
+
+  test("a changed role applies to a guest that is already linked", () => {
+    const { bench, a, guest } = classroom();
+    bench.changeAccess(a, { kind: "set-role", name: "pupil", role: { read: ["shared/"] } });
+    expect(guest.standing).toMatchObject({ definition: { read: ["shared/"] } });
+    expect(guest.put("shared/k")).toBe("rights");
+  });
+});
