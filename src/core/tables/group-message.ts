@@ -23,6 +23,7 @@ import {
   TABLE_NAME,
   TRANSACTION_ITEMS_MAX,
   type TableAsk,
+  type TableDenial,
   type TableFailure,
   type TableResult,
   type TableSettings,
@@ -224,11 +225,18 @@ const seatSets = { now: seatList, old: maybe(seatList) };
 export const knownSeats = object({ ...seatSets, index: count });
 const voteCount = { needed: count, reached: seatList, missing: seatList };
 
+const denial = union<TableDenial>("why", {
+  rights: { action: oneOf("read-table", "write-table"), target: anyText },
+  "value-bytes": { bytes: count },
+  "members-only": {},
+  claim: {},
+});
 const failure = union<TableFailure>("code", {
   "no-majority": { mayTakeEffect: flag, hasTables: flag, countedBy: maybe(node), ...voteCount },
   invalid: { fault: anyText, isReused: maybe(flag) },
   forgotten: { mayTakeEffect: flag, index: count },
   "older-node": { node },
+  denied: { mayTakeEffect: flag, denial },
   "no-table": { table: tableName },
   full: {},
   overloaded: {},
@@ -302,10 +310,13 @@ const plan = object({
   isDoubtful: flag,
 });
 
+// An item has no limit on its number of attributes other than the size of the request.
+const guards = maybe(list(TRANSACTION_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
+
 export const ask = union<TableAsk>("kind", {
   define: { table: tableName, settings, operation },
-  write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count) },
-  get: { keys: list(TRANSACTION_ITEMS_MAX, object({ table: tableName, key: item })), isEventual: flag },
+  write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
+  get: { keys: list(TRANSACTION_ITEMS_MAX, object({ table: tableName, key: item })), isEventual: flag, guards },
   query: {
     table: tableName,
     partition: keyPart,

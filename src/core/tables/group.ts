@@ -20,7 +20,7 @@ import { Replica, type SavedTables } from "./replica.ts";
 import { Requests } from "./requests.ts";
 import { Resignation } from "./resignation.ts";
 import { Service } from "./serving.ts";
-import type { TableAsk, TablesView } from "./table-request.ts";
+import type { TableAsk, TableResult, TablesView } from "./table-request.ts";
 import { ruleIn } from "./vote-rule.ts";
 
 /** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
@@ -145,6 +145,11 @@ export class Group {
     else if (ask.kind === "resign") this.#resignation.begin(request, timeoutMs, this.#leadership?.reconfiguration);
     else this.#requests.start({ kind: "client", request }, ask, timeoutMs);
     if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
+  }
+
+  /** Routes a guest's request, which `guest-service.ts` has checked, like the request of a light client. */
+  onGuest(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void {
+    this.#requests.start({ kind: "guest", reply }, ask, timeoutMs, 1);
   }
 
   /**

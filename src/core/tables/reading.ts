@@ -6,6 +6,7 @@ import { type Row, foundIn, rowWeight } from "./entry.ts";
 import { type RowAt, checkedPart, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
 import { KeyChecker } from "./key-checker.ts";
 import type { Log } from "./log.ts";
+import { guardFailure } from "./partition-guard.ts";
 import { Refused } from "./refused.ts";
 import { viewOf } from "./row-view.ts";
 import {
@@ -44,6 +45,8 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
   try {
     if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
     if (ask.kind === "get") {
+      const denial = guardFailure(ask, rowAt);
+      if (denial !== undefined) throw new Refused(denial);
       const found = ask.keys.map(({ table, key: item }) => {
         const settings = settingsOf(table, rowAt);
         const key = keyOf(settings, item);

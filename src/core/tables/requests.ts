@@ -8,6 +8,7 @@
  * Limits: REQUESTS_MAX requests, and HOPS_MAX hops for each.
  */
 
+import { isGuestId } from "../access/person.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Election } from "./election.ts";
@@ -38,6 +39,7 @@ const SEEN_MAX = 4_096;
 type Caller =
   | { readonly kind: "client"; readonly request: RequestId }
   | { readonly kind: "peer"; readonly request: RequestId; readonly from: NodeId }
+  | { readonly kind: "guest"; readonly reply: (result: TableResult) => void }
   | { readonly kind: "own" };
 type NoMajority = Extract<TableFailure, { code: "no-majority" }>;
 
@@ -140,7 +142,7 @@ export class Requests {
     request.open.delete(number);
     this.#byAttempt.delete(number);
     const failure = result.outcome === "failed" ? result.failure : undefined;
-    if (failure?.code === "forgotten") {
+    if (failure?.code === "forgotten" || failure?.code === "denied") {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
       return this.#end(request, failed({ ...failure, mayTakeEffect }));
     }
@@ -218,6 +220,8 @@ export class Requests {
     // A long poll is already waiting at the leader, so the lack of a reply is no reason to retry.
     if (ask.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
       return this.#wake(request, Infinity);
+    // Repeating a long poll would use up a guest's limits, and its member retries on its behalf anyway.
+    if (ask.kind === "changes" && open.size > 0 && isGuestId(host.self)) return this.#wake(request, Infinity);
     const isReadable = (node: NodeId): boolean => protocolOf(ask) === 3 || !host.isOlder(node);
     const targets = this.#targets(hops, isReadable);
     if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(request, replica.leader!);
@@ -341,6 +345,7 @@ export class Requests {
     const { caller } = request;
     this.#forget(request);
     if (caller.kind === "client") this.#replica.host.answer(caller.request, result);
+    else if (caller.kind === "guest") caller.reply(result);
     else if (caller.kind === "own") this.#parts.ended(request.ask, result);
     else this.#replica.sendNow(caller.from, { type: "reply", request: caller.request, result });
   }

@@ -22,6 +22,7 @@ import { Refused, decide } from "./item.ts";
 import type { Leader } from "./leader.ts";
 import { leftRows } from "./left-behind.ts";
 import { digestOf } from "./operations.ts";
+import { guardFailure } from "./partition-guard.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
@@ -130,7 +131,10 @@ export class Service {
         continue;
       }
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
+      // A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed.
+      const denial = ask.kind === "write" ? guardFailure(ask, (address) => this.#rowAt(address)) : undefined;
       if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
+      else if (denial !== undefined) this.#end(request, { outcome: "failed", failure: denial });
       else if (this.#mayHaveForgotten(ask)) {
         const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex } as const;
         this.#end(request, { outcome: "failed", failure });

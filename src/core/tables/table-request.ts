@@ -86,6 +86,20 @@ export interface ItemWrite {
 /** Which nodes may be voters for the tables: only servers, or both servers and tabs. */
 export type TableVotes = "servers" | "shared";
 
+/**
+ * Confines one item of a guest's request: the table's partition attribute must be one of these names. Null if the guest
+ * may use the whole table. The guest's member sets the guards; see `guest-rights.ts`.
+ */
+export type PartitionGuard = readonly string[] | null;
+
+export type TableAction = "read-table" | "write-table";
+
+/** Why a guest's request was refused. "claim" means that the operation id does not belong to the guest. */
+export type TableDenial =
+  | { readonly why: "rights"; readonly action: TableAction; readonly target: string }
+  | { readonly why: "value-bytes"; readonly bytes: number }
+  | { readonly why: "members-only" | "claim" };
+
 export type TableAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
@@ -99,12 +113,14 @@ export type TableAsk =
       readonly writes: readonly ItemWrite[];
       readonly operation: string;
       readonly since?: number | undefined;
+      readonly guards?: readonly PartitionGuard[] | undefined;
     }
   /** Reads all keys at a single point in time. Answered by "read", with one item per key. */
   | {
       readonly kind: "get";
       readonly keys: readonly { readonly table: string; readonly key: Item }[];
       readonly isEventual: boolean;
+      readonly guards?: readonly PartitionGuard[] | undefined;
     }
   /** Answered by "read". Both bounds are inclusive. `after` is the `next` of the previous page. */
   | {
@@ -232,6 +248,8 @@ export type TableFailure =
   | { readonly code: "forgotten"; readonly mayTakeEffect: boolean; readonly index: number }
   /** The request needs protocol 4, which `node` does not speak. Nothing was written. */
   | { readonly code: "older-node"; readonly node: NodeId }
+  /** Only for guests. `mayTakeEffect` means that another attempt may have been allowed and applied. */
+  | { readonly code: "denied"; readonly mayTakeEffect: boolean; readonly denial: TableDenial }
   | { readonly code: "no-table"; readonly table: string }
   | { readonly code: "full" | "overloaded" | "changes-gone" | "not-ready" };
 

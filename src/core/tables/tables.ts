@@ -3,6 +3,7 @@
  * end of each step. Nothing runs until something concerns tables. Pages load this folder as a lazy chunk.
  */
 
+import type { Rights } from "../access/rights.ts";
 import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
 import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
@@ -15,6 +16,7 @@ import { reads } from "../protocol/protocol-versions.ts";
 import type { GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import { Group } from "./group.ts";
+import { GuestService } from "./guest-service.ts";
 import type { SavedTables } from "./replica.ts";
 
 export type { SavedTables } from "./replica.ts";
@@ -41,6 +43,8 @@ export class Tables {
   #saved: SavedTables | undefined;
   /** Peers that have come or gone in this step. An undefined element stands for a membership change. */
   readonly #changes = new Set<NodeId | undefined>();
+  /** Created at the first table message from a guest. */
+  #guests: GuestService | undefined;
   #isTouched = false;
   #wakeAt: Millis = Infinity;
   #members: { readonly view: View | undefined; readonly list: readonly GroupMember[] } = { view: undefined, list: [] };
@@ -52,7 +56,7 @@ export class Tables {
   }
 
   get memory(): unknown {
-    return this.group?.memory;
+    return this.#guests === undefined ? this.group?.memory : [this.group?.memory, this.#guests.memory];
   }
 
   /** Whether this node knows that its cluster has tables. Undefined if its stored state is unread or corrupt. */
@@ -84,6 +88,20 @@ export class Tables {
   onMessage(from: NodeId, { text }: TableMessage): void {
     const message = parseMessage(text);
     if (message !== undefined) this.#touch().onMessage(from, message);
+  }
+
+  onGuestMessage(from: NodeId, message: TableMessage, rights: Rights): void {
+    this.#guestService().onMessage(from, message, rights);
+  }
+
+  /** Answers a guest's request as "overloaded". */
+  onGuestOverLimit(from: NodeId, message: TableMessage): void {
+    this.#guestService().onOverLimit(from, message);
+  }
+
+  /** Whether the message is the reply to a request of this guest, and its current rights still cover that request. */
+  mayTellGuest(to: NodeId, message: TableMessage, rights: Rights): boolean {
+    return this.#guests?.mayTell(to, message, rights) === true;
   }
 
   /** Notes arrive in the middle of other work, so they are only collected here and processed later. */
@@ -120,6 +138,14 @@ export class Tables {
     this.peerChanges += this.#changes.size;
     this.#changes.clear();
     return group;
+  }
+
+  #guestService(): GuestService {
+    return (this.#guests ??= new GuestService(this.#env, {
+      group: () => (this.isKnown === true ? this.#touch() : undefined),
+      expectsTables: () =>
+        this.isKnown !== false || this.#membersNow().some(({ acquaintance }) => acquaintance === "knows-tables"),
+    }));
   }
 
   #membersNow(): readonly GroupMember[] {
