@@ -631,12 +631,17 @@ export class Driver {
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":
         if (effect.note.what === "phase") this.#onStarted();
-        if (effect.note.what === "guest") this.#options.onStanding?.();
+        if (effect.note.what === "guest") this.#onVerdict(effect.note);
         if (effect.note.what === "parameters-differ") this.#onMismatchedPeer(effect.note.peer, effect.note.difference);
         return this.#options.onNote?.(effect.note, this.#at);
       default:
         return unreachable(effect);
     }
+  }
+
+  #onVerdict({ peer, verdict }: Note & { what: "guest" }): void {
+    if (isGuestId(peer)) this.#options.transport.setAdmitted?.(peer, verdict === "admitted");
+    this.#options.onStanding?.();
   }
 
   #onMismatchedPeer(peer: NodeId, difference: string): void {

@@ -165,6 +165,8 @@ export interface Transport {
    * if there is no link.
    */
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void;
+  /** Reports the gate's decision about a linked guest. Until it is admitted, its link carries only node messages. */
+  setAdmitted?(guest: NodeId, isAdmitted: boolean): void;
   /** True if `send` no longer needs the bytes after it returns. Otherwise each message is passed in its own buffer. */
   readonly borrowsBytes?: boolean;
   /** Idempotent. Peers soon see `lost`. */

@@ -22,6 +22,7 @@ test.each<[Role, AccessAction, allowed: string[], refused: string[]]>([
   [{ documents: { read: ["d/a"] } }, "list", ['$yjs/"d/a"/'], ['$yjs/"d/a', '$yjs/"d/ab"/', '$yjs/"\\x"/']],
   [{ documents: { read: ["a"], write: ["b"] } }, "write", ['$yjs/"b"/1'], ['$yjs/"a"/1', "b"]],
   [{ documents: { read: ["a"], write: ["b"] } }, "send", ["$yjs/b", "$presence/$yjs/a"], ["$yjs/a", "$presence/a"]],
+  [{ presence: [""] }, "send", ["$presence/"], ["$presence/hall", ""]],
   [{ presence: ["/"] }, "send", ["$presence/hall"], ["hall", "$presence/$yjs/a"]],
 ])("the role %j may %s %j, but not %j", (role, action, allowed, refused) => {
   expect([...allowed, ...refused].filter((target) => rightsOf(role).can(action, target))).toEqual(allowed);

@@ -62,7 +62,7 @@ export class Rights {
   can(asked: AccessAction, name: string): boolean {
     const [action, target] = underlying(asked, name);
     // Wildcards never reach the library's own buckets and channels. The empty prefix would include them.
-    if (target === "" || target.startsWith("$")) return false;
+    if ((target === "" && action !== "presence") || target.startsWith("$")) return false;
     const segments = target.split("/");
     const isTable = action === "read-table" || action === "write-table";
     return this.#patterns[action].some(

@@ -22,7 +22,7 @@ export interface Role {
   readonly tables?: ReadWritePatterns | undefined;
   /** Yjs documents, by name. Readers and writers both share their cursors. */
   readonly documents?: ReadWritePatterns | undefined;
-  /** Presence rooms that guests may enter. */
+  /** Presence rooms that guests may enter. The default room is `""`. */
   readonly presence?: readonly string[] | undefined;
   /** Overrides the default limits. */
   readonly limits?: { readonly [Name in keyof RoleLimits]?: number | undefined } | undefined;
@@ -79,6 +79,7 @@ function patternFault(pattern: string): string | undefined {
 }
 
 const pattern = where(text(1, PATTERN_LENGTH_MAX), (given) => patternFault(given) === undefined);
+const room: Shape<string> = (given, path) => (given === "" ? given : pattern(given, path));
 const patterns = or(undefined, list(PATTERNS_MAX, pattern));
 const readWrite = or(undefined, object({ read: patterns, write: patterns }, "refused"));
 const limitFields = Object.entries(LIMITS_MAX).map(([name, max]) => [name, or(undefined, integer(1, max))] as const);
@@ -90,7 +91,7 @@ export const roleShape: Shape<Role> = object(
     channels: or(undefined, object({ listen: patterns, send: patterns }, "refused")),
     tables: readWrite,
     documents: readWrite,
-    presence: patterns,
+    presence: or(undefined, list(PATTERNS_MAX, room)),
     limits: or(undefined, object(Object.fromEntries(limitFields), "refused")),
   },
   "refused",
