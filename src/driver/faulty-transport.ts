@@ -73,6 +73,10 @@ export class FaultyTransport implements Transport {
 
   connect: Transport["connect"] = (peer, ifPresent) => this.#transport.connect(peer, ifPresent);
 
+  setAdmitted(guest: NodeId, isAdmitted: boolean): void {
+    this.#transport.setAdmitted?.(guest, isAdmitted);
+  }
+
   disconnect(peer: NodeId): void {
     this.#drop(peer);
     this.#transport.disconnect(peer);

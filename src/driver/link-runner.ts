@@ -4,16 +4,28 @@
  * States: the link's states, then `ended`. No handler is called after the `closed` callback, `close` or `abandon`;
  * `close` and `abandon` do not call `closed`. Messages sent during one event loop turn are flushed together at the end
  * of the turn, without a timer ({@link TurnFlusher}). If the channel is full, they wait until its owner calls
- * `drained`.
+ * `drained`. If either end is a guest, received frames wait until {@link GuestLinks} lets the handshake begin.
  */
 
 import { unreachable } from "../base/assert.ts";
+import type { GuestPass } from "../core/access/guest-protocol.ts";
+import { isGuestId } from "../core/access/person.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
+import { GUEST_HANDSHAKE_BYTES_MAX } from "../wire/handshake.ts";
 import { Link, type LinkEvent, type LinkOptions } from "../wire/link.ts";
+import type { GuestLink, GuestLinks } from "./guest-links.ts";
 import type { Clock } from "./ports.ts";
+
+/** Before it gets a reply, a peer sends at most its hello, one Noise message and a refusal. */
+const EARLY_FRAMES_MAX = 3;
+
+interface LinkRunnerOptions extends Omit<LinkOptions, "now" | "guestProof"> {
+  /** Without this, or without `peer`, a link with a guest is refused. */
+  readonly guests?: GuestLinks;
+}
 
 /** Carries frames in order. The methods never throw; a broken channel notifies its owner instead. */
 export interface FrameChannel {
@@ -25,7 +37,7 @@ export interface FrameChannel {
 }
 
 export interface LinkRunnerHandlers {
-  up(peer: NodeId, protocol: ProtocolRange): void;
+  up(peer: NodeId, protocol: ProtocolRange, guest: GuestPass | undefined): void;
   message(bytes: Uint8Array): void;
   /** Called at most once, as the last call, after the channel was closed. */
   closed(reason: string, error: TabringError | undefined): void;
@@ -58,24 +70,30 @@ export class TurnFlusher {
   }
 }
 
-export class LinkRunner {
+export class LinkRunner implements GuestLink {
   readonly #link: Link;
   readonly #channel: FrameChannel;
   readonly #clock: Clock;
   readonly #flusher: TurnFlusher;
   readonly #handlers: LinkRunnerHandlers;
+  /** Set if either end is a guest. */
+  readonly #guests: GuestLinks | undefined;
+  /** The frames received so far, while the handshake may not begin yet. */
+  #early: Uint8Array[] | undefined;
   #ended = false;
   #armedFor = Number.POSITIVE_INFINITY;
   #disarm: () => void = () => {};
 
   constructor(
-    options: Omit<LinkOptions, "now">,
+    options: LinkRunnerOptions,
     channel: FrameChannel,
     clock: Clock,
     flusher: TurnFlusher,
     handlers: LinkRunnerHandlers,
   ) {
-    this.#link = new Link({ ...options, now: clock.now() });
+    if (isGuestId(options.self) || isGuestId(options.peer ?? "")) this.#guests = options.guests;
+    if (this.#guests !== undefined) this.#early = [];
+    this.#link = new Link({ ...options, guestProof: this.#guests?.proof, now: clock.now() });
     this.#channel = channel;
     this.#clock = clock;
     this.#flusher = flusher;
@@ -86,10 +104,24 @@ export class LinkRunner {
 
   receive(frame: Uint8Array): void {
     if (this.#ended) return;
+    if (this.#early !== undefined) return this.#keepEarly(this.#early, frame);
     this.#act(this.#link.receive(frame, this.#clock.now()));
     if (this.#ended) return;
     if (this.#link.isDue) this.#flusher.mark(this);
     else this.#arm();
+    this.#guests?.holds(this, this.#link.heldBytes);
+  }
+
+  beginHandshake(): void {
+    const frames = this.#early ?? [];
+    this.#early = undefined;
+    for (const frame of frames) this.receive(frame);
+  }
+
+  fail(reason: string, error?: TabringError): void {
+    if (this.#ended) return;
+    this.close(reason);
+    this.#handlers.closed(reason, error);
   }
 
   /**
@@ -126,6 +158,14 @@ export class LinkRunner {
     if (this.#ended) return;
     this.#put();
     this.#arm();
+    if (!this.#ended) this.#guests?.holds(this, this.#link.heldBytes);
+  }
+
+  #keepEarly(early: Uint8Array[], frame: Uint8Array): void {
+    if (early.length >= EARLY_FRAMES_MAX || frame.length > GUEST_HANDSHAKE_BYTES_MAX)
+      return this.fail("too much data before the handshake");
+    early.push(new Uint8Array(frame));
+    if (early.length === 1) this.#guests?.enqueue(this);
   }
 
   #put(): void {
@@ -138,7 +178,7 @@ export class LinkRunner {
       if (this.#ended) return;
       switch (event.kind) {
         case "up":
-          this.#handlers.up(event.peer, event.protocol);
+          this.#handlers.up(event.peer, event.protocol, event.guest);
           break;
         case "message":
           this.#handlers.message(event.bytes);
@@ -157,6 +197,7 @@ export class LinkRunner {
   #end(): void {
     this.#ended = true;
     this.#disarm();
+    this.#guests?.forget(this);
     this.#channel.close();
   }
 

@@ -3,17 +3,19 @@
  * encryption, handshake, lanes and heartbeats. Only the channel between them is replaced by an in-memory queue.
  *
  * An incoming dial replaces the existing link to that peer, because the peer would not dial if it still had a link. If
- * both sides dial simultaneously, the dial that arrives first wins. Limits: MEMBERS_MAX links; further links are
- * neither dialled nor accepted.
+ * both sides dial simultaneously, the dial that arrives first wins. Limits: MEMBERS_MAX links to guests and as many
+ * to other nodes; further links are neither dialled nor accepted.
  */
 
 import { assert } from "../base/assert.ts";
+import { isGuestId } from "../core/access/person.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { OversizedError } from "../base/errors.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
 import { FRAME_BYTES_MAX, MESSAGE_BYTES_MAX } from "../wire/frame.ts";
 import { NONCE_BYTES, type Role } from "../wire/handshake.ts";
 import type { LinkOptions } from "../wire/link.ts";
+import { type Credentials, GuestLinks } from "./guest-links.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "./link-runner.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 
@@ -106,7 +108,7 @@ export class MemoryHub {
   }
 }
 
-export interface MemoryTransportOptions extends Pick<LinkOptions, "self" | "cluster" | "secret" | "protocol"> {
+export interface MemoryTransportOptions extends Credentials, Pick<LinkOptions, "protocol"> {
   readonly clock: Clock;
   /** Returns random bytes; in tests from a seeded generator. */
   readonly random: (bytes: number) => Uint8Array;
@@ -122,6 +124,7 @@ export class MemoryTransport implements Transport {
   readonly #hub: MemoryHub;
   readonly #options: MemoryTransportOptions;
   readonly #flusher: TurnFlusher;
+  readonly #guests: GuestLinks;
   readonly #sessions = new Map<NodeId, Session>();
   #handlers: TransportHandlers | undefined;
 
@@ -129,6 +132,7 @@ export class MemoryTransport implements Transport {
     this.#hub = hub;
     this.#options = options;
     this.#flusher = new TurnFlusher(hub.schedule);
+    this.#guests = new GuestLinks(options);
   }
 
   async open(handlers: TransportHandlers): Promise<void> {
@@ -141,7 +145,7 @@ export class MemoryTransport implements Transport {
   connect(peer: NodeId): void {
     const { self } = this.#options;
     if (this.#handlers === undefined || peer === self || !this.#hub.transports.has(peer)) return;
-    if (this.#sessions.has(peer) || this.#sessions.size >= MEMBERS_MAX) return;
+    if (this.#sessions.has(peer) || !this.#accepts(peer)) return;
     this.#begin(peer, "initiator", this.#hub.dial(self, peer));
   }
 
@@ -173,19 +177,24 @@ export class MemoryTransport implements Transport {
   /** For the hub: another node has dialled this one. */
   accept(end: ChannelEnd): void {
     const peer = end.to;
-    if (!this.#sessions.has(peer) && this.#sessions.size >= MEMBERS_MAX) return;
+    if (!this.#sessions.has(peer) && !this.#accepts(peer)) return;
     const reason = "replaced by a new link";
     if (this.#end(peer, reason)) this.#handlers?.lost(peer, reason);
     this.#begin(peer, "responder", end);
   }
 
+  #accepts(peer: NodeId): boolean {
+    if (isGuestId(peer) && isGuestId(this.#options.self)) return false;
+    return [...this.#sessions.keys()].filter((other) => isGuestId(other) === isGuestId(peer)).length < MEMBERS_MAX;
+  }
+
   #begin(peer: NodeId, role: Role, end: ChannelEnd): void {
     const { clock, random, ...options } = this.#options;
-    const link = { ...options, peer, role, nonce: random(NONCE_BYTES), binding: undefined };
+    const link = { ...options, peer, role, nonce: random(NONCE_BYTES), binding: undefined, guests: this.#guests };
     end.runner = new LinkRunner({ ...link, frameBytesMax: FRAME_BYTES_MAX }, end, clock, this.#flusher, {
-      up: (_, protocol) => {
+      up: (_, protocol, guest) => {
         session.isUp = true;
-        this.#handlers?.connected(peer, { kind: "memory", protocol });
+        this.#handlers?.connected(peer, { kind: "memory", protocol, ...(guest && { guest }) });
       },
       message: (bytes) => this.#handlers?.received(peer, bytes),
       closed: (reason, error) => {

@@ -32,6 +32,8 @@ export const QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
   foreground: 32 * 1_048_576,
   background: 8 * 1_048_576,
 };
+/** The largest message from a guest: a value of 1 MiB with its key and a context of 4,096 entries, and a margin. */
+export const GUEST_MESSAGE_BYTES_MAX = 1.5 * 1_048_576;
 /** The overhead charged for each queued message, so that the number of empty messages is bounded too. */
 export const QUEUE_ENTRY_BYTES = 64;
 /** No fragment is started unless the frame has at least this much room left. */
@@ -220,6 +222,10 @@ export class LaneSender {
     this.#grantedBytes = WINDOW_BYTES[lane];
   }
 
+  get heldBytes(): number {
+    return this.#queuedBytes;
+  }
+
   /** Copies the message. False if the queue is full or the message is too large. */
   enqueue(message: Uint8Array): boolean {
     if (message.length > MESSAGE_BYTES_MAX) return false;
@@ -320,6 +326,7 @@ export class LaneReceiver {
   #grantedBytes: number;
   #partial: PartialMessage | undefined;
   #progressAt: Millis = 0;
+  messageBytesMax = MESSAGE_BYTES_MAX;
 
   constructor(lane: Lane) {
     this.#lane = lane;
@@ -345,6 +352,10 @@ export class LaneReceiver {
       if (message !== undefined) messages.push(message);
     }
     return messages;
+  }
+
+  get heldBytes(): number {
+    return this.#partial?.bytes.length ?? 0;
   }
 
   /** When the last frame arrived, if a message is incomplete. The link closes if the rest takes too long. */
@@ -383,7 +394,7 @@ export class LaneReceiver {
       case RECORD_FIRST: {
         if (this.#partial !== undefined) throw malformedFrame("a message begins inside another");
         const total = reader.uint();
-        if (total > MESSAGE_BYTES_MAX) throw oversized(`a message of ${total} bytes was announced`);
+        if (total > this.messageBytesMax) throw oversized(`a message of ${total} bytes was announced`);
         if (length === 0 || length >= total) throw malformedFrame("the first part of a message is empty or all of it");
         const part = reader.view(length);
         // The buffer grows with the bytes that arrive, not with the announced total.

@@ -48,7 +48,7 @@ function responder(given: Partial<HandshakeOptions> = {}): Handshake {
 function proofOf(handshake: Handshake, hello: Uint8Array): Uint8Array {
   const step = handshake.receive(hello);
   if (step.kind !== "proving") throw new Error(`expected a proof, got ${step.kind}`);
-  return step.proof;
+  return step.proof!;
 }
 
 /** Runs both sides of a handshake. Returns the error or the result of each. */

@@ -6,7 +6,8 @@
  *     proof   kind | HMAC-SHA256(K, sender's role, label, both hellos, both DTLS fingerprints)
  *     refuse  kind | one byte for the reason
  *
- * K is derived from the secret by HKDF-SHA256, with the cluster's name as salt.
+ * K is derived from the secret by HKDF-SHA256, with the cluster's name as salt. On a link between a member and a guest,
+ * the hellos and refusals are the same, and the proof frames carry a Noise handshake instead (`guest-proof.ts`).
  *
  * Limits: the proof shows knowledge of the secret, not identity, so a member can claim another member's id. Anyone on
  * the network path can forge a refusal before the link is up, which has the same effect as dropping the connection.
@@ -19,12 +20,15 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { assert, unreachable } from "../base/assert.ts";
 import { fromHex, toHex, utf8Decode, utf8Encode } from "../base/bytes.ts";
 import {
+  AccessError,
   MalformedMessageError,
   OversizedError,
   ProtocolVersionError,
   TabringError,
   WrongSecretError,
 } from "../base/errors.ts";
+import type { GuestPass } from "../core/access/guest-protocol.ts";
+import { isGuestId } from "../core/access/person.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import {
@@ -44,6 +48,10 @@ export const NONCE_BYTES = 32;
 export const FINGERPRINT_BYTES = 32;
 /** The largest frame of a handshake. */
 export const HANDSHAKE_BYTES_MAX = 1_024;
+/** The largest frame of a handshake with a guest, which has to hold a grant. */
+export const GUEST_HANDSHAKE_BYTES_MAX = 2_048;
+/** Older builds have no gate. A guest announces this as its lowest version, so that they refuse it. */
+const GUESTS_SINCE_PROTOCOL = 4;
 const ID_BYTES = 16;
 const PROOF_BYTES = 32;
 
@@ -65,8 +73,10 @@ export interface HandshakeOptions {
   readonly peer: NodeId | undefined;
   /** 1 to 256 bytes of UTF-8. */
   readonly cluster: string;
-  /** 32 bytes, from the invite link. */
-  readonly secret: Uint8Array;
+  /** 32 bytes, from the invite link. A guest has none. */
+  readonly secret?: Uint8Array | undefined;
+  /** Creates this side's proof if either end is a guest. Without it, guests are refused. */
+  readonly guestProof?: ((transcript: Uint8Array, peer: NodeId) => Proof) | undefined;
   /** The initiator is the side that requested the channel. The two ends must have different roles. */
   readonly role: Role;
   /** 32 random bytes, new for every link. */
@@ -81,16 +91,39 @@ export interface HandshakeOptions {
   readonly protocol: ProtocolRange;
 }
 
+/** A key of 32 bytes for each direction, and how many frames the handshake itself has sealed with each. */
+interface LinkKeys {
+  readonly send: Uint8Array;
+  readonly receive: Uint8Array;
+  readonly sent?: number;
+  readonly received?: number;
+}
+
+/** One side of the authentication that follows the hellos. Its messages are the contents of proof frames. */
+export interface Proof {
+  /** The message to send first; undefined if the peer begins. */
+  readonly first: Uint8Array | undefined;
+  /** Returns `keys` once the peer is authenticated. Throws a {@link TabringError} to refuse the peer. */
+  receive(message: Uint8Array): { readonly reply?: Uint8Array; readonly keys?: LinkKeys; readonly guest?: GuestPass };
+}
+
 export type HandshakeStep =
-  | /** Their hello is valid: send this proof. */ { readonly kind: "proving"; readonly proof: Uint8Array }
+  | /** Their frame is valid: send this proof, if any. */ {
+      readonly kind: "proving";
+      readonly proof: Uint8Array | undefined;
+    }
   | /** Their proof is valid. */ {
       readonly kind: "done";
       readonly peer: NodeId;
       /** The protocol versions that the other side reads. They overlap with this side's. */
       readonly protocol: ProtocolRange;
       readonly frameBytesMax: number;
-      /** A key of 32 bytes for each direction, if the channel has no binding. */
-      readonly keys: { readonly send: Uint8Array; readonly receive: Uint8Array } | undefined;
+      /** Set if the channel has no binding. */
+      readonly keys: LinkKeys | undefined;
+      /** Set if the peer is a guest. */
+      readonly guest: GuestPass | undefined;
+      /** A last frame to send. */
+      readonly proof: Uint8Array | undefined;
     }
   | /** They refused. */ { readonly kind: "refused"; readonly error: TabringError };
 
@@ -102,15 +135,22 @@ interface Hello {
   readonly cluster: string;
 }
 
-/** The other side's hello, and the bytes that the proofs of both sides cover. */
+/** The other side's hello, and the proof that has begun with it. */
 interface Greeted {
   readonly hello: Hello;
   readonly protocol: ProtocolRange;
-  readonly transcript: Uint8Array;
+  readonly proof: Proof;
 }
 
 /** Why a handshake is refused. The index is the number on the wire. */
-const REFUSALS = ["protocol-version", "wrong-secret", "wrong-peer", "malformed-message", "oversized"] as const;
+const REFUSALS = [
+  "protocol-version",
+  "wrong-secret",
+  "wrong-peer",
+  "malformed-message",
+  "oversized",
+  "access",
+] as const;
 type Refusal = (typeof REFUSALS)[number];
 
 export class Handshake {
@@ -121,7 +161,8 @@ export class Handshake {
   #theirVersions: ProtocolRange | undefined;
 
   constructor(options: HandshakeOptions) {
-    assert(options.secret.length === SECRET_BYTES, "a secret has 32 bytes");
+    const isGuest = isGuestId(options.self);
+    assert(isGuest || options.secret?.length === SECRET_BYTES, "a secret has 32 bytes");
     assert(options.nonce.length === NONCE_BYTES, "a nonce has 32 bytes");
     assert(
       options.frameBytesMax >= FRAME_BYTES_MIN && options.frameBytesMax <= FRAME_BYTES_MAX,
@@ -129,8 +170,8 @@ export class Handshake {
     );
     for (const fingerprint of options.binding === undefined ? [] : [options.binding.local, options.binding.remote])
       assert(fingerprint.length === FINGERPRINT_BYTES, "a fingerprint has 32 bytes");
-    this.#options = options;
-    this.hello = encodeHello(options);
+    this.#options = isGuest ? { ...options, protocol: { ...options.protocol, min: GUESTS_SINCE_PROTOCOL } } : options;
+    this.hello = encodeHello(this.#options);
   }
 
   /**
@@ -138,7 +179,8 @@ export class Handshake {
    * should then send {@link refuseFrame}.
    */
   receive(frame: Uint8Array): HandshakeStep {
-    if (frame.length > HANDSHAKE_BYTES_MAX) throw oversized(`${frame.length} bytes before the handshake was done`);
+    const bytesMax = this.#options.guestProof === undefined ? HANDSHAKE_BYTES_MAX : GUEST_HANDSHAKE_BYTES_MAX;
+    if (frame.length > bytesMax) throw oversized(`${frame.length} bytes before the handshake was done`);
     const reader = new FrameReader(frame);
     const kind = reader.byte();
     if (kind === FRAME_KIND.refuse) return { kind: "refused", error: this.#refusal(reader) };
@@ -168,33 +210,34 @@ export class Handshake {
           "nothing was exchanged. Nothing needs to be done: the link is dialled again when it is needed.",
       );
     if (hello.role === role) throw malformedFrame(`both sides claim to be the ${role}`);
-    this.#theirs = { hello, protocol: this.#theirVersions, transcript: this.#transcript(frame) };
-    const proof = new Uint8Array(1 + PROOF_BYTES);
-    proof[0] = FRAME_KIND.proof;
-    proof.set(this.#proofOf(role, this.#theirs.transcript), 1);
-    return { kind: "proving", proof };
+    const proof = this.#proofFor(hello.id, this.#transcript(frame));
+    this.#theirs = { hello, protocol: this.#theirVersions, proof };
+    return { kind: "proving", proof: proofFrame(proof.first) };
   }
 
-  #onProof(theirs: Greeted, reader: FrameReader): HandshakeStep {
-    const proof = reader.view(PROOF_BYTES);
-    reader.end();
-    if (!equalBytes(proof, this.#proofOf(theirs.hello.role, theirs.transcript)))
-      throw new WrongSecretError(
-        "The peer could not prove that it knows this cluster's secret on this link. The link was " +
-          "refused and no data was exchanged. Open both tabs with the same invite link. If you did, someone " +
-          "is tampering with the connection.",
-      );
-    const key = (role: Role): Uint8Array =>
-      hkdf(sha256, this.#options.secret, sha256(theirs.transcript), utf8Encode(`tabring frames 1 ${role}`), 32);
+  /** The ids alone choose the proof, so no peer can have a guest's id without a pass, or a pass without that id. */
+  #proofFor(peer: NodeId, transcript: Uint8Array): Proof {
+    const { self, secret, guestProof } = this.#options;
+    const guests = [self, peer].filter(isGuestId).length;
+    if (guests === 0 && secret !== undefined) return proofOfSecret(secret, this.#options, transcript);
+    if (guests === 1 && guestProof !== undefined) return guestProof(transcript, peer);
+    throw new WrongPeerError(
+      "A guest can connect only to a member, and only with a grant. The link was refused and nothing was " +
+        "exchanged. Nothing needs to be done.",
+    );
+  }
+
+  #onProof({ hello, protocol, proof }: Greeted, reader: FrameReader): HandshakeStep {
+    const { reply, keys, guest } = proof.receive(reader.view(reader.left));
+    if (keys === undefined) return { kind: "proving", proof: proofFrame(reply) };
     return {
       kind: "done",
-      peer: theirs.hello.id,
-      protocol: theirs.protocol,
-      frameBytesMax: Math.min(this.#options.frameBytesMax, theirs.hello.frameBytesMax),
-      keys:
-        this.#options.binding === undefined
-          ? { send: key(this.#options.role), receive: key(theirs.hello.role) }
-          : undefined,
+      peer: hello.id,
+      protocol,
+      frameBytesMax: Math.min(this.#options.frameBytesMax, hello.frameBytesMax),
+      keys: this.#options.binding === undefined ? keys : undefined,
+      guest,
+      proof: proofFrame(reply),
     };
   }
 
@@ -213,15 +256,10 @@ export class Handshake {
     return joined([utf8Encode("tabring proof 1"), initiator[0], responder[0], initiator[1], responder[1]]);
   }
 
-  #proofOf(role: Role, transcript: Uint8Array): Uint8Array {
-    const { secret, cluster } = this.#options;
-    const key = hkdf(sha256, secret, utf8Encode(cluster), utf8Encode("tabring handshake 1"), 32);
-    return hmac(sha256, key, joined([utf8Encode(role), transcript]));
-  }
-
   #refusal(reader: FrameReader): TabringError {
     const refusal = REFUSALS[reader.byte()];
-    if (refusal === undefined) throw malformedFrame("a refusal without a known reason");
+    if (refusal === undefined || (refusal === "access" && this.#options.guestProof === undefined))
+      throw malformedFrame("a refusal without a known reason");
     reader.end();
     const text = `The peer refused this link: ${refusal}. No data was exchanged.`;
     switch (refusal) {
@@ -238,10 +276,41 @@ export class Handshake {
         return new MalformedMessageError(`${text} Reload both tabs to get the same build.`);
       case "oversized":
         return new OversizedError(`${text} Reload both tabs to get the same build.`);
+      case "access":
+        return new AccessError(
+          "The peer refused this link, because the guest's grant does not match the guest or the cluster's secret. " +
+            "No data was exchanged. The guest needs a new invite link.",
+          { reason: "invalid-grant" },
+        );
       default:
         return unreachable(refusal);
     }
   }
+}
+
+function proofOfSecret(secret: Uint8Array, { cluster, role }: HandshakeOptions, transcript: Uint8Array): Proof {
+  const theirRole = role === "initiator" ? "responder" : "initiator";
+  const macKey = hkdf(sha256, secret, utf8Encode(cluster), utf8Encode("tabring handshake 1"), 32);
+  const macOf = (sender: Role): Uint8Array => hmac(sha256, macKey, joined([utf8Encode(sender), transcript]));
+  const keyOf = (sender: Role): Uint8Array =>
+    hkdf(sha256, secret, sha256(transcript), utf8Encode(`tabring frames 1 ${sender}`), 32);
+  return {
+    first: macOf(role),
+    receive(message) {
+      if (message.length !== PROOF_BYTES) throw malformedFrame(`a proof of ${message.length} bytes`);
+      if (!equalBytes(message, macOf(theirRole)))
+        throw new WrongSecretError(
+          "The peer could not prove that it knows this cluster's secret on this link. The link was " +
+            "refused and no data was exchanged. Open both tabs with the same invite link. If you did, someone " +
+            "is tampering with the connection.",
+        );
+      return { keys: { send: keyOf(role), receive: keyOf(theirRole) } };
+    },
+  };
+}
+
+function proofFrame(message: Uint8Array | undefined): Uint8Array | undefined {
+  return message && Uint8Array.of(FRAME_KIND.proof, ...message);
 }
 
 /** The frame that refuses the peer's handshake. It contains only the error's code. */

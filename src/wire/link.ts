@@ -11,6 +11,7 @@
  */
 
 import { unreachable } from "../base/assert.ts";
+import type { GuestPass } from "../core/access/guest-protocol.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { TabringError } from "../base/errors.ts";
 import { LATE_AFTER_MS } from "../base/limits.ts";
@@ -22,6 +23,7 @@ import {
   FRAME_KIND,
   FrameReader,
   goodbyeFrame,
+  GUEST_MESSAGE_BYTES_MAX,
   LaneReceiver,
   LaneSender,
   malformedFrame,
@@ -69,11 +71,13 @@ export interface LinkOptions extends Omit<HandshakeOptions, "protocol"> {
 }
 
 export type LinkEvent =
-  | /** Once: both sides have proved that they know the secret, and `send` works from now on. */ {
+  | /** Once: both sides are authenticated, and `send` works from now on. */ {
       readonly kind: "up";
       readonly peer: NodeId;
       /** The protocol versions that the other side reads. */
       readonly protocol: ProtocolRange;
+      /** Set if the peer is a guest. */
+      readonly guest: GuestPass | undefined;
     }
   | /** One whole message, in order within its lane. The bytes may be a view of the frame. */ {
       readonly kind: "message";
@@ -135,6 +139,12 @@ export class Link {
   /** Whether the last `poll` held frames back because the channel's buffer was full. Poll again when it drains. */
   get heldBack(): boolean {
     return this.#heldBack;
+  }
+
+  /** The size of the messages that are queued or partly received. */
+  get heldBytes(): number {
+    const lanes = [...Object.values(this.#senders), ...Object.values(this.#receivers)];
+    return lanes.reduce((sum, lane) => sum + lane.heldBytes, 0);
   }
 
   /** True if `poll` has something to send. */
@@ -239,10 +249,10 @@ export class Link {
 
   #onHandshakeFrame(frame: Uint8Array): LinkEvent[] {
     const step = this.#handshake.receive(frame);
+    if (step.kind !== "refused" && step.proof !== undefined) this.#ready.push(step.proof);
     switch (step.kind) {
       case "proving":
         this.#state = "proving";
-        this.#ready.push(step.proof);
         return [];
       case "done":
         this.#state = "up";
@@ -250,10 +260,12 @@ export class Link {
         this.#frameBytesMax = step.frameBytesMax;
         this.#heardAt = this.#now;
         if (step.keys !== undefined) {
-          this.#sealer = new FrameSealer(step.keys.send);
-          this.#opener = new FrameOpener(step.keys.receive);
+          this.#sealer = new FrameSealer(step.keys.send, step.keys.sent);
+          this.#opener = new FrameOpener(step.keys.receive, step.keys.received);
         }
-        return [{ kind: "up", peer: step.peer, protocol: step.protocol }];
+        if (step.guest !== undefined)
+          for (const receiver of Object.values(this.#receivers)) receiver.messageBytesMax = GUEST_MESSAGE_BYTES_MAX;
+        return [{ kind: "up", peer: step.peer, protocol: step.protocol, guest: step.guest }];
       case "refused":
         return this.#closed(step.error, `refused: ${step.error.code}`, undefined);
       default:

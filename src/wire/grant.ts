@@ -1,0 +1,167 @@
+/**
+ * A grant lets a guest connect without the cluster's secret. It names a role and is authenticated with a key derived
+ * from the secret. Every verifier is a member and has the secret, so a grant needs no signature and is stored nowhere.
+ *
+ *     text    "1" (the format) | the length of the text, as 3 hexadecimal digits | the bytes in base64url
+ *     bytes   pin, 16 | id with expiry, 10 | role | scopes | optional person, 10 | HMAC-SHA256 of all before, 16
+ *
+ * The length shows where a grant ends in a pasted link. The pin is a hash of the X25519 public key that all members
+ * share, by which a guest recognizes them. A grant is not encrypted: its holder can read every field.
+ */
+
+import { equalBytes } from "@noble/ciphers/utils.js";
+import { x25519 } from "@noble/curves/ed25519.js";
+import { hkdf } from "@noble/hashes/hkdf.js";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { concatBytes } from "@noble/hashes/utils.js";
+import { assert } from "../base/assert.ts";
+import { toHex, utf8Encode, utf8Length } from "../base/bytes.ts";
+import { MalformedMessageError } from "../base/errors.ts";
+import type { GrantId, GuestPass } from "../core/access/guest-protocol.ts";
+import type { Person } from "../core/access/person.ts";
+import { ROLE_NAME } from "../core/access/role.ts";
+import { hex, list, optional, struct, text } from "./fields.ts";
+import { finishEncoding, startDecoding, startEncoding } from "./primitives.ts";
+
+/** Declared here because every runtime has these functions, and they have no side effects. */
+declare const atob: (base64: string) => string;
+declare const btoa: (bytes: string) => string;
+
+/** No grant has more characters than this. */
+export const GRANT_LENGTH_MAX = 1_536;
+const SCOPES_MAX = 16;
+const SCOPE_BYTES_MAX = 64;
+const FORMAT = 1;
+const HEADER_LENGTH = 4;
+const PIN_BYTES = 16;
+const MAC_BYTES = 16;
+const PERSON_BYTES = 10;
+
+export interface GrantIssuer {
+  readonly cluster: string;
+  readonly secret: Uint8Array;
+}
+
+export interface GrantTerms {
+  readonly id: GrantId;
+  readonly role: string;
+  readonly scopes: readonly string[];
+  /** If set, whoever holds the grant is this person. Otherwise the person is derived from the guest's own key. */
+  readonly person?: Person | undefined;
+}
+
+export interface GrantContents extends GrantTerms {
+  /** 32 hexadecimal digits. */
+  readonly pin: string;
+}
+
+interface MemberKeys {
+  readonly cluster: string;
+  readonly privateKey: Uint8Array;
+  readonly publicKey: Uint8Array;
+  readonly macKey: Uint8Array;
+}
+
+const grantFields = struct<GrantContents>({
+  pin: hex("the pin", PIN_BYTES),
+  id: hex("the grant's id", 10),
+  role: text("the role", 1, 32),
+  scopes: list("scopes", SCOPES_MAX, 2, text("a scope", 1, SCOPE_BYTES_MAX)),
+  person: optional("whether a person is named", hex("the person", PERSON_BYTES)),
+});
+
+/** Cached by secret, because deriving the public key costs a scalar multiplication. */
+const derivedKeys = new WeakMap<Uint8Array, MemberKeys>();
+
+/** The keys that all members share: the static key pair of the guest handshake, and the key of grants. */
+export function memberKeys({ cluster, secret }: GrantIssuer): MemberKeys {
+  const known = derivedKeys.get(secret);
+  if (known?.cluster === cluster) return known;
+  const derive = (label: string): Uint8Array => hkdf(sha256, secret, utf8Encode(cluster), utf8Encode(label), 32);
+  const privateKey = derive("tabring door 1");
+  const keys = { cluster, privateKey, publicKey: x25519.getPublicKey(privateKey), macKey: derive("tabring grant 1") };
+  derivedKeys.set(secret, keys);
+  return keys;
+}
+
+export function pinOf(publicKey: Uint8Array): string {
+  return toHex(sha256(publicKey).subarray(0, PIN_BYTES));
+}
+
+/** Describes what is wrong with the scopes of a grant, as a clause; undefined if they are valid. */
+export function scopesFault(scopes: unknown): string | undefined {
+  if (!Array.isArray(scopes) || scopes.length > SCOPES_MAX)
+    return `\`scope\` must be an array of at most ${SCOPES_MAX} strings`;
+  const invalid = scopes.findIndex(
+    (scope) => typeof scope !== "string" || !/^[^/\p{Cs}]+$/u.test(scope) || utf8Length(scope) > SCOPE_BYTES_MAX,
+  );
+  return invalid < 0
+    ? undefined
+    : `\`scope[${invalid}]\` must be a string of 1 to ${SCOPE_BYTES_MAX} bytes of UTF-8 without "/"`;
+}
+
+/** The caller must have validated the role's name and the scopes. */
+export function issueGrant(issuer: GrantIssuer, terms: GrantTerms): string {
+  assert(isValid(terms), "a grant needs a valid role name and valid scopes");
+  const { publicKey, macKey } = memberKeys(issuer);
+  const encoder = startEncoding();
+  grantFields.write(encoder, { ...terms, pin: pinOf(publicKey) }, FORMAT, undefined);
+  const body = finishEncoding(encoder);
+  return textOf(concatBytes(body, hmac(sha256, macKey, body).subarray(0, MAC_BYTES)));
+}
+
+/** Parses a grant without verifying it. Returns undefined if the string is not a whole grant. */
+export function readGrant(grant: string): GrantContents | undefined {
+  if (grant.length > GRANT_LENGTH_MAX || grant.length % 4 === 1 || !/^[\w-]+$/.test(grant)) return undefined;
+  const base64 = grant.slice(HEADER_LENGTH).replaceAll("-", "+").replaceAll("_", "/");
+  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+  // This checks the header, and rejects other spellings of the same bytes.
+  if (textOf(bytes) !== grant) return undefined;
+  try {
+    const decoder = startDecoding(bytes);
+    const contents = grantFields.read(decoder, FORMAT, undefined);
+    return decoder.at + MAC_BYTES === bytes.length && isValid(contents) ? contents : undefined;
+  } catch (error) {
+    if (error instanceof MalformedMessageError) return undefined;
+    throw error;
+  }
+}
+
+/** Verifies a guest's grant. Returns undefined if this cluster did not issue it. The gate checks its expiry. */
+export function passOf(issuer: GrantIssuer, grant: string, personOfTheKey: Person): GuestPass | undefined {
+  const terms = readGrant(grant);
+  // A grant has one encoding, so issuing it again checks both pin and MAC. The comparison takes constant time.
+  if (terms === undefined || !equalBytes(utf8Encode(issueGrant(issuer, terms)), utf8Encode(grant))) return undefined;
+  const { id, role, scopes, person = personOfTheKey } = terms;
+  const personalGrant = terms.person === undefined ? issueGrant(issuer, { ...terms, person }) : undefined;
+  return { person, role, scopes, grant: id, personalGrant };
+}
+
+/** The person of an application's user. It does not depend on the secret, so it survives a new secret. */
+export function personOfUser(cluster: string, user: string): Person {
+  return personOf("tabring user 1", utf8Encode(JSON.stringify([cluster, user])));
+}
+
+/** The person of a guest that entered with a shared grant. `privateKey` is 32 random bytes. */
+export function personOfKey(privateKey: Uint8Array): Person {
+  return personOfPublicKey(x25519.getPublicKey(privateKey));
+}
+
+export function personOfPublicKey(publicKey: Uint8Array): Person {
+  return personOf("tabring key 1", publicKey);
+}
+
+function personOf(label: string, bytes: Uint8Array): Person {
+  return toHex(sha256(concatBytes(utf8Encode(label), bytes)).subarray(0, PERSON_BYTES));
+}
+
+function isValid({ role, scopes }: GrantTerms): boolean {
+  return ROLE_NAME.test(role) && scopesFault(scopes) === undefined;
+}
+
+function textOf(bytes: Uint8Array): string {
+  const base64 = btoa(String.fromCharCode(...bytes));
+  const body = base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  return `${FORMAT}${(HEADER_LENGTH + body.length).toString(16).padStart(3, "0")}${body}`;
+}
