@@ -3,22 +3,24 @@
  * WebSocket. Frames travel in relay envelopes addressed to and from the seed's id, and every link is sealed (encrypted
  * and authenticated). The protocol is the same as between two tabs that the server relays.
  *
- * Tabs initiate links, and `connect` asks a tab to do so. The server initiates a link only as a guest in another
+ * Tabs initiate links, and `connect` asks a tab to do so. The server initiates a link only as a visitor in another
  * server's room. A link goes through the states opened (handshake in progress), up and gone. When a node opens a new
  * link, for example after a reload, the new link replaces the old one. Each node in the room has at most one opened
  * link and one link that is up.
  */
 
 import { unreachable } from "../../src/base/assert.ts";
+import type { GuestPass } from "../../src/core/access/guest-protocol.ts";
+import { isGuestId } from "../../src/core/access/person.ts";
 import type { Lane } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../../src/core/protocol/protocol-versions.ts";
+import { type GuestLinkLimits, GuestLinks } from "../../src/driver/guest-links.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "../../src/driver/link-runner.ts";
 import type { Clock, TransportHandlers } from "../../src/driver/ports.ts";
 import type { StoreTransport } from "../../src/store/parts.ts";
 import { NONCE_BYTES, type Role } from "../../src/wire/handshake.ts";
 import {
-  decodeLinkPayload,
   decodeRelayPayload,
   encodeRelayPayload,
   NO_FRAME,
@@ -27,12 +29,12 @@ import {
   type Session,
   wrapNodeMessage,
 } from "../../src/wire/link-payload.ts";
+import { readLinkTraffic } from "../../src/wire/link-traffic.ts";
 import {
   type IceServer,
   NEWS_SINCE_PROTOCOL,
   SERVERS_MAX,
   type ServerNews,
-  decodeServerNews,
   encodeServerNews,
 } from "../../src/wire/signaling-news.ts";
 import { OversizedError, TabringError } from "../../src/base/errors.ts";
@@ -56,11 +58,12 @@ export interface SeedTransportOptions {
 
 /** The delay before retrying a link to another server. */
 const DIAL_AGAIN_MS = 5_000;
+const GUEST_LIMITS: GuestLinkLimits = { handshakesPerSecond: 64, heldBytesMax: 128 * 1_048_576 };
 
 interface SeedLink {
   readonly role: Role;
-  /** The last update sent to the peer, as JSON. Undefined if the peer's protocol version does not support updates. */
-  lastUpdate?: string;
+  /** The last update sent to the peer, as JSON. Undefined for an older build or a guest that is not admitted. */
+  lastUpdate?: string | undefined;
   /** The peer's address, if the peer is a server. */
   address?: string | undefined;
   readonly session: Session;
@@ -71,6 +74,7 @@ export class SeedTransport implements StoreTransport {
   readonly borrowsBytes = true;
   readonly #options: SeedTransportOptions;
   readonly #flusher = new TurnFlusher(queueMicrotask);
+  readonly #guests: GuestLinks;
   readonly #up = new Map<NodeId, SeedLink>();
   readonly #opened = new Map<NodeId, SeedLink>();
   #handlers: TransportHandlers | undefined;
@@ -81,6 +85,7 @@ export class SeedTransport implements StoreTransport {
 
   constructor(options: SeedTransportOptions) {
     this.#options = options;
+    this.#guests = new GuestLinks(options, GUEST_LIMITS);
   }
 
   /** The state of the connection to the cluster's other servers. */
@@ -143,7 +148,7 @@ export class SeedTransport implements StoreTransport {
         peer,
         clock.after(DIAL_AGAIN_MS, () => this.#dial(peer)),
       );
-    // A tab initially treats a guest server as another tab, and between two tabs the lower id dials.
+    // A tab initially treats a visiting server as another tab, and between two tabs the lower id dials.
     else if (peer < self) return;
     if (this.#isCut(peer) || this.#up.has(peer) || this.#opened.has(peer)) return;
     this.#lastSession = Math.max(this.#lastSession + 1, Math.floor(clock.wall()) * 1_000);
@@ -155,6 +160,15 @@ export class SeedTransport implements StoreTransport {
     const link = this.#drop(this.#up, peer);
     // Report the loss asynchronously, because the caller may be in the middle of a step.
     if (link !== undefined) queueMicrotask(() => this.#handlers?.lost(peer, "disconnected"));
+  }
+
+  /** A revoked or expired grant still passes the handshake, so updates with TURN passwords wait for the gate. */
+  setAdmitted(guest: NodeId, isAdmitted: boolean): void {
+    const link = this.#up.get(guest);
+    if (link === undefined || !isGuestId(guest)) return;
+    link.lastUpdate = isAdmitted ? (link.lastUpdate ?? "") : undefined;
+    if (isAdmitted) this.#options.room.proved?.(guest);
+    if (link.lastUpdate === "") this.#sendUpdates();
   }
 
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
@@ -248,13 +262,14 @@ export class SeedTransport implements StoreTransport {
         role,
         nonce: random(NONCE_BYTES),
         binding: undefined,
+        guests: this.#guests,
         frameBytesMax: RELAYED_FRAME_BYTES_MAX,
       },
       channel,
       clock,
       this.#flusher,
       {
-        up: (_, protocol) => this.#onUp(peer, link, protocol),
+        up: (_, protocol, guest) => this.#onUp(peer, link, protocol, guest),
         message: (bytes) => this.#onMessage(peer, link, bytes),
         closed: (reason, error) => this.#onClosed(peer, link, reason, error),
       },
@@ -263,10 +278,12 @@ export class SeedTransport implements StoreTransport {
     this.#opened.set(peer, link);
   }
 
-  #onUp(peer: NodeId, link: SeedLink, protocol: ProtocolRange): void {
+  #onUp(peer: NodeId, link: SeedLink, protocol: ProtocolRange, guest: GuestPass | undefined): void {
     this.#opened.delete(peer);
     if (this.#abandon(this.#up, peer)) this.#handlers?.lost(peer, "replaced");
     this.#up.set(peer, link);
+    if (guest !== undefined) return this.#handlers?.connected(peer, { kind: "websocket", protocol, guest });
+    this.#options.room.proved?.(peer);
     if (protocol.max >= NEWS_SINCE_PROTOCOL) link.lastUpdate = "";
     this.#sendUpdates();
     this.#handlers?.connected(peer, { kind: "websocket", protocol });
@@ -291,11 +308,10 @@ export class SeedTransport implements StoreTransport {
 
   #onMessage(peer: NodeId, link: SeedLink, bytes: Uint8Array): void {
     try {
-      const news = decodeServerNews(bytes);
-      if (news !== undefined) return this.#onUpdate(peer, link, news);
-      const payload = decodeLinkPayload(bytes);
+      const traffic = readLinkTraffic(peer, bytes);
       // While the server is up, tabs signal each other through it directly, so the seed does not forward signals.
-      if (payload.kind === "node") this.#handlers?.received(peer, payload.bytes);
+      if (traffic?.kind === "node") this.#handlers?.received(peer, traffic.bytes);
+      else if (traffic?.kind === "news") this.#onUpdate(peer, link, traffic.news);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
       this.#drop(this.#up, peer);

@@ -68,6 +68,10 @@ export class LateTransport implements Transport {
     this.#real?.disconnect(peer);
   }
 
+  setAdmitted(guest: NodeId, isAdmitted: boolean): void {
+    this.#real?.setAdmitted(guest, isAdmitted);
+  }
+
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
     this.#real?.send(peer, bytes, lane);
   }

@@ -4,6 +4,7 @@
  * lack the suffix.
  */
 
+import { isGuestId } from "../core/access/person.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 
 const SUFFIX = "c11e57c11e57";
@@ -13,8 +14,17 @@ export function lightId(randomId: string): NodeId {
   return (randomId.slice(SUFFIX.length) + SUFFIX) as NodeId;
 }
 
-/** The nodes to connect to first: members, if any are present. Light clients never greet each other. */
+/** Guests link only to members, because no other node has a gate. */
+export function mayLink(a: NodeId, b: NodeId): boolean {
+  return isGuestId(a) ? mayBeMember(b) : !isGuestId(b) || mayBeMember(a);
+}
+
+function mayBeMember(node: NodeId): boolean {
+  return !node.endsWith(SUFFIX) && !isGuestId(node);
+}
+
+/** The nodes to connect to first: members, if any are present. Only members greet light clients, and nobody guests. */
 export function worthGreeting(self: NodeId, present: NodeId[]): NodeId[] {
-  const members = present.filter((node) => !node.endsWith(SUFFIX));
-  return members.length > 0 || self.endsWith(SUFFIX) ? members : present;
+  const members = present.filter(mayBeMember);
+  return members.length > 0 || !mayBeMember(self) ? members : present.filter((node) => !isGuestId(node));
 }

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { guestId } from "../core/access/person.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 import { decodeLinkPayload, type Route } from "../wire/link-payload.ts";
@@ -6,6 +7,7 @@ import { MemberSignaling } from "./member-signaling.ts";
 
 const node = (n: number) => n.toString(16).padStart(32, "0") as NodeId;
 const self = node(1);
+const [guest, refused] = [guestId("a".repeat(20), "0001"), guestId("b".repeat(20), "0001")];
 let nowMs = 0;
 const clock: Clock = { now: () => nowMs, wall: () => nowMs, after: () => () => {} };
 
@@ -18,6 +20,7 @@ function member(neighbours: readonly NodeId[]) {
     clock,
     random: (count) => new Uint8Array(count),
     neighbours: () => [...neighbours],
+    isAdmitted: (node) => node === guest,
     send: (to, message) => {
       const payload = decodeLinkPayload(message);
       if (payload.kind === "route") sent.push({ to, route: payload.route });
@@ -85,4 +88,29 @@ test("a neighbour that sends too many signals is limited for a while, and others
   nowMs += 1_000;
   for (let i = 0; i < 100; i++) signaling.receive(route({ sequence: 6_000 + i }), node(2));
   expect(sent).toHaveLength(251);
+});
+
+test("a signal with no hops left is dropped, even if its target is a neighbour", () => {
+  const { signaling, sent } = member([node(2), node(9)]);
+  signaling.receive(route({ hops: 0 }), node(2));
+  expect(sent).toEqual([]);
+});
+
+test("no signal is forwarded from or to a guest that is not admitted", () => {
+  const { signaling, sent } = member([node(2), node(9)]);
+  signaling.receive(route({ from: refused }), refused);
+  signaling.receive(route({ to: refused }), node(2));
+  expect(sent).toEqual([]);
+});
+
+test("a guest pays by size for its signals and for the replies, and members keep their allowance", () => {
+  const { signaling, sent } = member([node(2), node(9)]);
+  const payload = "x".repeat(10_000);
+  for (let sequence = 0; sequence < 300; sequence++) {
+    signaling.receive(route({ from: guest, to: node(2), sequence, payload }), guest);
+    signaling.receive(route({ from: node(2), to: guest, sequence, payload }), node(2));
+  }
+  expect(sent.splice(0)).toHaveLength(20);
+  signaling.receive(route(), node(2));
+  expect(sent).toMatchObject([{ to: node(9) }]);
 });

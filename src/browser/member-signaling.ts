@@ -1,13 +1,14 @@
 /**
  * Signaling through other members, used when the server is down or does not know the peer. Sends this node's signals,
  * receives signals addressed to it, and forwards the rest: directly if the target is a neighbour, otherwise for one
- * more hop through other neighbours.
+ * more hop through other neighbours. A guest sends and receives its own signals, and never carries those of others.
  *
  * Limits: two intermediate members, and 16 neighbours per hop. For each neighbour, 50 signals per second are forwarded,
  * after a burst of 200. The last 4,096 signals are remembered in order to drop duplicates.
  */
 
 import { TokenBucket } from "../base/token-bucket.ts";
+import { isGuestId } from "../core/access/person.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 import { encodeRoute, HOPS_MAX, ROUTE_PAYLOAD_BYTES_MAX, type Route, type Session } from "../wire/link-payload.ts";
@@ -15,6 +16,8 @@ import { encodeRoute, HOPS_MAX, ROUTE_PAYLOAD_BYTES_MAX, type Route, type Sessio
 const NEIGHBOURS_MAX = 16;
 const PASSED_PER_SECOND = 50;
 const PASSED_BURST = 200;
+/** A signal from or to a guest counts once for every started block of this size. */
+const GUEST_SIGNAL_CHARACTERS = 1_024;
 const SEEN_MAX = 4_096;
 
 export interface MemberSignalingOptions {
@@ -23,6 +26,8 @@ export interface MemberSignalingOptions {
   readonly random: (count: number) => Uint8Array;
   /** Members with a link that is up. */
   neighbours(): NodeId[];
+  /** Whether this guest is linked to this node, and admitted by it. */
+  isAdmitted(guest: NodeId): boolean;
   send(neighbour: NodeId, message: Uint8Array): void;
   /** A signal for this node has arrived from the neighbour `via`. */
   arrived(route: Route, via: NodeId): void;
@@ -56,9 +61,17 @@ export class MemberSignaling {
 
   receive(route: Route, via: NodeId): void {
     const { self } = this.#options;
+    if (isGuestId(via) && !this.#chargeGuest(via, route)) return;
     if (route.from === self || !this.#isNew(route)) return;
     if (route.to === self) return this.#options.arrived(route, via);
-    if (!this.#bucketOf(via).tryTake(1, this.#options.clock.now())) return;
+    if (route.hops === 0 || isGuestId(self)) return;
+    if (this.#options.isAdmitted(route.to)) {
+      // The guest pays for the replies to its signals, so that it cannot use up a member's allowance.
+      if (this.#chargeGuest(route.to, route)) this.#options.send(route.to, encodeRoute({ ...route, hops: 0 }));
+      return;
+    }
+    if (isGuestId(route.to)) return;
+    if (!isGuestId(via) && !this.#bucketOf(via).tryTake(1, this.#options.clock.now())) return;
     const neighbours = this.#options.neighbours().filter((node) => node !== via && node !== route.from);
     const targets = neighbours.includes(route.to) ? [route.to] : route.hops > 1 ? this.#some(neighbours) : [];
     for (const target of targets) this.#options.send(target, encodeRoute({ ...route, hops: route.hops - 1 }));
@@ -84,6 +97,11 @@ export class MemberSignaling {
     this.#seen.add(name);
     if (this.#seen.size > SEEN_MAX) for (const oldest of this.#seen) return this.#seen.delete(oldest);
     return true;
+  }
+
+  #chargeGuest(guest: NodeId, { payload }: Route): boolean {
+    const cost = Math.ceil(payload.length / GUEST_SIGNAL_CHARACTERS);
+    return this.#options.isAdmitted(guest) && this.#bucketOf(guest).tryTake(cost, this.#options.clock.now());
   }
 
   #bucketOf(neighbour: NodeId): TokenBucket {

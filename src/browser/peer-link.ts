@@ -5,10 +5,12 @@
  * at most once each, and no callbacks after it has ended the link itself.
  */
 
+import type { GuestPass } from "../core/access/guest-protocol.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
+import type { GuestLinks } from "../driver/guest-links.ts";
 import { LinkRunner, type TurnFlusher } from "../driver/link-runner.ts";
 import type { Clock, LinkInfo } from "../driver/ports.ts";
 import { FRAME_BYTES_MAX } from "../wire/frame.ts";
@@ -24,6 +26,7 @@ export interface LinkEnvironment extends Pick<LinkOptions, "self" | "cluster" | 
   readonly random: (count: number) => Uint8Array;
   readonly clock: Clock;
   readonly flusher: TurnFlusher;
+  readonly guests: GuestLinks;
   readonly cuts: Cuts;
   up(link: PeerLink): void;
   message(link: PeerLink, bytes: Uint8Array): void;
@@ -50,6 +53,10 @@ export class PeerLink {
   upAtMs = 0;
   /** The protocol versions that the peer reads; known when the link is up. */
   protocol: ProtocolRange = PROTOCOL;
+  /** Set when the link is up, if the peer is a guest. */
+  guest: GuestPass | undefined;
+  /** Whether the peer is a guest that the node's gate currently admits. */
+  isAdmitted = false;
 
   private constructor(options: PeerLinkOptions, environment: LinkEnvironment) {
     this.kind = options.kind;
@@ -173,11 +180,12 @@ export class PeerLink {
   #start(binding: Binding | undefined, frameBytesMax: number): void {
     const channel = this.#channel;
     if (this.#ended || channel === undefined) return;
-    const { self, cluster, secret, random, clock, flusher } = this.#environment;
+    const { self, cluster, secret, random, clock, flusher, guests } = this.#environment;
     const ends = { self, peer: this.peer, cluster, secret, role: this.#role };
-    const options = { ...ends, nonce: random(NONCE_BYTES), binding, frameBytesMax };
+    const options = { ...ends, nonce: random(NONCE_BYTES), binding, frameBytesMax, guests };
     this.#runner = new LinkRunner(options, channel, clock, flusher, {
-      up: (_, protocol) => {
+      up: (_, protocol, guest) => {
+        this.guest = guest;
         this.upAtMs = clock.now();
         this.protocol = protocol;
         this.#environment.up(this);

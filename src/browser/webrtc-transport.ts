@@ -8,16 +8,18 @@
  * and relayed links are lost. Only peers that are in a room are dialled; {@link PeerSearch} looks for the rest.
  *
  * Limits: 64 links and attempts in total, plus those to servers. Peers can start at most 32 concurrent attempts.
+ * Guests have the same limits again, so that they never take the place of a member.
  */
 
 import { unreachable } from "../base/assert.ts";
+import { isGuestId } from "../core/access/person.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { OversizedError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import { type Credentials, GuestLinks } from "../driver/guest-links.ts";
 import { TurnFlusher, type TurnScheduler } from "../driver/link-runner.ts";
 import type { LinkInfo, Transport, TransportHandlers } from "../driver/ports.ts";
 import {
-  decodeLinkPayload,
   decodeRelayPayload,
   encodeRelayPayload,
   NO_FRAME,
@@ -25,12 +27,14 @@ import {
   type Session,
   wrapNodeMessage,
 } from "../wire/link-payload.ts";
-import { NEWS_SINCE_PROTOCOL, type ServerNews, decodeServerNews } from "../wire/signaling-news.ts";
+import { readLinkTraffic } from "../wire/link-traffic.ts";
+import { NEWS_SINCE_PROTOCOL, type ServerNews } from "../wire/signaling-news.ts";
 import { type Cut, Cuts } from "./cuttable-channel.ts";
 import { IceConnections, type IceFactory, type IceOptions } from "./ice-servers.ts";
-import { worthGreeting } from "./light-ids.ts";
+import { mayLink, worthGreeting } from "./light-ids.ts";
 import { type AttemptHost, LinkAttempt, type SignalPath } from "./link-attempt.ts";
 import { LinkHistory } from "./link-history.ts";
+import { MemberSearch, SEARCH_EVERY_MS } from "./member-search.ts";
 import { MemberSignaling } from "./member-signaling.ts";
 import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
 import { PeerSearch } from "./peer-search.ts";
@@ -50,9 +54,7 @@ const SEEDS_MAX = 64;
 const FRESH_LINK_MS = 2_000;
 
 /** `seeds` may also consist of just `SAME_BROWSER`. */
-export interface WebRtcTransportOptions extends ServerRoomsOptions {
-  /** 32 bytes, from the invite link. */
-  readonly secret: Uint8Array;
+export interface WebRtcTransportOptions extends ServerRoomsOptions, Credentials {
   /** If false, the transport opens only the links that the node requests. Defaults to true. */
   readonly greet?: boolean;
   readonly iceServers?: IceOptions["own"];
@@ -85,7 +87,10 @@ export class WebRtcTransport implements Transport {
   readonly #seedsMet = new Set<NodeId>();
   /** Peers that refused this node, or were refused by it, since it joined the room. They are not greeted again. */
   readonly #unwelcome = new Set<NodeId>();
+  /** For a guest: the grant with which the peers in `#unwelcome` were tried. */
+  #triedGrant: string | undefined;
   readonly #search: PeerSearch;
+  readonly #memberSearch: MemberSearch;
   readonly #history = new LinkHistory();
   #stopWaking: () => void = () => {};
   readonly #cuts = new Cuts();
@@ -114,6 +119,7 @@ export class WebRtcTransport implements Transport {
       random,
       clock,
       flusher: new TurnFlusher(this.#turns.schedule),
+      guests: new GuestLinks(options),
       cuts: this.#cuts,
       up: (link) => this.#onUp(link),
       message: (link, bytes) => this.#onMessage(link, bytes),
@@ -137,10 +143,15 @@ export class WebRtcTransport implements Transport {
       self,
       clock,
       random,
-      neighbours: () => [...this.#links.values()].filter(({ kind }) => kind !== "websocket").map(({ peer }) => peer),
+      neighbours: () =>
+        [...this.#links.values()]
+          .filter(({ kind, guest }) => kind !== "websocket" && guest === undefined)
+          .map(({ peer }) => peer),
+      isAdmitted: (guest) => this.#links.get(guest)?.isAdmitted === true,
       send: (neighbour, message) => this.#put(neighbour, message, "foreground"),
       arrived: ({ from, session, payload }, via) => this.#onSignal(from, session, payload, { kind: "members", via }),
     });
+    this.#memberSearch = new MemberSearch(random, clock.now());
     this.#search = new PeerSearch({ clock, isJoined: () => this.#joined, signal: (peer) => this.#searchFor(peer) });
   }
 
@@ -167,11 +178,12 @@ export class WebRtcTransport implements Transport {
 
   connect(peer: NodeId, ifPresent = false): void {
     if (this.#handlers === undefined || peer === this.#options.self || this.#isCut(peer)) return;
-    if (this.#links.has(peer) || this.#attempts.has(peer)) return;
+    if (this.#links.has(peer) || this.#attempts.has(peer) || !mayLink(this.#options.self, peer)) return;
     if (!this.#isSeed(peer)) {
-      if (this.#seedsMet.has(peer) || this.#isFull()) return;
-      if (this.#links.size > 0 && this.#history.turnsAway(peer, this.#options.clock.now())) return;
-      if (!this.#present.has(peer)) return ifPresent ? undefined : this.#search.want(peer);
+      if (this.#seedsMet.has(peer)) return;
+      if (this.#isFull(peer) && !this.#makeRoomFor(peer)) return;
+      if (countOf(this.#links, "others") > 0 && this.#history.turnsAway(peer, this.#options.clock.now())) return;
+      if (!this.#present.has(peer)) return ifPresent || isGuestId(peer) ? undefined : this.#search.want(peer);
     }
     this.#attempt(peer).start();
   }
@@ -180,6 +192,11 @@ export class WebRtcTransport implements Transport {
     this.#search.take(peer);
     this.#dropAttempt(peer);
     this.#dropLink(peer, "disconnected");
+  }
+
+  setAdmitted(guest: NodeId, isAdmitted: boolean): void {
+    const link = this.#links.get(guest);
+    if (link?.guest !== undefined) link.isAdmitted = isAdmitted;
   }
 
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
@@ -237,9 +254,9 @@ export class WebRtcTransport implements Transport {
     return this.#seeds[0];
   }
 
-  /** The nodes in the server's room, excluding this node and the seed. */
+  /** The nodes in the server's room, excluding this node, the seed and guests. */
   get present(): readonly NodeId[] {
-    return [...this.#present];
+    return [...this.#present].filter((node) => !isGuestId(node));
   }
 
   /**
@@ -270,7 +287,7 @@ export class WebRtcTransport implements Transport {
     if (!this.#serverCut) this.#signaling?.restart(serverOf);
   }
 
-  /** Whether `node` is a server's node and is reachable, either at its own server or as a guest of another. */
+  /** Whether `node` is a server's node and is reachable, either at its own server or as a visitor at another. */
   #isSeed(node: NodeId): boolean {
     return this.#seeds.includes(node) || (this.#seedsMet.has(node) && this.#present.has(node));
   }
@@ -309,12 +326,14 @@ export class WebRtcTransport implements Transport {
     if (this.#cuts.current === "all" || node === this.#options.self) return;
     this.#present.add(node);
     if (this.#search.take(node)) this.connect(node);
-    if (!this.#isCut(node)) this.#greet();
+    if (!this.#isCut(node) && !isGuestId(node)) this.#greet();
   }
 
   #onNodeAbsent(node: NodeId): void {
     if (this.#cuts.current === "all") return;
     this.#present.delete(node);
+    // The node may have been an impostor, and the real owner of the id may come later.
+    this.#unwelcome.delete(node);
     for (const link of this.#relayedLinks()) if (link.peer === node) link.channelLost("it left the server");
     if (this.#attempts.get(node)?.needsRoom !== true) return;
     this.#dropAttempt(node);
@@ -336,17 +355,27 @@ export class WebRtcTransport implements Transport {
 
   /**
    * Opens links that the node has not requested, so that a new node finds its cluster: to the seeds or, without seeds,
-   * to up to three random nodes if there is no link at all. Repeats while the transport is open.
+   * to up to three random nodes if there is no link except to guests. A guest also turns to other nodes if all seeds
+   * refuse it, as those of older builds do. Repeats while the transport is open.
    */
   #greet(): void {
     this.#stopGreeting();
     if (this.#handlers === undefined || this.#options.greet === false) return;
-    this.#stopGreeting = this.#options.clock.after(GREET_MS, () => this.#greet());
+    const { self, clock, guest } = this.#options;
+    const grant = guest?.grant();
+    if (grant !== this.#triedGrant) this.#unwelcome.clear();
+    this.#triedGrant = grant;
     const welcome = (node: NodeId): boolean => !this.#unwelcome.has(node);
-    if (this.#seeds.length > 0) {
+    const candidates = (): NodeId[] => worthGreeting(self, [...this.#present].filter(welcome));
+    const isAlone = countOf(this.#links, "others") === 0;
+    const searches = guest !== undefined && isAlone && !this.#seeds.some(welcome);
+    this.#stopGreeting = clock.after(searches ? SEARCH_EVERY_MS : GREET_MS, () => this.#greet());
+    if (searches) {
+      for (const node of this.#memberSearch.next(candidates(), clock.now())) this.connect(node);
+    } else if (this.#seeds.length > 0) {
       for (const seed of [...this.#seeds, ...this.#seedsMet]) if (welcome(seed)) this.connect(seed);
-    } else if (this.#links.size === 0 && this.#attempts.size === 0) {
-      const rest = worthGreeting(this.#options.self, [...this.#present].filter(welcome));
+    } else if (isAlone && countOf(this.#attempts, "others") === 0) {
+      const rest = candidates();
       for (const chance of this.#options.random(Math.min(GREETED_MAX, rest.length)))
         for (const node of rest.splice(chance % rest.length, 1)) this.connect(node);
     }
@@ -404,8 +433,8 @@ export class WebRtcTransport implements Transport {
   #answering(peer: NodeId): LinkAttempt | undefined {
     const attempt = this.#attempts.get(peer);
     if (attempt !== undefined) return attempt;
-    if (this.#attempts.size >= ANSWERS_MAX || this.#isFull()) return undefined;
-    return this.#attempt(peer);
+    if (!mayLink(this.#options.self, peer) || this.#isFull(peer)) return undefined;
+    return countOf(this.#attempts, poolOf(peer)) < ANSWERS_MAX ? this.#attempt(peer) : undefined;
   }
 
   // Attempts.
@@ -516,20 +545,21 @@ export class WebRtcTransport implements Transport {
     const older = this.#links.get(link.peer);
     if (older !== undefined) this.#loseLink(older, "replaced by a newer link");
     this.#links.set(link.peer, link);
+    const { kind, protocol, guest } = link;
+    if (guest !== undefined) return this.#handlers?.connected(link.peer, { kind, protocol, guest });
     this.#search.onLinked(link.peer);
-    if (link.kind === "websocket" && link.protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
-    this.#handlers?.connected(link.peer, { kind: link.kind, protocol: link.protocol });
+    if (kind === "websocket" && protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
+    this.#handlers?.connected(link.peer, { kind, protocol });
     for (const other of [...this.#attempts.values()]) other.onNewWay();
   }
 
   #onMessage(link: PeerLink, bytes: Uint8Array): void {
     if (this.#links.get(link.peer) !== link) return;
     try {
-      const news = decodeServerNews(bytes);
-      if (news !== undefined) return this.#onServerUpdate(news);
-      const payload = decodeLinkPayload(bytes);
-      if (payload.kind === "node") this.#handlers?.received(link.peer, payload.bytes);
-      else this.#byMembers.receive(payload.route, link.peer);
+      const traffic = readLinkTraffic(link.peer, bytes);
+      if (traffic?.kind === "node") this.#handlers?.received(link.peer, traffic.bytes);
+      else if (traffic?.kind === "route") this.#byMembers.receive(traffic.route, link.peer);
+      else if (traffic !== undefined) this.#onServerUpdate(traffic.news);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
       link.close(error.code);
@@ -539,12 +569,13 @@ export class WebRtcTransport implements Transport {
 
   #onEnded(link: PeerLink, reason: string, error: TabringError | undefined): void {
     const { peer } = link;
-    if (error !== undefined) {
-      this.#unwelcome.add(peer);
-      this.#handlers?.refused(error, peer);
-    }
+    // Code that failed to load is not the peer's fault.
+    const isRefusal = error !== undefined && error.code !== "not-ready";
+    if (isRefusal && !isGuestId(peer)) this.#unwelcome.add(peer);
+    if (error !== undefined) this.#handlers?.refused(error, peer);
     const attempt = this.#attempts.get(peer);
     if (attempt?.link === link) attempt.onLinkEnded(error);
+    if (isRefusal && this.#options.guest !== undefined) this.#greet();
     if (this.#links.get(peer) !== link) return;
     this.#forgetLink(peer);
     if (!this.#isCut(peer)) this.#history.ended(link, reason, this.#options.clock.now());
@@ -587,8 +618,16 @@ export class WebRtcTransport implements Transport {
     return this.#cuts.includes(peer);
   }
 
-  #isFull(): boolean {
-    return this.#links.size + this.#attempts.size >= LINKS_MAX;
+  #isFull(peer: NodeId): boolean {
+    return countOf(this.#links, poolOf(peer)) + countOf(this.#attempts, poolOf(peer)) >= LINKS_MAX;
+  }
+
+  /** A guest gives up its oldest attempt for a new one, because an impostor can prolong an attempt indefinitely. */
+  #makeRoomFor(peer: NodeId): boolean {
+    const [oldest] = this.#attempts.keys();
+    if (this.#options.guest === undefined || oldest === undefined || !this.#present.has(peer)) return false;
+    this.#dropAttempt(oldest);
+    return true;
   }
 
   /** Increases with every call, and also across reloads unless the wall clock is set back. */
@@ -596,6 +635,16 @@ export class WebRtcTransport implements Transport {
     this.#lastNumber = Math.max(this.#lastNumber + 1, Math.floor(this.#options.clock.wall()) * 1_000);
     return this.#lastNumber;
   }
+}
+
+type Pool = "guests" | "others";
+
+function poolOf(peer: NodeId): Pool {
+  return isGuestId(peer) ? "guests" : "others";
+}
+
+function countOf(byPeer: ReadonlyMap<NodeId, unknown>, pool: Pool): number {
+  return [...byPeer.keys()].filter((peer) => poolOf(peer) === pool).length;
 }
 
 function signalingOf(options: WebRtcTransportOptions): Signaling | undefined {

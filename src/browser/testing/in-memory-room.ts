@@ -12,6 +12,8 @@ export class InMemoryRoom {
   #isDown = false;
   /** If false, relay envelopes are dropped. */
   relays = true;
+  /** The node that is announced as the server's own. */
+  seed: NodeId | undefined;
 
   /** `post` runs callbacks in later turns, in order. */
   constructor(post: (callback: () => void) => void) {
@@ -26,7 +28,7 @@ export class InMemoryRoom {
       if (this.#isDown || own === undefined) return;
       const others = [...this.#members.keys()].filter((other) => other !== node);
       this.#members.set(node, own);
-      this.#post(() => own?.joined(others, undefined));
+      this.#post(() => own?.joined(others, this.seed));
       for (const other of others) this.#deliver(other, (handlers) => handlers.present(node));
     };
     const leave = (): void => {
