@@ -8,6 +8,17 @@
  */
 
 import type {
+  AccessAction,
+  AccessChangeReport,
+  Grant,
+  GrantOptions,
+  GuestInfo,
+  NamedRole,
+  Person,
+  Revocation,
+  Role,
+} from "./api/access.ts";
+import type {
   ArchiveManifestInfo,
   ArchiveSource,
   ExportOptions,
@@ -17,7 +28,7 @@ import type {
   RewindPreview,
   RewindReport,
 } from "./api/backups.ts";
-import type { Bucket, BucketEntry, BucketOptions, BucketSettings } from "./api/buckets.ts";
+import type { Bucket, BucketEntry, BucketOptions, BucketSettings, RefusedWrite } from "./api/buckets.ts";
 import type { Channel } from "./api/channels.ts";
 import type { StoreEvents } from "./api/events.ts";
 import type { FaultControls } from "./api/faults.ts";
@@ -43,6 +54,7 @@ import type {
 import type { NodeId, Partition } from "./core/protocol/identifiers.ts";
 import type { StatisticsFigures } from "./core/statistics/statistics.ts";
 
+export type * from "./api/access.ts";
 export type * from "./api/backups.ts";
 export type * from "./api/buckets.ts";
 export type * from "./api/channels.ts";
@@ -59,7 +71,10 @@ export type * from "./api/tables.ts";
 
 /** This tab's node of a cluster, and the entry point for reading and writing data. Returned by `openStore`. */
 export interface Store extends AsyncDisposable {
-  /** The details that others need to open the same cluster. Pass them to `inviteLink` to create a link. */
+  /**
+   * The details that others need to open the same cluster. Pass them to `inviteLink` to create a link. A guest's invite
+   * has no secret, and has a grant only if the guest entered through a shared link.
+   */
   readonly invite: Invite;
   /** The state of this node, and its current view of the cluster. The `status` event reports changes. */
   readonly status: StoreStatus;
@@ -113,6 +128,11 @@ export interface Store extends AsyncDisposable {
    */
   readonly unspread: Live<number>;
   /**
+   * The writes from a guest's outbox that were refused, for example because its role changed while it was offline. They
+   * stay in this browser until you retry or discard them. Always empty for a store that has the secret.
+   */
+  readonly refusedWrites: Live<readonly RefusedWrite[]>;
+  /**
    * Opens a channel for ephemeral messages, such as cursor positions. No node stores them. Channels also work on light
    * clients.
    *
@@ -147,6 +167,78 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   buckets(): readonly BucketEntry[];
+  /**
+   * Defines or replaces a role for the whole cluster. The new definition also applies to grants that were already
+   * issued. Resolves when this node has stored it, and the reachable members have confirmed it or 2 seconds have passed.
+   *
+   * Rejects with an `InvalidArgumentError` if the name or a pattern is invalid, and with an `AccessError` if there are
+   * already 64 roles. Like `roles`, `grant` and `revoke`, it rejects with an `AccessError` on a guest or light client,
+   * and with a `NotReadyError` if this node is not a member yet.
+   *
+   * ```ts
+   * await store.setRole("pupil", { read: ["class/"], write: ["answers/{self}"] });
+   * ```
+   */
+  setRole(name: string, role: Role): Promise<AccessChangeReport>;
+  /**
+   * Returns the roles that this member knows, sorted by name.
+   *
+   * ```ts
+   * for (const { name, role } of await store.roles()) console.log(name, role.write);
+   * ```
+   */
+  roles(): Promise<NamedRole[]>;
+  /**
+   * Issues a grant, with which a guest can open the cluster in the given role. Nothing is stored.
+   *
+   * Rejects with an `AccessError` if the role is unknown or the user has been revoked.
+   *
+   * ```ts
+   * await store.setRole("reader", { read: ["/"] });
+   * const link = inviteLink(await store.grant({ role: "reader", expiresMs: 86_400_000 }), location.href);
+   * ```
+   */
+  grant(options: GrantOptions): Promise<Grant>;
+  /**
+   * Permanently ends the access of a person, a user or a grant. Each member disconnects the affected guests when it
+   * learns of the revocation. Their earlier writes stay. Resolves like `setRole`, and is safe to repeat.
+   *
+   * A revoked person who has a shared link can return as a new person, so also revoke that grant with `keepGuests`.
+   *
+   * Rejects with an `AccessError` if there are already 4,096 revocations.
+   *
+   * ```ts
+   * const { unconfirmed } = await store.revoke({ user: "u17" });
+   * ```
+   */
+  revoke(whom: Revocation): Promise<AccessChangeReport>;
+  /**
+   * Returns the guests that are connected to this member, one entry per tab. The `status` event reports changes. Throws
+   * an `AccessError` on a guest or light client.
+   *
+   * ```ts
+   * const persons = new Set(store.guests().map(({ person }) => person));
+   * ```
+   */
+  guests(): readonly GuestInfo[];
+  /**
+   * Returns whether this store may perform an action, for example to hide a button. Always true with the secret. A guest
+   * uses its last known rights, also offline; the result is false before its first admission and after its access has
+   * ended. The `status` event reports changes. Throws an `InvalidArgumentError` if the action is unknown.
+   *
+   * ```ts
+   * const isReadOnly = !store.can("write", "notes/today");
+   * ```
+   */
+  can(action: AccessAction, target: string): boolean;
+  /**
+   * Returns the person behind a guest's node id, or undefined for a node that has the secret.
+   *
+   * ```ts
+   * store.channel<string>("chat").on((text, from) => console.log(store.personOf(from), text));
+   * ```
+   */
+  personOf(node: string): Person | undefined;
   /**
    * Creates a table, and resolves when it exists for all nodes. The call is idempotent, so every tab can make it at
    * startup. A name has 1 to 64 characters from a-z, A-Z, 0-9, `_`, `.` and `-`.
@@ -444,6 +536,7 @@ export interface Store extends AsyncDisposable {
    * Rejects with:
    * - a `ParametersDifferError` if the cluster has different parameters;
    * - a `WrongSecretError` if the server's node, or every member that is present, rejected the secret;
+   * - an `AccessError` if members refuse this guest;
    * - a `NobodyThereError` if no member was found within 15 seconds. The node keeps looking, so you can call `ready`
    *   again.
    *

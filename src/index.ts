@@ -5,6 +5,8 @@
 
 export type * from "./api.ts";
 export { newCluster, openStore, parseSecret } from "./open/open-store.ts";
+export { newSealKey } from "./open/secret.ts";
+export { personOf } from "./store/access/store-access.ts";
 export { InvalidClusterOptionsError } from "./store/open-options.ts";
 export { ChannelLimitError } from "./store/channels.ts";
 export { InvalidFaultError } from "./store/faults.ts";
@@ -27,5 +29,6 @@ export type {
 export type { RequestReport } from "./core/protocol/message.ts";
 export type { ArchivePart } from "./wire/archive.ts";
 export * from "./base/errors.ts";
+export { SignalingError } from "./browser/signaling.ts";
 export { forgetCluster } from "./open/forget-cluster.ts";
 export { InsecureContextError, InvalidClusterError, knownClusters } from "./browser/identity.ts";

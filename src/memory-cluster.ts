@@ -1,5 +1,6 @@
 /** For tests: clusters of stores with in-memory links and disks, and a clock that the test advances. */
 
+import type { GuestInvite, Login } from "./api.ts";
 import { Prng } from "./base/prng.ts";
 import { defaultParameters } from "./core/protocol/config.ts";
 import type { ClusterParameters, Config } from "./core/protocol/config.ts";
@@ -11,10 +12,18 @@ import { MemoryHub, MemoryTransport } from "./driver/memory-transport.ts";
 import { LeapingClock } from "./driver/leaping-clock.ts";
 import type { Storage } from "./driver/ports.ts";
 import { TabringStore } from "./store.ts";
+import { Credentials } from "./store/access/credentials.ts";
+import { Guest } from "./store/access/guest.ts";
+import { MemoryKeyring } from "./store/access/keyring.ts";
 import type { StoreParts, StoreTransport } from "./store/parts.ts";
 
 export function nodeId(n: number): NodeId {
   return n.toString(16).padStart(32, "0") as NodeId;
+}
+
+function randomBytes(seed: number): (count: number) => Uint8Array {
+  const prng = Prng.fromNumber(seed);
+  return (count) => Uint8Array.from({ length: count }, () => prng.below(256));
 }
 
 type NodeConfig = Partial<Pick<Config, "history" | "removeAfterMs" | "reapAfterMs" | "dormantAfterMs" | "dormantMax">>;
@@ -40,6 +49,8 @@ export class MemoryCluster {
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
   /** Runs a node with the classes of a recorded build. Return undefined to use the current build. */
   buildOf: ((n: number) => Build | undefined) | undefined;
+  readonly #keyrings = new Map<number, MemoryKeyring>();
+  readonly #guestDevices = new Map<string, MemoryDevice>();
   readonly #name: string;
   readonly #parameters: ClusterParameters;
   readonly #config: NodeConfig;
@@ -70,25 +81,45 @@ export class MemoryCluster {
     return store;
   }
 
+  /** Opens a guest with a cache. Guests with the same `browser` are tabs of one browser. */
+  async guest(n: number, given: string | GuestInvite | Login, browser = n): Promise<TabringStore> {
+    const keyring = this.#keyrings.get(browser) ?? new MemoryKeyring();
+    this.#keyrings.set(browser, keyring);
+    const grant = typeof given === "object" ? given.grant : given;
+    const opening = Credentials.open({ grant, keyring, cache: true, random: randomBytes(browser) });
+    const guest = new Guest(await this.clock.during(opening));
+    const name = `${browser}/${guest.person}`;
+    const device = this.#guestDevices.get(name) ?? new MemoryDevice();
+    this.#guestDevices.set(name, device);
+    this.devices.set(n, device);
+    const store = await this.start(n, true, PROTOCOL, guest);
+    await this.clock.pass(5_000);
+    return store;
+  }
+
   /** Like `open`, but no time passes. */
-  async start(n: number, light = false, protocol = PROTOCOL): Promise<TabringStore> {
+  async start(n: number, light = false, protocol = PROTOCOL, guest?: Guest): Promise<TabringStore> {
     // A reopened node must not generate its old operation ids again.
-    const prng = Prng.fromNumber(this.disks.has(n) ? n + this.clock.time : n);
-    const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
-    const options = { self: nodeId(n), cluster: this.#name, secret: new Uint8Array(32), clock: this.clock, random };
+    const random = randomBytes(this.disks.has(n) ? n + this.clock.time : n);
+    const secret = new Uint8Array(32);
+    const link = guest?.newNode(random) ?? { self: nodeId(n), secret };
+    const options = { ...link, cluster: this.#name, clock: this.clock, random };
     const build = this.buildOf?.(n) ?? { TabringStore, MemoryTransport, LINK_PROTOCOL: protocol };
     const memory = new build.MemoryTransport(this.hub, { ...options, protocol: build.LINK_PROTOCOL });
     const transport: StoreTransport = Object.assign(memory, {
       setCut: () => undefined,
       setServerCut: () => undefined,
       seedState: "none" as const,
+      ...(guest && { present: [nodeId(1)] }),
     });
     const disk = this.disks.get(n) ?? new MemoryDisk();
     this.disks.set(n, disk);
     const device = this.devices.get(n) ?? new MemoryDevice();
     this.devices.set(n, device);
     const store = new build.TabringStore({
-      node: nodeId(n),
+      node: link.self,
+      guest,
+      secretBytes: secret,
       cluster: this.#name,
       storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),
       transport,
@@ -96,7 +127,7 @@ export class MemoryCluster {
       random,
       zone: `zone-${n}`,
       light,
-      device: light ? undefined : device.disk(),
+      device: light && !guest ? undefined : device.disk(),
       discard: () => {
         this.discarded.push(n);
         return Promise.resolve();

@@ -32,6 +32,14 @@ import { toHex } from "./base/bytes.ts";
 import { NobodyThereError, NotReadyError, RtcRefusedError } from "./base/errors.ts";
 import { plainCopy } from "./base/plain-copy.ts";
 import { Prng } from "./base/prng.ts";
+import {
+  accessCalls,
+  assertAdmitted,
+  assertAllowed,
+  assertNotGuest,
+  loadMemberCalls,
+  personOf,
+} from "./store/access/store-access.ts";
 import { makeBucket } from "./store/buckets/bucket.ts";
 import { bucketHost } from "./store/buckets/bucket-host.ts";
 import type {
@@ -65,7 +73,6 @@ import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
 import type { Key, NodeId, OperationId } from "./core/protocol/identifiers.ts";
 import type { ClientWrite } from "./core/protocol/message.ts";
-import type { Dot, Sibling } from "./core/replica/dvvset.ts";
 import { partitionOf, positionOf } from "./core/ring/address.ts";
 import { Ring } from "./core/ring/ring.ts";
 import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/statistics/statistics.ts";
@@ -88,6 +95,7 @@ import { StoreFaults } from "./store/faults.ts";
 import { inspectorOf } from "./store/inspector.ts";
 import { StoreMembership } from "./store/membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
+import { copyOfDot, copyOfSibling } from "./store/sibling-copies.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store/status.ts";
 import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
@@ -128,6 +136,7 @@ export class TabringStore implements Store {
   readonly #host: StoreHost = {
     parts: () => this.#parts,
     driver: () => this.#driver,
+    guest: () => this.#parts.guest,
     random: () => this.#random,
     wall: () => this.faults.clock.wall(),
     n: () => this.#n(),
@@ -142,6 +151,7 @@ export class TabringStore implements Store {
     statusChanged: () => this.#queueStatus(),
   };
   readonly #membership = new StoreMembership(this.#host);
+  readonly #access = accessCalls(this.#host);
   readonly #backups = backupCalls(this.#host);
   readonly #over = new AbortController();
   readonly #channels = new StoreChannels(this.#host, this.#over.signal);
@@ -164,6 +174,7 @@ export class TabringStore implements Store {
   /** Buckets without options are cached, so that they and their live values keep their identity across renders. */
   readonly #plainBuckets = new Map<string, unknown>();
   readonly unspread: Store["unspread"] = this.#buckets.device.outbox.count;
+  readonly refusedWrites: Store["refusedWrites"] = this.#buckets.refusedWrites;
 
   constructor(parts: StoreParts) {
     this.begin(parts);
@@ -178,6 +189,7 @@ export class TabringStore implements Store {
   }
 
   async #get(key: Key, options: ReadOptions): Promise<GetResult> {
+    assertAdmitted(this.#host);
     return this.#resultOf(key, await this.#read(key, options));
   }
 
@@ -187,6 +199,7 @@ export class TabringStore implements Store {
       pr: checkQuorum("pr", options.pr, this.#n()),
     };
     this.#assertOpen();
+    assertAllowed(this.#host, "read", key);
     return this.#driver.get(key, quorum, this.#timeLimit(options), options.signal);
   }
 
@@ -194,7 +207,6 @@ export class TabringStore implements Store {
     const context = encodeContext({ key, clock: set.clock, first });
     if (set.siblings.length > 1) this.#listeners.tell("siblings", { key, siblings: set.siblings.length });
     this.#buckets.expired.onRead(key, set);
-    // The node keeps using its record, so the caller gets a copy.
     const wall = this.#host.wall();
     const siblings = set.siblings.map((sibling) => readableAt(wall, copyOfSibling(sibling)));
     const clock = set.clock.map(copyOfDot);
@@ -218,6 +230,7 @@ export class TabringStore implements Store {
     terms: WriteTerms = { at: this.#host.wall() },
   ): Promise<PutResult> {
     const { write, prefer } = this.#prepare(key, value, options, terms);
+    assertAdmitted(this.#host);
     const isCallersId = options.operation !== undefined && options.isCallersId === true;
     const { timeoutMs, endsAt, signal } = options;
     const { clock, siblings, report } = await this.#send(key, write, {
@@ -234,14 +247,16 @@ export class TabringStore implements Store {
     const w = checkQuorum("w", options.w, this.#n());
     const pw = checkQuorum("pw", options.pw, this.#n());
     const dw = checkQuorum("dw", options.dw, this.#n());
-    const operation =
+    const id =
       options.operation === undefined
         ? (toHex(this.#parts.random(16)) as OperationId)
         : parseOperation(options.operation);
+    const operation = this.#parts.guest?.operation(id) ?? id;
     const context = options.context === undefined ? undefined : decodeContext(key, options.context);
     const deadline = options.expiresMs === undefined ? options.deadline : at + options.expiresMs;
     const bytes = value && withDeadline(value, deadline);
     const stored = bytes === value ? value : parseValue(bytes);
+    assertAllowed(this.#host, "write", key, stored?.length);
     const { policy } = options;
     const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };
     return { write, prefer: context?.first };
@@ -272,6 +287,7 @@ export class TabringStore implements Store {
   }
 
   async setBucket(name: string, settings: BucketSettings): Promise<void> {
+    assertNotGuest(this.#host, "setBucket");
     const given = parseArgument("The second argument of setBucket", settings, OBJECT, NOTHING_CHANGED);
     const taken = parseOptions("setBucket", given, SETTINGS, NOTHING_CHANGED, "refused");
     this.#assertOpen();
@@ -282,6 +298,14 @@ export class TabringStore implements Store {
   buckets(): readonly BucketEntry[] {
     return plainCopy(this.#driver.view?.buckets.filter(({ name }) => name !== MERGE_MARK) ?? []);
   }
+
+  setRole: Store["setRole"] = this.#access.setRole;
+  roles: Store["roles"] = this.#access.roles;
+  grant: Store["grant"] = this.#access.grant;
+  revoke: Store["revoke"] = this.#access.revoke;
+  guests: Store["guests"] = this.#access.guests;
+  can: Store["can"] = this.#access.can;
+  personOf: Store["personOf"] = personOf;
 
   setTable: Store["setTable"] = (...given) => this.#tables.call("setTable", ...given);
   table: Store["table"] = (name) => this.#tables.table(name) as never;
@@ -328,25 +352,32 @@ export class TabringStore implements Store {
   }
 
   async clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics> {
+    assertNotGuest(this.#host, "clusterStatistics");
     const { timeoutMs, signal } = parseOptions("clusterStatistics", options, CLUSTER_STATISTICS);
     this.#assertOpen();
     const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, loadClusterMetrics());
     return code.clusterStatistics(this.#driver, leftMs, signal);
   }
 
-  plan: Store["plan"] = (change: OperatorChange | { kind: "recover" }, options?: { timeoutMs?: number }) =>
-    (isRecovery(change)
-      ? this.#tables.call("planRecovery", options)
-      : this.#membership.plan(change as OperatorChange, options)) as never;
+  plan: Store["plan"] = async (change: OperatorChange | { kind: "recover" }, options?: { timeoutMs?: number }) => {
+    assertNotGuest(this.#host, "plan");
+    return (
+      isRecovery(change)
+        ? this.#tables.call("planRecovery", options)
+        : this.#membership.plan(change as OperatorChange, options)
+    ) as never;
+  };
   remove: Store["remove"] = (node, options) => this.#membership.remove(node, options);
   goOnWithout: Store["goOnWithout"] = (nodes) => this.#membership.goOnWithout(nodes);
   commit: Store["commit"] = async (plan: MembershipPlan | RecoveryPlan | undefined, options?: object) => {
+    assertNotGuest(this.#host, "commit");
     if (isRecovery(plan?.change)) return this.#tables.call("recover", plan, options);
     const kind = await this.#membership.commit(plan as MembershipPlan, options);
     if (kind === "leave") await this.#departed();
   };
 
   async leave(options?: { signal?: AbortSignal }): Promise<void> {
+    assertNotGuest(this.#host, "leave");
     const { signal } = parseOptions("leave", options, STOPPABLE, NOTHING_CHANGED, isNotShared);
     this.#assertOpen();
     signal?.throwIfAborted();
@@ -391,6 +422,7 @@ export class TabringStore implements Store {
   rewind: Store["rewind"] = (bucket, at, options) => this.#backups.rewind(bucket, at, options);
 
   startCanary(options?: { intervalMs?: number }): Canary {
+    assertNotGuest(this.#host, "startCanary");
     const { intervalMs = CANARY_INTERVAL_MS } = parseOptions("startCanary", options, CANARY, "No canary was started.");
     const fault = this.#parts.light === true ? LIGHT_CANARY : validateCanaryInterval(intervalMs);
     if (fault !== undefined) throw new InvalidClusterOptionsError(`${fault}. No canary was started.`);
@@ -410,17 +442,16 @@ export class TabringStore implements Store {
   }
 
   get status(): StoreStatus {
-    return plainCopy(
-      statusOf(
-        this.#driver.inspect(),
-        this.#parts,
-        this.#closing === undefined ? undefined : this.#closure,
-        this.#refusals.verdict,
-        this.faults.on,
-        this.#driver.diskRefusal,
-        this.#driver.tables?.status,
-      ),
+    const status = statusOf(
+      this.#driver.inspect(),
+      this.#parts,
+      this.#closing === undefined ? undefined : this.#closure,
+      this.#refusals.verdict,
+      this.faults.on,
+      this.#driver.diskRefusal,
+      this.#driver.tables?.status,
     );
+    return plainCopy(this.#parts.guest?.status(status) ?? status);
   }
 
   on<Name extends keyof StoreEvents>(
@@ -443,12 +474,14 @@ export class TabringStore implements Store {
       const { state, role, members, reachable } = this.status;
       if (state === "closed") throw new NotReadyError(`This node is closed: ${this.#closure.why}.`);
       if (signal?.aborted === true) throw abortError(signal, "The wait was cancelled.");
+      const { guest } = this.#parts;
+      if (guest?.ended) throw guest.ended;
       const isAwaitingLink = !linkTimeout.signal.aborted;
       if (state === "starting" || state === "waiting") {
         if (giveUpTimeout.signal.aborted)
-          throw this.#refusals.lastVerdict ?? new NobodyThereError(this.#refusals.whyNobody);
+          throw guest?.verdict ?? this.#refusals.lastVerdict ?? new NobodyThereError(this.#refusals.whyNobody);
         // Until the link timeout, ignore rejections: a member that accepts this node may still join the room.
-        const refusal = isAwaitingLink ? undefined : this.#refusals.verdict;
+        const refusal = isAwaitingLink ? undefined : (guest ?? this.#refusals).verdict;
         if (refusal !== undefined) throw refusal;
         return false;
       }
@@ -512,6 +545,7 @@ export class TabringStore implements Store {
       onLinks: () => this.#queueStatus(),
       onDisk: () => this.#queueStatus(),
       onTables: () => this.#queueStatus(),
+      onStanding: () => (parts.guest ? parts.guest.onStanding(this.#driver.standing!) : this.#queueStatus()),
       onDeparted: (standing, by) => {
         this.#departure = { standing, by };
         this.#listeners.tell("departed", { standing, by });
@@ -523,6 +557,7 @@ export class TabringStore implements Store {
     });
     this.#random = Prng.fromNumber(new DataView(Uint8Array.from(parts.random(4)).buffer).getUint32(0));
     this.inspector = inspectorOf(this.#driver);
+    parts.guest?.start({ host: this.#host, refusals: this.#refusals, close: (why) => void this.closeBecause(why) });
   }
 
   /** Opens the disk and links. With `found`, creates the cluster unless it already exists; see `founding.ts`. */
@@ -543,7 +578,11 @@ export class TabringStore implements Store {
       this.#closure = { why, data };
       this.#canary?.stop();
       this.#buckets.device.close(this.#departure !== undefined);
-      await Promise.all([this.#driver.close(), this.#spares?.then((spares) => spares?.close())]);
+      await Promise.all([
+        this.#driver.close(),
+        this.#parts.guest?.stop(),
+        this.#spares?.then((spares) => spares?.close()),
+      ]);
       await this.#founding?.end();
       try {
         if (this.#departure !== undefined) await this.#parts.discard?.();
@@ -608,9 +647,11 @@ export class TabringStore implements Store {
     this.#parts.clock.after(STATUS_MS, () => {
       this.#statusQueued = false;
       if (this.#closing === undefined) this.#refusals.askOthers();
+      this.#parts.guest?.onStatus();
       if (this.#closing === undefined) this.#buckets.onStatus();
       // This also preloads the code for tables, because the web server may be unreachable by the first call.
       if (this.#driver.tables) this.#tables.call("watchVotes").catch(() => undefined);
+      if (this.#driver.access) loadMemberCalls().catch(() => undefined);
       this.#listeners.tell("status", this.status);
       this.#listeners.tell("membership", this.nodes());
     });
@@ -620,14 +661,6 @@ export class TabringStore implements Store {
 /** Tolerates undefined, because the argument has not been validated yet. */
 function isRecovery(change: { readonly kind: string } | undefined): boolean {
   return change?.kind === "recover";
-}
-
-function copyOfDot({ actor, counter }: Dot): Dot {
-  return { actor, counter };
-}
-
-function copyOfSibling({ dots, operation, at, value, checksum }: Sibling): Sibling {
-  return { dots: dots.map(copyOfDot), operation, at, value: value && new Uint8Array(value), checksum };
 }
 
 /** Returns the signal's abort reason if it is an Error, or else a NotReadyError with this message. */

@@ -1,20 +1,21 @@
 /** `tabring/testing`: runs a whole cluster in one process, for testing applications. */
 
-import type { Store } from "./api.ts";
+import type { GuestInvite, Login, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
 import { TestClock } from "./testing/test-clock.ts";
-import { TestNodes } from "./testing/test-nodes.ts";
+import { type TestNodeOptions, TestNodes } from "./testing/test-nodes.ts";
 import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
 import {
   FLAG,
   InvalidArgumentError,
   type Kind,
   NUMBER,
+  isPlain,
   kind,
   parseArgument,
   parseOptions,
 } from "./driver/arguments.ts";
-import { InvalidClusterOptionsError } from "./store/open-options.ts";
+import { GRANT_SOURCE, InvalidClusterOptionsError } from "./store/open-options.ts";
 
 const SIZE_MAX = 64;
 /** Fewer partitions than the default, so that a cluster is ready sooner. */
@@ -29,6 +30,10 @@ const JOINING_MS = 120_000;
 const NOTHING = "Nothing was changed.";
 const SPAN = kind("a finite number of milliseconds, 0 or more", (ms) => Number.isFinite(ms) && (ms as number) >= 0);
 const GROUP = kind("an array of indexes, such as [0, 1]", Array.isArray);
+const GRANT: Kind = {
+  ...GRANT_SOURCE,
+  own: (given, of) => GRANT_SOURCE.own(isPlain(given) ? given["grant"] : given, of),
+};
 const PARAMETERS = { n: NUMBER, r: NUMBER, w: NUMBER, partitions: NUMBER, placement: NUMBER, tokensPerNode: NUMBER };
 
 /** A cluster of stores in one process, each of which behaves like a separate device. */
@@ -86,17 +91,26 @@ export interface TestCluster extends AsyncDisposable {
    */
   restart(index: number): Promise<Store>;
   /**
-   * Adds a member or a light client at the end of `stores`. The options have the same meaning as in `openStore`.
-   * Rejects with a `NotReadyError` after `close`.
+   * Adds a member, a light client or a guest at the end of `stores`. The options have the same meaning as in
+   * `openStore`. With `sameBrowserAs`, the store is another tab in the browser of the store with that index, and shares
+   * its guest identity, cache and outbox. Rejects with a `NotReadyError` after `close`.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
    *
    * const cluster = await testCluster(3);
    * const phone = await cluster.add({ light: true });
+   * await cluster.stores[0]!.setRole("reader", { read: ["/"] });
+   * const grant = await cluster.stores[0]!.grant({ role: "reader", expiresMs: 3_600_000 });
+   * const guest = await cluster.add({ grant });
    * ```
    */
-  add(options?: { readonly light?: boolean; readonly cache?: boolean }): Promise<Store>;
+  add(options?: {
+    readonly light?: boolean;
+    readonly cache?: boolean;
+    readonly grant?: string | GuestInvite | Login;
+    readonly sameBrowserAs?: number;
+  }): Promise<Store>;
   /**
    * Closes all stores and stops their clock. Calling `close` again has no effect.
    *
@@ -147,7 +161,7 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
   };
   const close = () => (closing ??= Promise.all(stores.map((store) => store.close())).then(() => clock.stop()));
 
-  for (let index = 0; index < size; index++) await open(index, index === 0 ? { found } : {});
+  for (let index = 0; index < size; index++) await open(undefined, index === 0 ? { found } : {});
   await untilJoined();
   return {
     stores,
@@ -167,15 +181,14 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
       return stores[index] === before ? open(index) : clock.pass(GREETING_MS).then(() => stores[index]!);
     },
     async add(options) {
-      const asked = parseOptions<{ light?: boolean; cache?: boolean }>(
-        "add",
-        options,
-        { light: FLAG, cache: FLAG },
-        NOTHING,
-        "refused",
-      );
-      const store = await open(stores.length, asked);
-      if (asked.light !== true) await untilJoined();
+      const kinds = { light: FLAG, cache: FLAG, grant: GRANT, sameBrowserAs: whole(0, stores.length - 1) };
+      const asked = parseOptions<TestNodeOptions>("add", options, kinds, NOTHING, "refused");
+      // A test whose grant is missing must not get a member, which may do everything.
+      if (options && "grant" in options) parseArgument("The option `grant` of add", asked.grant, GRANT, NOTHING);
+      if (asked.grant !== undefined && asked.light === false)
+        throw new InvalidClusterOptionsError(`A guest is always a light client. ${NOTHING} Omit \`light\`.`);
+      const store = await open(undefined, asked);
+      if (store.status.role === "member") await untilJoined();
       return store;
     },
     close,

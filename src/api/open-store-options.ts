@@ -3,6 +3,7 @@
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { Durability } from "../core/protocol/identifiers.ts";
 import type { IceServer } from "../wire/signaling-news.ts";
+import type { Login } from "./access.ts";
 import type { Merge } from "./buckets.ts";
 
 export type { IceServer };
@@ -14,8 +15,15 @@ export type IceServers = readonly IceServer[] | (() => readonly IceServer[] | Pr
 export interface Invite {
   /** The cluster's id. See {@link OpenStoreOptions.cluster}. */
   readonly cluster: string;
-  /** The cluster's secret. See {@link OpenStoreOptions.secret}. */
+  /** The cluster's secret. See {@link OpenStoreOptions.secret}. It is empty in a guest's invite. */
   readonly secret: string;
+  /** Takes the place of the secret in a guest's invite. See {@link GuestStoreOptions.grant}. */
+  readonly grant?: string;
+  /**
+   * A key from `newSealKey`, for the `seal` option of buckets. A link carries it in its fragment, and no store sends it
+   * to another node. Do not give it to a server that should not read the values.
+   */
+  readonly seal?: string;
   /** The servers to connect to. See {@link OpenStoreOptions.seeds}. */
   readonly seeds: readonly string[];
   /** Allows anyone with the invite to create the cluster. See {@link OpenStoreOptions.found}. */
@@ -37,6 +45,15 @@ export interface LocalStoreOptions extends Omit<OpenStoreOptions, "secret" | "se
   readonly seeds?: undefined;
 }
 
+/** The options of `openStore` for a guest: a light client that has a grant instead of the secret. */
+export interface GuestStoreOptions extends Pick<
+  OpenStoreOptions,
+  "cluster" | "seeds" | "seal" | "quorum" | "merges" | "cache" | "shared" | "signal" | "iceServers"
+> {
+  /** A grant from {@link Store.grant}, or a function that fetches one for the signed-in user. */
+  readonly grant: string | Login;
+}
+
 /** The options of `openStore`. {@link LocalStoreOptions} has the same options without `secret` and `seeds`. */
 export interface OpenStoreOptions {
   /**
@@ -53,6 +70,8 @@ export interface OpenStoreOptions {
    * other. They still authenticate each other with the secret. This mode requires Web Locks, even for a light client.
    */
   readonly seeds: readonly string[];
+  /** Included in `store.invite`, so that links pass it on. It seals no bucket by itself. See {@link Invite.seal}. */
+  readonly seal?: string;
   /**
    * If true, this node creates (bootstraps) the cluster if it does not exist yet, and joins it otherwise. All tabs can
    * therefore use the same options: if several open at the same time, one of them creates the cluster.
@@ -98,7 +117,7 @@ export interface OpenStoreOptions {
   /**
    * Caches the records that this browser's pages have read, and keeps their writes in an outbox until they reach a
    * quorum. Both are stored in IndexedDB, so buckets with default options and live values work offline and after a
-   * reload. `forgetCluster` deletes both. Defaults to true for a member and false for a light client.
+   * reload. `forgetCluster` deletes both. Defaults to true for members and guests, and false for light clients.
    */
   readonly cache?: boolean;
   /**
@@ -151,7 +170,8 @@ export interface OpenStoreOptions {
   /**
    * If true, all callers in this page that open the cluster with this option share one store, which uses the first
    * caller's options. The store closes when all of them have called `close`. This prevents an extra member when a
-   * framework mounts a component twice or a development server reloads a module.
+   * framework mounts a component twice or a development server reloads a module. Guests share a store only if they
+   * have the same grant, or if their logins return the same user, role and scopes.
    *
    * Defaults to false, except when `secret` and `seeds` are omitted and in the result of `parseInvite`.
    */

@@ -6,6 +6,7 @@ import type { AdmissionReason } from "../core/protocol/effect.ts";
 import type { BackgroundWork } from "../core/protocol/environment.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { ReapObstacle } from "../core/protocol/effect.ts";
+import type { GuestStatus, Person } from "./access.ts";
 import type { FaultName } from "./faults.ts";
 import type { TablesStatus } from "./tables.ts";
 
@@ -13,14 +14,18 @@ export type { LightStatus };
 
 /** The state of a node and its view of the cluster. See {@link Store.status}. */
 export interface StoreStatus {
-  /** "light" for a light client, which is not a member, holds no replica, and is not listed in `nodes()`. */
+  /** "light" for a light client or guest, which is not a member, holds no replica, and is not listed in `nodes()`. */
   readonly role: "member" | "light";
+  /** A guest's person: the value of `{self}` in its role, and the `author` of its writes. Absent for other stores. */
+  readonly person?: Person;
+  /** A guest's grant, and whether members admit it. Absent for other stores. */
+  readonly guest?: GuestStatus;
   /** How recent a light client's view of the members is. Undefined for a member. */
   readonly light: LightStatus | undefined;
   /**
    * The node's overall state. Dormant members are ignored when determining it.
    * - "starting": the node is opening its storage.
-   * - "waiting": the node has not met a member of its cluster yet, and rejects requests.
+   * - "waiting": the node has not met a member of its cluster yet, or is a guest that members refuse.
    * - "joining": the node is a member, but is still copying partitions or comparing them with other replicas.
    * - "leaving": the node is transferring its data to other nodes before it leaves permanently.
    * - "online": all members are reachable.

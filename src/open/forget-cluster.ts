@@ -5,7 +5,9 @@ import { type IdentityHost, checkForgetting, clusterSlots, forgetCluster as dele
 import { pageClock } from "../browser/page-clock.ts";
 import { claimSlotOf } from "../browser/spare-slots.ts";
 import { deliverOutbox } from "../offline/last-delivery.ts";
-import { type Reopener, takeCourier, takeReopener } from "./open-store.ts";
+import { takeCouriers } from "./couriers.ts";
+import { forgetGuests } from "./forget-guests.ts";
+import { type Reopener, takeReopener } from "./open-store.ts";
 
 /** The time limits for reaching another member (REACH_MS) and for transferring the nodes' data (LEAVE_MS). */
 const REACH_MS = 8_000;
@@ -17,6 +19,9 @@ const LEAVERS_MAX = 8;
  * Deletes this browser's data for a cluster, for example at logout. Storage slots (one per node) that a tab is still
  * using are kept and listed in `held`. If no slot is held, the cache and the outbox are deleted too. Data in other
  * browsers is not affected.
+ *
+ * Guests' keys, grants, caches and outboxes are always deleted, and their stores close in all tabs. A guest that
+ * entered through a shared link is a new person afterwards.
  *
  * If this page has had the cluster open, it first delivers the outbox, and its nodes transfer their data to the other
  * members and leave. This takes at most 25 seconds. If the page has not had the cluster open, or no member is
@@ -35,15 +40,18 @@ export async function forgetCluster(
   options: IdentityHost = {},
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[]; readonly handedOver: boolean }> {
   checkForgetting(cluster, options);
-  const [courier, reopen] = [takeCourier(cluster), takeReopener(cluster)];
-  const isDelivered = await deliverOutbox(cluster, courier);
+  const [couriers, reopen] = [takeCouriers(cluster), takeReopener(cluster)];
+  const [isDelivered, areGuestsDelivered] = await Promise.all([
+    deliverOutbox(cluster, couriers.find(({ person }) => person === undefined)?.open),
+    forgetGuests(cluster, couriers),
+  ]);
   const before = reopen === undefined ? [] : ((await clusterSlots()).get(cluster) ?? []);
   if (reopen !== undefined) await leaveAll(cluster, reopen);
   const { deleted, held } = await deleteSlots(cluster, options);
   // A node that left has already deleted its own database, so it is missing from `deleted`.
   const all = new Set([...before, ...deleted].filter((slot) => !held.includes(slot)));
   // The outbox is kept as long as a tab holds a slot.
-  const handedOver = deleted.length === 0 && (isDelivered || held.length > 0);
+  const handedOver = areGuestsDelivered && deleted.length === 0 && (isDelivered || held.length > 0);
   return { deleted: [...all].sort((a, b) => a - b), held, handedOver };
 }
 

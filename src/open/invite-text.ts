@@ -1,10 +1,10 @@
 /**
  * Finds an invite link in a string, and undoes the changes that people, email clients and link scanners make to links.
- * This module knows only that a link has fields after its "#", one of which is a 43-character secret. Callers validate
- * the other fields.
+ * This module knows only that a link has fields after its "#", one of which is its credential: a 43-character secret,
+ * or a grant, which begins with its own length (`wire/grant.ts`). Callers validate the other fields.
  *
- * Limit: a link truncated exactly between two fields after its secret looks complete. New links therefore end with the
- * secret.
+ * Limit: a link truncated exactly between two fields after its credential looks complete. New links therefore end with
+ * the credential.
  */
 
 export interface FoundLink {
@@ -20,13 +20,16 @@ export interface LinkFault {
 
 const TEXT_LENGTH_MAX = 20_000;
 const WRAPPINGS_MAX = 4;
-const TRACE_OF_INVITE = /#([^#]*[?&;])?(cluster|secret)=/i;
-const ESCAPED_FIELD = /(cluster|secret)%(25)*3D|%(25)*26secret=/i;
+const TRACE_OF_INVITE = /#([^#]*[?&;])?((cluster|secret)=|grant=1[0-9a-f]{3}[\w-]{40})/i;
+const ESCAPED_FIELD = /(cluster|secret|grant)%(25)*3D|%(25)*26(secret|grant)=/i;
 const SEED_WITH_QUERY = /seeds=wss?:[^&]*\?/;
 /** Matches the secret field, allowing spaces anywhere. Trailing underscores are a chat program's italics markup. */
 const SECRET = /[#?&] ?s ?e ?c ?r ?e ?t ?=((?: ?[\w-]){43})_*(?![\w-])/;
-/** The possible last characters of 32 bytes in base64url. */
-const END_OF_SECRET = /[AEIMQUYcgkosw048]$/;
+/** Matches the name of the grant field, and captures the grant's length. */
+const GRANT_START = /[#?&] ?g ?r ?a ?n ?t ?=(?= ?1((?: ?[0-9a-f]){3}))/;
+const GRANT_LENGTH_MIN = 64;
+/** The possible last characters of base64url, by its length modulo 4. */
+const ENDS = [/$/, /^$/, /[AQgw]$/, /[AEIMQUYcgkosw048]$/];
 export const CUT_OFF: LinkFault = { fault: "its end is cut off" };
 
 /** `names` are the fields that the caller reads. Returns undefined if the input has no trace of an invite. */
@@ -51,14 +54,14 @@ export function findLink(text: string, names: readonly string[]): FoundLink | Li
 function unwrapped(given: string): string {
   // Quoted-printable email source ends its lines with "=". An address bar drops the line break that follows.
   const joined = given.replace(/=\s+|=(?!3D)/g, "");
-  let text = /cluster=3D.*secret=3D[\w-]{43}/.test(joined) ? joined.replaceAll("=3D", "=") : given;
+  let text = /cluster=3D.*(secret|grant)=3D[\w-]{43}/.test(joined) ? joined.replaceAll("=3D", "=") : given;
   for (let i = 0; i < WRAPPINGS_MAX; i++) {
     text = text
       .replace(/&(amp;|amp%3B|#0?38;|#x26;)+|\\u0026/gi, "&")
       // Two forms of Proofpoint's scanner.
       .replace(/^.*\/v3\/__(http\S+)__;.*/s, (_, link: string) => link.replace("*", "#"))
       .replace(/\bu=https?-3A__[^&]*/, (field) => field.replaceAll("-", "%").replaceAll("_", "/"));
-    if (SECRET.test(text) && TRACE_OF_INVITE.test(text)) break;
+    if (credentialsIn(text).length > 0 && TRACE_OF_INVITE.test(text)) break;
     const escaped = text.split("&").find((field) => ESCAPED_FIELD.test(field));
     // Other scanners embed the link in one query parameter of their own URL.
     const inner = escaped && /^[^#]*?=(https?[:%].*)/is.exec(escaped)?.[1];
@@ -76,28 +79,43 @@ function decoded(text: string, escapes: RegExp): string {
   return text.replace(escapes, (run) => new URLSearchParams(`=${run}`).get("")!);
 }
 
+/** The complete secret and the complete grant in a string. `value` may contain spaces. */
+function credentialsIn(text: string): { name: string; value: string; from: number; to: number }[] {
+  const length = Number.parseInt(GRANT_START.exec(text)?.[1]!.replaceAll(" ", "") ?? "0", 16);
+  const grant = new RegExp(`${GRANT_START.source}((?: ?[\\w-]){${length}})_*(?![\\w-])`);
+  return Object.entries({ secret: SECRET, ...(length >= GRANT_LENGTH_MIN && { grant }) }).flatMap(([name, pattern]) => {
+    const match = pattern.exec(text);
+    return match === null ? [] : { name, value: match.at(-1)!, from: match.index, to: match.index + match[0].length };
+  });
+}
+
 function linkIn(text: string, names: readonly string[]): FoundLink | LinkFault {
-  const match = SECRET.exec(text);
-  if (match === null) return faultOfSecret(text);
-  const secret = match[1]!;
-  // A secret with spaces and an invalid last character was truncated, then filled up by the words after the link.
-  if (secret.includes(" ") && !END_OF_SECRET.test(secret)) return CUT_OFF;
-  const tail = tailIn(text.slice(match.index + match[0].length), names);
+  const [credential, second] = credentialsIn(text);
+  if (credential === undefined) return faultOfCredential(text);
+  if (second !== undefined) return { fault: "it has both a secret and a grant" };
+  const { name, value, from, to } = credential;
+  // A value with spaces and an invalid last character was truncated, then filled up by the words after the link.
+  if (value.includes(" ") && !ENDS[value.replaceAll(" ", "").length % 4]!.test(value)) return CUT_OFF;
+  const tail = tailIn(text.slice(to), names);
   if (typeof tail !== "string") return tail;
-  const link = `${text.slice(0, match.index + 1)}secret=${secret}${tail}`.replaceAll(" ", "");
+  const link = `${text.slice(0, from + 1)}${name}=${value}${tail}`.replaceAll(" ", "");
   const fragment = link.slice(link.lastIndexOf("#") + 1);
   const fields = new URLSearchParams(fragment.replace(/^(\/[^?]*|[^=?]*)\?/, ""));
-  if (["cluster", "secret"].some((name) => fields.getAll(name).length > 1))
-    return { fault: "it names two clusters or two secrets" };
+  if (["cluster", name].some((field) => fields.getAll(field).length > 1))
+    return { fault: `it names two clusters or two ${name}s` };
+  // A page may have a `grant` field of its own, which is no credential.
+  if (name === "secret") fields.delete("grant");
   return {
     page: /https?:\/\/[^#]+(?=#)/i.exec(link)?.[0].replace(/^\w+/, (scheme) => scheme.toLowerCase()) ?? "",
     fields,
   };
 }
 
-function faultOfSecret(text: string): LinkFault {
+function faultOfCredential(text: string): LinkFault {
   if (/(CLUSTER|SECRET)=/.test(text)) return { fault: "its letters were changed to capitals" };
   if (/…|\.\.\./.test(text)) return { fault: "a part of it was replaced by dots" };
+  const [, grant = "", length = "", stray] = /grant=(1([0-9a-f]{3})[\w-]*)([^\w -]+\w)?/.exec(text) ?? [];
+  if (stray !== undefined || grant.length > Number.parseInt(length, 16)) return { fault: "its grant was changed" };
   return /secret=([\w-]{44}|[\w-]*[^\w -]+\w)/.test(text) ? { fault: "its secret was changed" } : CUT_OFF;
 }
 

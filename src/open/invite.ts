@@ -1,22 +1,25 @@
 /**
  * Invite links. The invite is in the URL's fragment, which browsers never send to a server:
  *
- *     #cluster=ID [&seeds=ADDRESS … | &same-browser] [&found] [&light] &secret=BASE64URL
+ *     #cluster=ID [&seeds=ADDRESS … | &same-browser] [&found] [&light] [&seal=BASE64URL] &secret=BASE64URL
+ *     #cluster=ID [&seeds=ADDRESS … | &same-browser] [&seal=BASE64URL] &grant=GRANT
  *
- * Without `seeds`, the server is the one that served the page. The secret comes last so that a truncated link is
- * detected. Other fields and a path, as in `#/shop?cluster=…`, belong to the page.
+ * Without `seeds`, the server is the one that served the page. The secret or grant comes last so that a truncated link
+ * is detected. Other fields and a path, as in `#/shop?cluster=…`, belong to the page.
  */
 
-import type { Invite } from "../api.ts";
+import type { GuestInvite, Invite } from "../api.ts";
 import { TabringError } from "../base/errors.ts";
 import { SAME_BROWSER } from "../browser/same-browser-room.ts";
-import { type Kind, isPlain, kind, parseArgument } from "../driver/arguments.ts";
+import { InvalidArgumentError, type Kind, isPlain, kind, parseArgument } from "../driver/arguments.ts";
 import { findLink } from "./invite-text.ts";
 import { isLoopback, isServerAddress } from "../wire/signaling-news.ts";
 
 const CLUSTER = /^[A-Za-z0-9_-]{1,64}$/;
 const SECRET = /^[A-Za-z0-9_-]{43}$/;
-const FIELDS = ["cluster", "seeds", SAME_BROWSER, "found", "secret", "light"];
+const FIELDS = ["cluster", "seeds", SAME_BROWSER, "found", "secret", "light", "seal", "grant"];
+/** The name of a secret, key or grant in a URL, however it is escaped, with the start of its value. */
+const CREDENTIAL = /(secret|seal|grant)(=|%(25)*3D)[\w%=-]{43}/i;
 
 const LINK = kind("a string or a URL", (given) => typeof given === "string" || given instanceof URL);
 const PAGE: Kind = {
@@ -30,14 +33,23 @@ const PAGE: Kind = {
   },
 };
 
-export const INVITE: Kind = {
-  wanted: "an invite with `cluster`, `secret` and `seeds`, such as `store.invite`",
+const ANY_INVITE: Kind = {
+  wanted: "an invite with `cluster`, `seeds` and either `secret` or `grant`, such as `store.invite`",
   own: (given) => {
     if (!isPlain(given) || !Array.isArray(given["seeds"])) return undefined;
-    const { cluster, secret, found, light } = given;
-    const seeds = given["seeds"].map(String);
-    if (typeof cluster !== "string" || typeof secret !== "string") return undefined;
-    return faultOf({ cluster, secret, seeds }) === undefined ? { cluster, secret, seeds, found, light } : undefined;
+    const { cluster, secret = "", grant, seal, found, light } = given;
+    if ([cluster, secret, grant ?? "", seal ?? ""].some((field) => typeof field !== "string")) return undefined;
+    const invite = { cluster, secret, seeds: given["seeds"].map(String), grant, seal, found, light } as Invite;
+    return faultOf(invite) === undefined ? invite : undefined;
+  },
+};
+
+/** A server's invite. It drops the sealing key, which a server must not keep or print. */
+export const INVITE: Kind = {
+  wanted: "an invite with `cluster`, `secret` and `seeds`, such as a member's `store.invite`",
+  own: (given, of) => {
+    const { cluster, secret, seeds, found, light } = (ANY_INVITE.own(given, of) ?? {}) as Partial<Invite>;
+    return secret ? { cluster, secret, seeds, found, light } : undefined;
   },
 };
 
@@ -63,7 +75,8 @@ export class DamagedInviteError extends TabringError {
  * invite. Accepts the links that `inviteLink` creates and that the server prints.
  *
  * The result has `shared` set. It also has `light` and `cache` set if the link asks for a light client, or if this page
- * was served over plain HTTP, where browsers support only light clients.
+ * was served over plain HTTP, where browsers support only light clients. For a guest link, the result has `grant`, and
+ * its `secret` is empty.
  *
  * Links that were mangled in transit are repaired. This covers surrounding punctuation or words, line breaks, `&amp;`,
  * percent-encoding, and wrapping by a link scanner.
@@ -82,49 +95,89 @@ export function parseInvite(link: string | URL): Invite | undefined {
   const { page, fields } = found;
   const named = [...fields.getAll("seeds"), ...(fields.has(SAME_BROWSER) ? [SAME_BROWSER] : [])];
   const seeds = named.length > 0 ? named : [serverOf(page)];
-  const invite = { cluster: fields.get("cluster") ?? "", secret: fields.get("secret") ?? "", seeds, shared: true };
+  const invite: Invite = {
+    cluster: fields.get("cluster") ?? "",
+    secret: fields.get("secret") ?? "",
+    seeds,
+    shared: true,
+    ...Object.fromEntries([...fields].filter(([name]) => name === "grant" || name === "seal")),
+  };
   const fault = faultOf(invite);
   if (fault !== undefined) throw new DamagedInviteError(fault);
+  if (invite.grant !== undefined) return invite;
   if (fields.has("light") || globalThis.isSecureContext === false) return { ...invite, light: true, cache: true };
   return fields.has("found") ? { ...invite, found: true } : invite;
 }
 
 /**
  * Returns the URL `page` with the invite in its fragment. The page's own path and fields in the fragment are kept, and
- * any earlier invite is replaced. Anyone who has the link can read and change all data. The link for a cluster without
- * a server works only in this browser.
+ * any earlier invite is replaced. Anyone who has a link with the secret can read and change all data; pass the result
+ * of `store.grant` to create a guest link instead. The link for a cluster without a server works only in this browser.
  *
- * Throws an `InvalidArgumentError` if `invite` is incomplete or `page` is not an absolute URL.
+ * Throws an `InvalidArgumentError` if `invite` is incomplete, if `page` is not an absolute URL, or if a guest link
+ * would reveal a secret that is elsewhere in `page`.
  *
  * ```ts
  * const link = inviteLink(store.invite, location.href);
  * const forPhones = inviteLink({ ...store.invite, light: true }, "http://192.168.1.7:8787/");
  * ```
  */
-export function inviteLink(invite: Invite, page: string | URL): URL {
+export function inviteLink(invite: Invite | GuestInvite, page: string | URL): URL {
   const nothing = "No link was created.";
-  const { cluster, secret, seeds, found, light } = parseArgument<Invite>("The invite", invite, INVITE, nothing);
+  const parsed = parseArgument<Invite>("The invite", invite, ANY_INVITE, nothing);
+  const { cluster, secret, grant, seal, seeds, found, light } = parsed;
   const url = parseArgument<URL>("The page of inviteLink", page, PAGE, nothing);
   const own = serverOf(url.href);
   const places = [...new Set(seeds.map((seed) => seenFrom(url, seed)))];
+  if (grant) removeMangledInvite(url);
   const { path, query } = fragmentOf(url.href);
   const fields = [
-    ...query.split("&").filter((field) => field !== "" && !FIELDS.includes(field.split("=")[0]!)),
+    ...pageFields(query, grant !== undefined),
     `cluster=${cluster}`,
     ...(places.every((seed) => seed === own) ? [] : places).map((seed) =>
       seed === SAME_BROWSER ? seed : `seeds=${encodeURIComponent(seed)}`,
     ),
-    ...(found === true ? ["found"] : []),
-    ...(light === true ? ["light"] : []),
-    `secret=${secret}`,
+    ...(found === true && !grant ? ["found"] : []),
+    ...(light === true && !grant ? ["light"] : []),
+    ...(seal ? [`seal=${seal}`] : []),
+    grant ? `grant=${grant}` : `secret=${secret}`,
   ];
   url.hash = (path === "" ? "" : `${path}?`) + fields.join("&");
   return url;
 }
 
-function faultOf({ cluster, secret, seeds }: Invite): string | undefined {
+/** Next to a secret, a page may keep a short `grant` field of its own. */
+function pageFields(query: string, isGuest: boolean): string[] {
+  const isOwn = (field: string) =>
+    !FIELDS.includes(field.split("=")[0]!) || (!isGuest && /^grant=.{0,40}$/.test(field));
+  return query.split("&").filter((field) => field !== "" && isOwn(field));
+}
+
+/**
+ * The page may have been opened with a mangled link, as in `&amp;secret=…`. Such a field looks like one of the page's
+ * own, and a guest link that kept it would give the secret away.
+ */
+function removeMangledInvite(url: URL): void {
+  const hasCredential = (text: string) =>
+    CREDENTIAL.test(text.replaceAll("%20", "")) || findLink(text, FIELDS) !== undefined;
+  const { path, query } = fragmentOf(url.href);
+  if (hasCredential(`#${path}?${pageFields(query, true).join("&")}`)) url.hash = hasCredential(`#${path}`) ? "" : path;
+  if (hasCredential(url.pathname + url.search))
+    throw new InvalidArgumentError(
+      "The page of inviteLink has an invite or a secret before its #, which a guest link would reveal. " +
+        "No link was created. Pass the page's plain address.",
+    );
+}
+
+function isGrant(text: string): boolean {
+  return /^1[0-9a-f]{3}[\w-]{60,}$/.test(text) && text.length === Number.parseInt(text.slice(1, 4), 16);
+}
+
+function faultOf({ cluster, secret, grant, seal, seeds }: Invite): string | undefined {
   if (!CLUSTER.test(cluster)) return "the cluster's id is missing or not valid";
-  if (!SECRET.test(secret)) return "the secret is missing or not valid";
+  if (grant === undefined && !SECRET.test(secret)) return "the secret is missing or not valid";
+  if (grant !== undefined && (secret !== "" || !isGrant(grant))) return "the grant is not valid";
+  if (seal !== undefined && !SECRET.test(seal)) return "the sealing key is not valid";
   if (seeds.join() === SAME_BROWSER || seeds.every(isServerAddress)) return undefined;
   return "the server's address is missing or not valid";
 }

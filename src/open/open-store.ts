@@ -3,14 +3,13 @@
  * `page-store.ts` runs a node on them. If a step fails, everything opened before it is closed again.
  */
 
-import type { Invite, LocalStoreOptions, OpenStoreOptions } from "../api.ts";
+import type { GuestStoreOptions, Invite, LocalStoreOptions, OpenStoreOptions } from "../api.ts";
 import { toHex } from "../base/bytes.ts";
 import {
   type Identity,
   claimFounding,
   claimIdentity,
   assertCluster,
-  assertLocks,
   assertPage,
   discardIdentity,
   localSecret,
@@ -34,57 +33,23 @@ import {
   parametersFault,
   parametersFrom,
 } from "../core/protocol/config.ts";
-import { StorageError, WrongSecretError } from "../base/errors.ts";
+import { WrongSecretError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { Journal } from "../driver/journal.ts";
 import { onDemand } from "../driver/on-demand.ts";
-import type { Storage } from "../driver/ports.ts";
 import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";
 import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
-import { SharedStores } from "./shared-stores.ts";
+import { addCourier } from "./couriers.ts";
+import { lightParts } from "./light-parts.ts";
+import { newCluster, parseSecret, random } from "./secret.ts";
+import { SharedStores, untilAborted } from "./shared-stores.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { TabringStore } from "../store.ts";
 
+export { newCluster, parseSecret };
+
+const guestCode = onDemand("guests", () => import("./open-guest.ts"));
 const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
-
-/** Random bytes are fetched in batches: each put needs 16, and fetching 16 costs as much as fetching thousands. */
-const RANDOM_BYTES = 4_096;
-let unused = new Uint8Array();
-
-function random(bytes: number): Uint8Array<ArrayBuffer> {
-  if (unused.length < bytes) unused = crypto.getRandomValues(new Uint8Array(Math.max(bytes, RANDOM_BYTES)));
-  const taken = unused.slice(0, bytes);
-  unused = unused.fill(0, 0, bytes).subarray(bytes);
-  return taken;
-}
-
-/**
- * Decodes a base64url secret to its 32 bytes. Returns undefined if the string is not a valid secret. Never throws.
- *
- * ```ts
- * const isValid = parseSecret(newCluster().secret) !== undefined;
- * ```
- */
-export function parseSecret(text: string): Uint8Array | undefined {
-  if (typeof text !== "string" || !/^[A-Za-z0-9_-]{43}$/.test(text)) return undefined;
-  const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
-  return Uint8Array.from(binary, (character) => character.charCodeAt(0));
-}
-
-/**
- * Generates a random id and secret for a new cluster. Never throws.
- *
- * ```ts
- * const store = await openStore({ ...newCluster(), seeds: ["wss://example.org/signal"], found: true });
- * ```
- */
-export function newCluster(): { cluster: string; secret: string } {
-  const secret = btoa(String.fromCharCode(...random(32)))
-    .replaceAll("+", "-")
-    .replaceAll("/", "_")
-    .replace(/=+$/, "");
-  return { cluster: toHex(random(8)), secret };
-}
 
 const stores = new SharedStores<TabringStore>();
 
@@ -98,19 +63,6 @@ export function takeReopener(cluster: string): Reopener | undefined {
   const reopener = reopeners.get(cluster);
   reopeners.delete(cluster);
   return reopener;
-}
-
-/**
- * One function per cluster that opens a light client on the outbox. It uses the invite of this page's last store that
- * had an outbox.
- */
-const couriers = new Map<string, () => Promise<TabringStore>>();
-
-/** Removes and returns the function that opens a light client to deliver a cluster's outbox, if this page has one. */
-export function takeCourier(cluster: string): (() => Promise<TabringStore>) | undefined {
-  const courier = couriers.get(cluster);
-  couriers.delete(cluster);
-  return courier;
 }
 
 /**
@@ -129,36 +81,50 @@ export function takeCourier(cluster: string): (() => Promise<TabringStore>) | un
  * - an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or `WrongSecretError` if an option
  *   is invalid;
  * - an `InsecureContextError` or `StorageError` if this page cannot run a node, for example over plain HTTP;
- * - a `NotReadyError` if the code for a light client cannot be loaded;
+ * - an `AccessError` if `grant` yields no grant, or the login's own error if this browser has no earlier grant;
+ * - a `NotReadyError` if the code for a light client or a guest cannot be loaded;
  * - the abort reason if `signal` aborts.
  */
-export function openStore(options: OpenStoreOptions | LocalStoreOptions): Promise<TabringStore>;
+export function openStore(options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions): Promise<TabringStore>;
 // Programs that use `Parameters<typeof openStore>` get the last signature, and rely on its `secret` and `seeds`.
 export function openStore(options: OpenStoreOptions): Promise<TabringStore>;
-export async function openStore(options: OpenStoreOptions | LocalStoreOptions): Promise<TabringStore> {
+export async function openStore(
+  options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions,
+): Promise<TabringStore> {
   const own = openOptions(options);
+  if ("grant" in own) return openGuest(own);
   const { cluster, light = false, signal } = own;
   const isLocal = own.secret === undefined && own.seeds === undefined;
   const withDefaults = isLocal
     ? { found: !light, shared: true, ...own, secret: newCluster().secret, seeds: [SAME_BROWSER] }
     : own;
+  if (parseSecret(withDefaults.secret) === undefined)
+    throw new WrongSecretError(
+      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. " +
+        "Ask for the whole invite link again.",
+    );
   const parameters = parseParameters(withDefaults);
   assertPage();
   const full = isLocal
     ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
     : withDefaults;
-  const name = JSON.stringify([cluster, full.secret, light]);
+  const name = JSON.stringify([cluster, full.secret, light, full.seal]);
   return stores.open(name, () => openOwn(full, parameters), full.shared === true, signal);
 }
 
+async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
+  const { signal, shared = false } = options;
+  parseParameters({ ...options, light: true });
+  assertPage();
+  signal?.throwIfAborted();
+  const identifying = guestCode().then((code) => code.identifyGuest(options));
+  const { name, open } = await untilAborted(identifying, signal);
+  return stores.open(name, open, shared, signal);
+}
+
 /** Throws if an option is out of range or contradicts another. Returns the parameters for creating the cluster. */
-function parseParameters(options: OpenStoreOptions): ClusterParameters {
+function parseParameters(options: Omit<OpenStoreOptions, "secret">): ClusterParameters {
   const { seeds } = options;
-  if (parseSecret(options.secret) === undefined)
-    throw new WrongSecretError(
-      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. " +
-        "Ask for the whole invite link again.",
-    );
   const parameters = parametersFrom(options.quorum ?? {});
   const fault =
     parametersFault(parameters) ??
@@ -190,9 +156,9 @@ function parseParameters(options: OpenStoreOptions): ClusterParameters {
 function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Promise<TabringStore> {
   const secret = parseSecret(options.secret)!;
   if (options.cache ?? options.light !== true)
-    couriers.set(options.cluster, () =>
-      PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
-    );
+    addCourier(options.cluster, "secret", {
+      open: () => PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
+    });
   const make: MakeOpening = (closeBecause, before) =>
     options.light === true
       ? lightOpening(options, secret)
@@ -200,16 +166,17 @@ function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Prom
   return PageStore.open(make, options.canaryMs);
 }
 
-function inviteOf({ cluster, secret, seeds }: OpenStoreOptions): Invite {
-  return { cluster, secret, seeds };
+function inviteOf({ cluster, secret, seeds, seal }: OpenStoreOptions): Invite {
+  return { cluster, secret, seeds, ...(seal && { seal }) };
 }
 
 function transportOf(
   self: NodeId,
   { cluster, seeds, iceServers }: OpenStoreOptions,
   secret: Uint8Array,
+  nodeKey?: Identity["nodeKey"],
 ): LateTransport {
-  return new LateTransport({ self, cluster, secret, seeds: [...seeds], iceServers, random, clock: pageClock });
+  return new LateTransport({ self, cluster, secret, nodeKey, seeds: [...seeds], iceServers, random, clock: pageClock });
 }
 
 async function memberOpening(
@@ -248,7 +215,7 @@ async function memberOpening(
       ...cacheLimits(),
       storage: new Journal(database, pageClock),
       device: options.cache === false || spare ? undefined : new DeviceDatabase(options.cluster),
-      transport: transportOf(identity.node, options, secret),
+      transport: transportOf(identity.node, options, secret, identity.nodeKey),
       clock: pageClock,
       random,
       zone: options.zone ?? (await profileZone()),
@@ -283,32 +250,15 @@ async function askToPersist(): Promise<void> {
   }
 }
 
-const NO_DISK: Storage = {
-  open: () => Promise.resolve(),
-  read: (reads) => Promise.resolve(reads.map(() => undefined)),
-  commit: () => Promise.reject(new StorageError("A light client has no disk. Nothing was written.")),
-  scan: () => Promise.resolve({ entries: [], done: true }),
-  close: () => Promise.resolve(),
-};
-
-/** A light client gets a new node id each time it opens, and has no replica, lock or zone. */
+/** A light client gets a new node id each time it opens. */
 async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
-  // The tabs of one browser discover each other through Web Locks.
-  if (options.seeds.includes(SAME_BROWSER)) await assertLocks();
   const node = lightId(toHex(random(16)));
   const parts: StoreParts = {
+    ...(await lightParts(options)),
     node,
-    cluster: options.cluster,
     invite: inviteOf(options),
-    storage: NO_DISK,
     device: options.cache === true ? new DeviceDatabase(options.cluster) : undefined,
     transport: transportOf(node, options, secret),
-    clock: pageClock,
-    random,
-    zone: "light",
-    expects: options.quorum,
-    inTurnOfTabs,
-    light: true,
   };
   return { parts, found: undefined };
 }

@@ -59,14 +59,14 @@ export class SharedStores<Opened extends Pick<Store, "close" | "status">> {
 }
 
 /** Calls `giveUp` synchronously on abort, because the next `open` may follow in the same turn. */
-function untilAborted<Value>(
+export function untilAborted<Value>(
   work: Promise<Value>,
   signal: AbortSignal | undefined,
-  giveUp: () => unknown,
+  giveUp?: () => unknown,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
     const abort = (): void => {
-      giveUp();
+      giveUp?.();
       reject(asError(signal?.reason));
     };
     signal?.addEventListener("abort", abort);

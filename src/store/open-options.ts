@@ -1,6 +1,6 @@
 /** Validates and copies the options of `openStore`, so that the caller may modify its object while the store opens. */
 
-import type { LocalStoreOptions, OpenStoreOptions } from "../api.ts";
+import type { GuestStoreOptions, LocalStoreOptions, OpenStoreOptions } from "../api.ts";
 import { TabringError } from "../base/errors.ts";
 import {
   ANY,
@@ -9,6 +9,8 @@ import {
   type Kinds,
   SIGNAL,
   TEXT,
+  isPlain,
+  kind,
   oneOf,
   parseArgument,
   parseOptions,
@@ -33,11 +35,18 @@ const SEEDS: Kind = {
       : undefined,
 };
 
+export const GRANT_SOURCE = kind(
+  "a grant as a string, or a function that fetches one",
+  (given) => typeof given === "string" || typeof given === "function",
+);
+
 /** Ranges, the secret and the cluster's id are checked where they are used. */
-const OPEN: Kinds<OpenStoreOptions> = {
+const OPEN: Kinds<OpenStoreOptions & Pick<GuestStoreOptions, "grant">> = {
   cluster: TEXT,
   secret: ANY,
   seeds: SEEDS,
+  grant: GRANT_SOURCE,
+  seal: kind("a key from `newSealKey`", (given) => typeof given === "string" && /^[\w-]{43}$/.test(given)),
   found: FLAG,
   ...memberOptions(NOTHING),
   capacity: ANY,
@@ -53,9 +62,19 @@ const OPEN: Kinds<OpenStoreOptions> = {
 };
 
 /** If `secret` and `seeds` are omitted, both stay undefined, and the cluster is local to this browser. */
-export function openOptions(given: OpenStoreOptions | LocalStoreOptions): OpenStoreOptions | LocalStoreOptions {
-  const options = parseOptions("openStore", given, OPEN, NOTHING, "refused");
+export function openOptions(given: unknown): OpenStoreOptions | LocalStoreOptions | GuestStoreOptions {
+  // Without this test, a missing grant would silently open a new cluster in this browser.
+  const isGuest = isPlain(given) && "grant" in given && !given["secret"];
+  // The result of `store.grant` can be passed as it is.
+  const kinds = isGuest ? { ...OPEN, id: ANY, expiresAt: ANY, person: ANY } : OPEN;
+  const options = parseOptions("openStore", given, kinds, NOTHING, "refused");
   parseArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);
-  if (options.secret !== undefined) parseArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);
+  if (isGuest) parseArgument("The option `grant` of openStore", options.grant, GRANT_SOURCE, NOTHING);
+  if ("grant" in options && (!isGuest || options.light === false))
+    throw new InvalidClusterOptionsError(
+      `A guest is a light client without the secret. ${NOTHING} Omit \`grant\`, or \`secret\` and \`light\`.`,
+    );
+  if (isGuest || options.secret !== undefined)
+    parseArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);
   return options;
 }

@@ -2,6 +2,7 @@
 
 import type { Invite, Merge, StoreStatus } from "../api.ts";
 import type { Prng } from "../base/prng.ts";
+import type { GuestStanding } from "../core/access/guest-protocol.ts";
 import type { View } from "../core/membership/membership.ts";
 import { type Config, LIGHT_LINKS_MAX, defaultConfig } from "../core/protocol/config.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
@@ -10,6 +11,7 @@ import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver } from "../driver/driver.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
+import type { GuestHost } from "./access/guest-host.ts";
 
 /** A transport that can simulate network partitions, and that reports the state of its server connection. */
 export interface StoreTransport extends Transport {
@@ -18,6 +20,8 @@ export interface StoreTransport extends Transport {
   readonly seedState: StoreStatus["seed"];
   /** Set while the lazy chunk for links cannot be loaded. */
   readonly loadError?: Error | undefined;
+  /** Set while a server refuses this node, for example because it is full. */
+  readonly serverRefusal?: Error | undefined;
   /** See `StoreStatus.rtcRefusal`. */
   readonly rtcRefusal?: string | undefined;
   readonly relayedPeers?: number;
@@ -58,12 +62,37 @@ export interface Spares {
   close(): Promise<void>;
 }
 
+/** How a store drives its guest. `access/guest.ts` implements and documents it. */
+export interface StoreGuest extends GuestHost {
+  readonly verdict: Error | undefined;
+  start(store: RunningStore): void;
+  stop(): Promise<void>;
+  status(base: StoreStatus): StoreStatus;
+  onStanding(standing: GuestStanding): void;
+  onStatus(): void;
+}
+
+/** What a guest uses of its store. */
+export interface RunningStore {
+  readonly host: StoreHost;
+  /** See `membership/refusals.ts`. */
+  readonly refusals: Readonly<Record<"verdict" | "otherVersion" | "otherParameters", Error | undefined>> & {
+    clear(): void;
+  };
+  /** Closes the store permanently. */
+  close(why: string): void;
+}
+
 /** The environment of a store's node. `openStore` builds it for a page, and `MemoryCluster` for tests. */
 export interface StoreParts extends Configured {
   readonly node: NodeId;
   readonly cluster: string;
   /** What others need to open the cluster; undefined in tests. */
   readonly invite?: Invite;
+  /** The secret with which grants are issued, if there is no `invite`. */
+  readonly secretBytes?: Uint8Array | undefined;
+  /** Makes this light client a guest. */
+  readonly guest?: StoreGuest | undefined;
   readonly storage: Storage;
   readonly transport: StoreTransport;
   readonly clock: Clock;
@@ -110,6 +139,8 @@ export function configOf(parts: StoreParts): Config {
 export interface StoreHost {
   readonly parts: () => StoreParts;
   readonly driver: () => Driver;
+  /** Undefined unless this store is a guest. */
+  readonly guest: () => GuestHost | undefined;
   /** Random numbers for plans. */
   readonly random: () => Prng;
   /** The wall clock of the node. */

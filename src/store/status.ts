@@ -176,8 +176,9 @@ export function statusOf(
   let [state, reason] = stateWithReason();
   if (dormant > 0 && state !== "closed")
     reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
-  const { loadError, rtcRefusal } = parts.transport;
+  const { loadError, rtcRefusal, serverRefusal } = parts.transport;
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
+  if (serverRefusal !== undefined && state !== "closed") reason += ` ${serverRefusal.message}`;
   if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
   if (diskRefusal !== undefined && state !== "closed") {
     if (state === "online") state = "degraded";

@@ -1,6 +1,6 @@
 /** The nodes of `tabring/testing`: real stores with in-memory links and disks, and their network partitions. */
 
-import type { Store } from "../api.ts";
+import type { Login, Store } from "../api.ts";
 import { Prng } from "../base/prng.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -8,17 +8,36 @@ import { toHex } from "../base/bytes.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
+import { Credentials } from "../store/access/credentials.ts";
+import { Guest } from "../store/access/guest.ts";
+import { MemoryKeyring } from "../store/access/keyring.ts";
 import type { StoreTransport } from "../store/parts.ts";
 import { TabringStore } from "../store.ts";
 import type { TestClock } from "./test-clock.ts";
 
 const CLUSTER = "test";
+const SECRET = new Uint8Array(32);
+
+export interface TestNodeOptions {
+  readonly light?: boolean;
+  readonly cache?: boolean;
+  readonly grant?: string | Login;
+  readonly sameBrowserAs?: number;
+}
+
+/** What the tabs of one browser share. */
+interface TestBrowser {
+  readonly zone: string;
+  readonly keyring: MemoryKeyring;
+  /** The cache and the outbox of each person, and under undefined those of the stores that have the secret. */
+  readonly devices: Map<string | undefined, MemoryDevice>;
+}
 
 interface TestNode {
   readonly id: NodeId;
   readonly disk: MemoryDisk;
-  /** Undefined for a store without a cache. */
-  readonly device: MemoryDevice | undefined;
+  readonly options: TestNodeOptions;
+  readonly browser: TestBrowser;
   readonly light: boolean;
   readonly transport: MemoryTransport;
   /** The nodes that `store.faults` has partitioned this node from. */
@@ -39,22 +58,33 @@ export class TestNodes {
   }
 
   /**
-   * Opens a new store or reopens a closed one. As in a page, only a member that has not departed keeps its identity.
+   * Reopens the closed store at the index `at`, or adds a store if `at` is undefined. As in a page, only a member that
+   * has not departed keeps its node id.
    */
-  async open(
-    index: number,
-    asked: { light?: boolean; cache?: boolean; found?: ClusterParameters } = {},
-  ): Promise<Store> {
+  async open(at: number | undefined, asked: TestNodeOptions & { found?: ClusterParameters } = {}): Promise<Store> {
     const clock = this.#clock;
     const random = (count: number) => Uint8Array.from({ length: count }, () => this.#prng.below(256));
-    const before = this.#nodes[index];
-    const light = before?.light ?? asked.light ?? false;
-    const { id, disk } =
-      before?.hasDeparted === false && !light ? before : { id: toHex(random(16)) as NodeId, disk: new MemoryDisk() };
-    const secret = new Uint8Array(32);
-    const transport = new MemoryTransport(this.#hub, { self: id, cluster: CLUSTER, secret, clock, random });
-    const device = before ? before.device : (asked.cache ?? !light) ? new MemoryDevice() : undefined;
-    const node: TestNode = { id, disk, device, light, transport, cut: "none", hasDeparted: false };
+    const before = this.#nodes[at ?? -1];
+    const options = before?.options ?? asked;
+    const { grant, light = grant !== undefined, cache = !light || grant !== undefined } = options;
+    const browser: TestBrowser = (before ?? this.#nodes[asked.sameBrowserAs ?? -1])?.browser ?? {
+      zone: `device-${this.#nodes.length}`,
+      keyring: new MemoryKeyring(),
+      devices: new Map(),
+    };
+    const { zone, keyring, devices } = browser;
+    const guest =
+      grant === undefined ? undefined : new Guest(await Credentials.open({ grant, keyring, cache, random }));
+    // Other calls may have opened stores while the login was running.
+    if (at !== undefined && this.#nodes[at] !== before) return this.stores[at]!;
+    const index = at ?? this.#nodes.length;
+    const kept = before?.hasDeparted === false && !light ? before : undefined;
+    const link = guest?.newNode(random) ?? { self: kept?.id ?? (toHex(random(16)) as NodeId), secret: SECRET };
+    const [id, disk] = [link.self, kept?.disk ?? new MemoryDisk()];
+    const transport = new MemoryTransport(this.#hub, { ...link, cluster: CLUSTER, clock, random });
+    if (guest !== undefined) Object.defineProperty(transport, "present", { get: () => this.#openMembers() });
+    if (!devices.has(guest?.person)) devices.set(guest?.person, new MemoryDevice());
+    const node: TestNode = { id, disk, options, browser, light, transport, cut: "none", hasDeparted: false };
     const setCut = (cut: TestNode["cut"]): void => {
       node.cut = cut;
       this.#link();
@@ -66,9 +96,11 @@ export class TestNodes {
       transport: Object.assign(transport, { setCut, setServerCut: () => undefined, seedState: "none" as const }),
       clock,
       random,
-      zone: `device-${index}`,
+      zone,
+      guest,
+      secretBytes: SECRET,
       light,
-      device: device?.disk(),
+      device: cache ? devices.get(guest?.person)!.disk() : undefined,
       discard: async () => void (node.hasDeparted = true),
     });
     const shown = withLeaps<Store>(store, clock);
@@ -84,6 +116,11 @@ export class TestNodes {
   cut(groups: readonly (readonly number[])[]): void {
     this.#groups = groups;
     this.#link();
+  }
+
+  /** The members that a server would list in the cluster's room. */
+  #openMembers(): NodeId[] {
+    return this.#nodes.filter(({ id, light }) => !light && this.#hub.transports.has(id)).map(({ id }) => id);
   }
 
   /** Applies all partitions, and introduces nodes to the members that they can reach, as a server would. */

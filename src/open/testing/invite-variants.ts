@@ -2,7 +2,7 @@
 
 type Change = (link: string) => string;
 
-const inSecret = (link: string, text: string): string => link.replace(/secret=.{20}/, (start) => start + text);
+const inSecret = (link: string, text: string): string => link.replace(/(secret|grant)=.{20}/, (start) => start + text);
 const inFragment = (link: string, change: Change): string => link.replace(/(?<=#).*/, change);
 const scanned: Change = (link) => `https://scanner.test/?url=${encodeURIComponent(link)}&data=05%7C02&reserved=0`;
 
@@ -51,13 +51,13 @@ export const REPAIRED: Readonly<Record<string, Change>> = {
 
 /** Variants that lose information, each with a fragment of the expected error message. */
 export const REFUSED: Readonly<Record<string, readonly [Change, string]>> = {
-  "a cut in the secret": [(link) => link.replace(/(secret=.{40}).*/, "$1"), "cut off"],
-  "a cut and words": [(link) => link.replace(/(secret=.{40}).*/, "$1 see you"), "cut off"],
+  "a cut in the secret": [(link) => link.replace(/((secret|grant)=.{40}).*/, "$1"), "cut off"],
+  "a cut and words": [(link) => link.replace(/((secret|grant)=.{40}).*/, "$1 see you"), "cut off"],
   "a cut at the first &": [(link) => link.split("&")[0]!, "cut off"],
   "a cut in a later field": [(link) => `${link}&lig`, "cut off"],
-  "dots in the middle": [(link) => link.replace(/secret=.{20}/, "secret=…"), "dots"],
+  "dots in the middle": [(link) => link.replace(/(secret|grant)=.{20}/, "$1=…"), "dots"],
   capitals: [(link) => inFragment(link, (text) => text.toUpperCase()), "capitals"],
-  "a dash by autocorrection": [(link) => link.replace(/(secret=.{9})../, "$1–"), "secret was changed"],
+  "a dash by autocorrection": [(link) => link.replace(/((secret|grant)=.{9})../, "$1–"), "secret was changed"],
   "a letter too many": [(link) => inSecret(link, "x"), "secret was changed"],
   "a second link": [(link) => `${link} ${link.replace("cluster=", "cluster=x")}`, "two different links"],
 };

@@ -5,6 +5,7 @@ import { EXPORT, RESTORE, REWIND, STOPPABLE, isNotShared } from "../call-options
 import { NUMBER, TEXT, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { checkQuorum } from "../../driver/request.ts";
+import { assertNotGuest } from "../access/store-access.ts";
 import type { StoreHost } from "../parts.ts";
 
 type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "previewRewind" | "rewind">;
@@ -15,6 +16,7 @@ const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
 export function backupCalls(host: StoreHost): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
+    assertNotGuest(host, call);
     const nothing = "Nothing was changed.";
     const options = parseOptions<RewindOptions>(call, given, REWIND, nothing, isNotShared);
     checkQuorum("w", options.w, host.n());
@@ -28,6 +30,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
   };
   return {
     export(given) {
+      assertNotGuest(host, "export");
       const options = parseOptions("export", given, EXPORT, "Nothing was exported.", isNotShared);
       checkQuorum("w", options.w, host.n());
       host.assertOpen();
@@ -40,6 +43,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
       return (await archives()).verifyArchive(source, signal);
     },
     async restore(source, given) {
+      assertNotGuest(host, "restore");
       const options = parseOptions("restore", given, RESTORE, "Nothing was restored.", isNotShared);
       checkQuorum("w", options.w, host.n());
       host.assertOpen();

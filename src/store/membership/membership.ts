@@ -12,6 +12,7 @@ import type { Driver } from "../../driver/driver.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
 import { MembershipChangeError, nodeChange } from "./operator.ts";
+import { assertNotGuest } from "../access/store-access.ts";
 import type { StoreHost } from "../parts.ts";
 
 const changePlans = onDemand("plans", () => import("./change-plans.ts"));
@@ -56,6 +57,7 @@ export class StoreMembership {
   }
 
   async remove(node: string, options?: { force?: boolean }): Promise<void> {
+    assertNotGuest(this.#host, "remove");
     const change = operatorChange({ kind: "remove", node });
     const { force = false } = parseOptions("remove", options, FORCING, NOTHING_CHANGED, isNotShared);
     this.#host.assertOpen();
@@ -63,6 +65,7 @@ export class StoreMembership {
   }
 
   async goOnWithout(given: readonly string[]): Promise<void> {
+    assertNotGuest(this.#host, "goOnWithout");
     const nodes = parseArgument<string[]>("The argument of goOnWithout", given, TEXTS, NOTHING_CHANGED);
     this.#host.assertOpen();
     const node = this.#driver.inspect();

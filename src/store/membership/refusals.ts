@@ -2,12 +2,12 @@
  * Diagnoses why a node has not joined its cluster. A rejected handshake shows only that two nodes disagree, not which
  * of them is wrong, because anybody with a mistyped invite link can be in the room. So a wrong secret is reported only
  * once every node that might accept it has replied. Otherwise a slow link to a real member would be reported as a wrong
- * secret.
+ * secret. A guest's invalid grant is diagnosed in the same way.
  *
  * Limit: remembers the last {@link STRANGERS_MAX} nodes that have a different secret.
  */
 
-import { ParametersDifferError, ProtocolVersionError, WrongSecretError } from "../../base/errors.ts";
+import { AccessError, ParametersDifferError, ProtocolVersionError, WrongSecretError } from "../../base/errors.ts";
 import { worthGreeting } from "../../browser/light-ids.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { StoreHost } from "../parts.ts";
@@ -18,8 +18,8 @@ const STRANGERS_MAX = 1_024;
 export class Refusals {
   readonly #host: StoreHost;
   readonly #strangers = new Set<NodeId>();
-  #wrongSecret: WrongSecretError | undefined;
-  #otherVersion: ProtocolVersionError | undefined;
+  #wrongSecret: Error | undefined;
+  otherVersion: ProtocolVersionError | undefined;
   /** Comes from a member that has proved that it knows the secret, so it takes precedence over other rejections. */
   otherParameters: ParametersDifferError | undefined;
 
@@ -29,12 +29,18 @@ export class Refusals {
 
   note(error: Error, peer: NodeId | undefined): void {
     if (error instanceof ParametersDifferError) this.otherParameters = error;
-    if (error instanceof ProtocolVersionError) this.#otherVersion = error;
-    if (!(error instanceof WrongSecretError)) return;
+    if (error instanceof ProtocolVersionError) this.otherVersion = error;
+    if (!(error instanceof (this.#host.guest() ? AccessError : WrongSecretError))) return;
     this.#wrongSecret = error;
     if (peer === undefined) return;
     this.#strangers.add(peer);
     for (const oldest of this.#strangers) if (this.#strangers.size > STRANGERS_MAX) this.#strangers.delete(oldest);
+  }
+
+  /** Forgets the failed handshakes of a guest that has been admitted or has a new grant. */
+  clear(): void {
+    this.#wrongSecret = this.otherVersion = undefined;
+    this.#strangers.clear();
   }
 
   /** Whether the given node has rejected the secret, and has not completed a handshake since. */
@@ -55,15 +61,19 @@ export class Refusals {
 
   /** Like `verdict`, but after the timeout. By then, a connected tab that has reported no cluster knows of none. */
   get lastVerdict(): Error | undefined {
-    const { seedNode } = this.#host.parts().transport;
-    return this.otherParameters ?? this.#wrongSecretUnless((node) => node === seedNode || !this.#isLinked(node));
+    const { seedNode, serverRefusal } = this.#host.parts().transport;
+    return (
+      this.otherParameters ??
+      this.#wrongSecretUnless((node) => node === seedNode || !this.#isLinked(node)) ??
+      serverRefusal
+    );
   }
 
   /** Explains why no member was reached, for cases in which there is no `verdict`. */
   get whyNobody(): string {
     const { loadError, seedState } = this.#host.parts().transport;
     if (loadError !== undefined) return loadError.message;
-    if (this.#otherVersion !== undefined) return this.#otherVersion.message;
+    if (this.otherVersion !== undefined) return this.otherVersion.message;
     const silent = this.#undecided().filter((node) => !this.#isLinked(node)).length;
     if (silent > 0)
       return (
@@ -73,13 +83,14 @@ export class Refusals {
       );
     if (seedState === "connecting")
       return "No server responds at the addresses in `seeds`. Check the addresses and that the server is running.";
+    if (this.#host.guest()) return "No member of this cluster is online. Ask whoever invited you to open it.";
     return seedState === "connected"
       ? "The server responds, but no node of this cluster is online. " +
           "Open a page that has its data, or create it with `found: true`."
       : "No tab of this browser has this cluster open. Open one that has its data, or create it with `found: true`.";
   }
 
-  #wrongSecretUnless(mayAccept: (node: NodeId) => boolean): WrongSecretError | undefined {
+  #wrongSecretUnless(mayAccept: (node: NodeId) => boolean): Error | undefined {
     if (this.#wrongSecret === undefined) return undefined;
     // Without its server, this node does not know who else is there.
     const isOpen = this.#host.parts().transport.seedState === "connecting" || this.#undecided().some(mayAccept);

@@ -1,0 +1,127 @@
+/** Types for roles, grants and guests. */
+
+import type { GrantId, GuestRefusal } from "../core/access/guest-protocol.ts";
+import type { Person } from "../core/access/person.ts";
+import type { AccessAction } from "../core/access/rights.ts";
+import type { ReadWritePatterns, Role, RoleLimits } from "../core/access/role.ts";
+import type { NodeId } from "../core/protocol/identifiers.ts";
+
+export type { AccessAction, GrantId, GuestRefusal, Person, ReadWritePatterns, Role, RoleLimits };
+
+/** The options of {@link Store.grant}. */
+export interface GrantOptions {
+  /** The name of a role that was defined with `setRole`. */
+  readonly role: string;
+  /** How long the grant is valid, in milliseconds: at least 1,000. The expiry is rounded up to a whole second. */
+  readonly expiresMs: number;
+  /**
+   * A user id of your application. Whoever holds the grant is that user's person, on every device, so give it to that
+   * user only. Without `user`, each browser that opens the grant is a person of its own.
+   *
+   * An explicit undefined or null is rejected, so that a missing session cannot produce a grant.
+   */
+  readonly user?: string;
+  /** The values of `{scope}` in the role's patterns: up to 16 strings, each of 1 to 64 bytes without "/". */
+  readonly scope?: readonly string[] | undefined;
+}
+
+/** Everything a guest needs to open a cluster. Pass it to `inviteLink` or `openStore`. */
+export interface GuestInvite {
+  /** The cluster's id. */
+  readonly cluster: string;
+  /** The servers to connect to. See {@link OpenStoreOptions.seeds}. */
+  readonly seeds: readonly string[];
+  /** The credential that a guest presents instead of the secret. Its holder can read its role and scopes. */
+  readonly grant: string;
+  /** A key for sealed buckets. See {@link Invite.seal}. */
+  readonly seal?: string;
+}
+
+/** The result of {@link Store.grant}. It can be sent as JSON. */
+export interface Grant extends Omit<GuestInvite, "seal"> {
+  /** Identifies the grant for `revoke`. The id is not secret. The cluster does not list grants, so store it yourself. */
+  readonly id: GrantId;
+  /** When the grant expires, in milliseconds since 1970. */
+  readonly expiresAt: number;
+  /** The person of `user`. Absent if the grant names no user. */
+  readonly person?: Person;
+}
+
+/**
+ * Fetches a grant for the signed-in user from your application. The store calls it when it opens, before the grant
+ * expires, and after members have refused the grant.
+ *
+ * - Return null if nobody is signed in. The store then closes or does not open, and forgets the last grant.
+ * - Throw only if your server cannot be reached. The store then uses the last grant that this browser received, and
+ *   retries with backoff. `openStore` waits for the first call, so give your request a timeout.
+ *
+ * If a later grant names another user, the store closes. Each person has a separate cache and outbox.
+ */
+export type Login = () => LoginResult | Promise<LoginResult>;
+
+/** A grant, as a string or as returned by {@link Store.grant}; or null if nobody is signed in. */
+export type LoginResult = string | { readonly grant: string } | null;
+
+/** Whose access {@link Store.revoke} ends. */
+export type Revocation =
+  | {
+      /** A person, as in `author`, `guests()` or `personOf`. No grant admits this person again. */
+      readonly person: Person;
+    }
+  | {
+      /** A user id, as passed to `grant`. No grant admits this user again. */
+      readonly user: string;
+    }
+  | {
+      /** The `id` of a grant, or the grant itself. */
+      readonly grant: string;
+      /** Admits no new person with this grant, but keeps those who have already used it. Defaults to false. */
+      readonly keepGuests?: boolean | undefined;
+    };
+
+/** The result of {@link Store.setRole} and {@link Store.revoke}. */
+export interface AccessChangeReport {
+  /** The members that have not confirmed the change. Each applies the previous rules until the change reaches it. */
+  readonly unconfirmed: readonly NodeId[];
+}
+
+/** A role and its name. See {@link Store.roles}. */
+export interface NamedRole {
+  /** The name passed to `setRole`. */
+  readonly name: string;
+  /** The current definition. */
+  readonly role: Role;
+}
+
+/** One tab of a guest. See {@link Store.guests}. */
+export interface GuestInfo {
+  /** The tab's node id, which changes each time its store opens. */
+  readonly node: NodeId;
+  /** Identifies the guest across tabs and reloads. */
+  readonly person: Person;
+  /** The name of the role in the guest's grant. */
+  readonly role: string;
+  /** The scopes in the guest's grant. */
+  readonly scopes: readonly string[];
+  /** The id of the guest's grant. */
+  readonly grant: GrantId;
+}
+
+/** A guest's own grant, and what the members have decided about it. See {@link StoreStatus.guest}. */
+export interface GuestStatus extends Pick<GuestInfo, "role" | "scopes" | "grant"> {
+  /**
+   * The members' last decision, which stays while the guest is offline.
+   * - "pending": no member has decided yet, or the login is being asked to replace a refused grant.
+   * - "admitted": the guest has the rights of its role.
+   * - "revoked", "expired": this grant no longer gives access.
+   * - "invalid-grant": the grant was altered, belongs to another cluster, or predates the cluster's current secret.
+   * - "unknown-role", "too-many-links": the guest is refused for now, and keeps trying.
+   */
+  readonly access: "pending" | "admitted" | "invalid-grant" | GuestRefusal;
+  /** When the grant expires by the members' clocks, in milliseconds since 1970. */
+  readonly expiresAt: number;
+  /** False if the browser refused to store the guest's identity. After a reload, the guest may be a new person. */
+  readonly remembered: boolean;
+  /** Why the last call of the login failed. Undefined if it succeeded, or if there is no login. */
+  readonly loginFailure: string | undefined;
+}

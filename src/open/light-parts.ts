@@ -1,0 +1,28 @@
+/** The parts that light clients and guests have in common: neither has a replica, a lock or a zone. */
+
+import type { OpenStoreOptions } from "../api.ts";
+import { StorageError } from "../base/errors.ts";
+import { assertLocks } from "../browser/identity.ts";
+import { pageClock } from "../browser/page-clock.ts";
+import { SAME_BROWSER } from "../browser/same-browser-room.ts";
+import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
+import type { Storage } from "../driver/ports.ts";
+import type { StoreParts } from "../store/parts.ts";
+import { random } from "./secret.ts";
+
+const NO_DISK: Storage = {
+  open: () => Promise.resolve(),
+  read: (reads) => Promise.resolve(reads.map(() => undefined)),
+  commit: () => Promise.reject(new StorageError("A light client has no disk. Nothing was written.")),
+  scan: () => Promise.resolve({ entries: [], done: true }),
+  close: () => Promise.resolve(),
+};
+
+export async function lightParts(
+  options: Pick<OpenStoreOptions, "cluster" | "seeds" | "quorum">,
+): Promise<Omit<StoreParts, "node" | "transport">> {
+  const { cluster, seeds, quorum: expects } = options;
+  // The tabs of one browser discover each other through Web Locks.
+  if (seeds.includes(SAME_BROWSER)) await assertLocks();
+  return { cluster, storage: NO_DISK, clock: pageClock, random, zone: "light", expects, inTurnOfTabs, light: true };
+}

@@ -1,0 +1,92 @@
+/** Opens guests on the browser's own IndexedDB and channels. No member is online. */
+
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import type { GuestStoreOptions } from "../api.ts";
+import { issueGrant, personOfUser } from "../wire/grant.ts";
+import { forgetCluster } from "./forget-cluster.ts";
+import { openStore } from "./open-store.ts";
+import { newCluster, newSealKey } from "./secret.ts";
+
+let cluster: string;
+beforeEach(() => void ({ cluster } = newCluster()));
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await forgetCluster(cluster);
+});
+
+const secret = new Uint8Array(32);
+const grantOf = (role: string, user?: string) =>
+  issueGrant(
+    { cluster, secret },
+    { id: "f".repeat(20), role, scopes: [], person: user && personOfUser(cluster, user) },
+  );
+const databases = async () => (await indexedDB.databases()).filter(({ name }) => name?.includes(cluster));
+const offline = () => Promise.reject(new Error("offline"));
+const transition = (type: string) => window.dispatchEvent(new PageTransitionEvent(type, { persisted: true }));
+
+async function open(grant: GuestStoreOptions["grant"], options: Partial<GuestStoreOptions> = {}) {
+  const store = await openStore({ cluster, seeds: [], grant, shared: true, ...options });
+  onTestFinished(() => store.close());
+  return store;
+}
+
+test("links that open at once are one person, and share a store only if their grants are equal", async () => {
+  const stores = await Promise.all(["a", "a", "b", "b"].map((role) => open(grantOf(role))));
+  expect(new Set(stores.map(({ status }) => status.person)).size).toBe(1);
+  expect(new Set(stores.map(({ inspector }) => inspector)).size).toBe(2);
+  expect(stores.map(({ status }) => status.guest?.role)).toEqual(["a", "a", "b", "b"]);
+});
+
+test("one login function shares a store only while it returns the same user", async () => {
+  const users = ["ada", "ada", "bob"];
+  const login = () => grantOf("a", users.shift());
+  const [first, second, third] = [await open(login), await open(login), await open(login)];
+  expect(second.status.node).toBe(first.status.node);
+  expect(third.status.person).toBe(personOfUser(cluster, "bob"));
+});
+
+test("a guest's invite passes on a shared link and its sealing key, but no personal grant", async () => {
+  const [bare, grant, seal] = [{ cluster, secret: "", seeds: [] }, grantOf("a"), newSealKey()];
+  expect((await open(grant, { seal })).invite).toEqual({ ...bare, grant, seal });
+  expect((await open(grantOf("a", "ada"))).invite).toEqual(bare);
+  expect((await open(() => grant)).invite).toEqual(bare);
+});
+
+test("forgetCluster closes the guests, and leaves no database, person or login", async () => {
+  const stores = [await open(grantOf("a")), await open(() => grantOf("a", "ada"))];
+  expect(await databases()).toHaveLength(3);
+  expect(await forgetCluster(cluster)).toMatchObject({ handedOver: true });
+  await expect.poll(() => stores.map(({ status }) => status.state)).toEqual(["closed", "closed"]);
+  await expect(open(offline)).rejects.toThrow("offline");
+  expect(await databases()).toEqual([]);
+  expect((await open(grantOf("a"))).status.person).not.toBe(stores[0]!.status.person);
+});
+
+test("a restored page asks its login again, and stays closed if it was forgotten while it was away", async () => {
+  const login = vi.fn<() => string>(() => grantOf("a", "ada"));
+  const store = await open(login);
+  transition("pagehide");
+  transition("pageshow");
+  await expect.poll(() => [login.mock.calls.length, store.status.state]).toEqual([2, "waiting"]);
+  transition("pagehide");
+  await forgetCluster(cluster);
+  transition("pageshow");
+  await expect(store.ready()).rejects.toThrow("is closed");
+  expect(await databases()).toEqual([]);
+});
+
+test("a login that never returns can be aborted, and does not block the next store", async () => {
+  const controller = new AbortController();
+  const login = () => new Promise<never>(() => controller.abort(new Error("gave up")));
+  await expect(open(login, { signal: controller.signal })).rejects.toThrow("gave up");
+  expect((await open(() => grantOf("a", "ada"))).status.state).toBe("waiting");
+});
+
+test("without IndexedDB a guest opens, and reports that it is not remembered", async () => {
+  vi.spyOn(indexedDB, "open").mockImplementation(() => {
+    throw new DOMException("Denied.", "SecurityError");
+  });
+  const { status } = await open(grantOf("a"));
+  expect(status.guest?.remembered).toBe(false);
+  expect(status.reason).toContain("could not store");
+});

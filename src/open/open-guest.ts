@@ -1,0 +1,72 @@
+/** Opens a guest's store in a page. This is a lazy chunk, which only guests load. */
+
+import type { GuestStoreOptions } from "../api.ts";
+import { DeviceDatabase } from "../browser/device-database.ts";
+import { LateTransport } from "../browser/late-transport.ts";
+import { pageClock } from "../browser/page-clock.ts";
+import { Credentials } from "../store/access/credentials.ts";
+import { Guest } from "../store/access/guest.ts";
+import type { Keyring } from "../store/access/keyring.ts";
+import { addCourier } from "./couriers.ts";
+import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
+import { lightParts } from "./light-parts.ts";
+import { type Opening, PageStore } from "./page-store.ts";
+import { random } from "./secret.ts";
+
+const FORGOTTEN = "`forgetCluster` has deleted this guest's data";
+
+export interface IdentifiedGuest {
+  /** Callers may share a store only if their guests have the same name. */
+  readonly name: string;
+  readonly open: () => Promise<PageStore>;
+}
+
+/** Determines who the guest is. With a login, that takes a call even if the page already has a shared store. */
+export async function identifyGuest(options: GuestStoreOptions): Promise<IdentifiedGuest> {
+  const { cluster, grant, cache = true, seal } = options;
+  const keyring: Keyring = {
+    open: async (fresh) => (await updateKeyring(cluster, (record) => record, fresh))!,
+    update: (change) => updateKeyring(cluster, change),
+  };
+  const credentials = await Credentials.open({ grant, keyring, cache, random });
+  const { role, scopes } = credentials.grant;
+  const rights = JSON.stringify([credentials.person, role, scopes]);
+  const courier = () => PageStore.open(() => opening(options, new Guest(credentials.detached())), undefined);
+  return {
+    name: JSON.stringify([cluster, typeof grant === "string" ? grant : rights, seal]),
+    open() {
+      if (cache) addCourier(cluster, rights, { person: credentials.person, open: courier });
+      return openGuest(options, new Guest(credentials));
+    },
+  };
+}
+
+function openGuest(options: GuestStoreOptions, guest: Guest): Promise<PageStore> {
+  return PageStore.open(async (closeBecause, before) => {
+    // A page in the back/forward cache misses the broadcast below.
+    if (before !== undefined) {
+      await guest.credentials.reload();
+      if (guest.credentials.isForgotten) throw new Error(FORGOTTEN);
+    }
+    const { parts, found } = await opening(options, guest);
+    const channel = new BroadcastChannel(guestDatabaseName(options.cluster));
+    channel.onmessage = () => closeBecause(FORGOTTEN);
+    return { parts: { ...parts, onClosed: () => channel.close() }, found };
+  }, undefined);
+}
+
+async function opening(options: GuestStoreOptions, guest: Guest): Promise<Opening> {
+  const { cluster, seeds, iceServers, seal, cache = true } = options;
+  const grant = guest.credentials.shareable;
+  const link = guest.newNode(random);
+  const parts = {
+    ...(await lightParts(options)),
+    node: link.self,
+    guest,
+    merges: options.merges,
+    invite: { cluster, secret: "", seeds, ...(grant && { grant }), ...(seal && { seal }) },
+    device: cache ? new DeviceDatabase(cluster, guest.person) : undefined,
+    transport: new LateTransport({ ...link, cluster, seeds: [...seeds], iceServers, random, clock: pageClock }),
+  };
+  return { parts, found: undefined };
+}

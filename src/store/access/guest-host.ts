@@ -1,0 +1,23 @@
+/** What the buckets, channels, tables and bindings of a guest's store know about the guest. */
+
+import type { AccessError } from "../../base/errors.ts";
+import type { Person } from "../../core/access/person.ts";
+import type { AccessAction, Rights } from "../../core/access/rights.ts";
+import type { OperationId } from "../../core/protocol/identifiers.ts";
+
+/** A store keeps the same `GuestHost`, and the same person, until it is closed permanently. */
+export interface GuestHost {
+  readonly person: Person;
+  /** The role and scopes in the current grant. A login can change both. */
+  readonly grant: { readonly role: string; readonly scopes: readonly string[] };
+  /** The last rights that a member confirmed, possibly during an earlier visit. Undefined if none ever has. */
+  readonly rights: Rights | undefined;
+  /** Set once access is revoked or has expired. An expired grant that a login can renew does not count. */
+  readonly ended: AccessError | undefined;
+  /** Why members would refuse this action: `ended`, the rights or the size. Unknown rights refuse nothing. */
+  refusal(action: AccessAction, target: string, bytes?: number): AccessError | undefined;
+  /** Maps an operation id to one that this guest may use. Deterministic and idempotent; keeps the SINGLE_USE suffix. */
+  operation(id: string): OperationId;
+  /** Calls the listener, never during a step of the node, after `rights` or `ended` has changed. */
+  onChange(listener: () => void): () => void;
+}

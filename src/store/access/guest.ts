@@ -1,0 +1,241 @@
+/**
+ * The access of a guest's store: its rights, the members' last decision, and the replacement of its grant. The checks
+ * here only make errors prompt and available offline. Members enforce the same rules.
+ *
+ * A guest runs between `start` and `stop`, and starts again when its page is restored.
+ */
+
+import { sha256 } from "@noble/hashes/sha2.js";
+import type { GuestStatus, StoreStatus } from "../../api.ts";
+import { toHex, utf8Encode } from "../../base/bytes.ts";
+import { AccessError } from "../../base/errors.ts";
+import { refusalError, rightsError, sizeError } from "../../core/access/access-errors.ts";
+import { type GuestRefusal, type GuestStanding, expiryOfGrant } from "../../core/access/guest-protocol.ts";
+import { type Person, guestId, operationPrefix } from "../../core/access/person.ts";
+import { type AccessAction, Rights } from "../../core/access/rights.ts";
+import { type NodeId, type OperationId, SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import { Listeners } from "../listeners.ts";
+import type { RunningStore, StoreGuest } from "../parts.ts";
+import type { Credentials } from "./credentials.ts";
+import { GrantRenewal, type LoginOutcome } from "./grant-renewal.ts";
+import type { GuestHost } from "./guest-host.ts";
+import { withGuestStatus } from "./guest-status.ts";
+
+/** How many members are dialled with a new grant, or after a refusal. The node dials the others that it needs. */
+const REDIALS_MAX = 3;
+const REDIAL_MS = 3_000;
+
+export class Guest implements StoreGuest {
+  readonly person: Person;
+  readonly credentials: Credentials;
+  rights: Rights | undefined;
+  readonly #listeners = new Listeners<{ change: undefined }>();
+  /** Undefined while stopped. */
+  #store: RunningStore | undefined;
+  #renewal: GrantRenewal | undefined;
+  /** The members' last decision about the current grant. */
+  #decision: "admitted" | "invalid-grant" | GuestRefusal | undefined;
+  /** Whether the login has had one chance to replace a refused grant. Until then, the refusal is not reported. */
+  #hasRetried = false;
+  #invalidGrant: AccessError | undefined;
+  #cancelRedial = (): void => undefined;
+  #notified = "";
+
+  constructor(credentials: Credentials) {
+    this.person = credentials.person;
+    this.credentials = credentials;
+    const { entry, presented } = credentials;
+    this.rights = entry.terms && new Rights(entry.terms);
+    this.#hasRetried = entry.revoked === presented;
+    if (this.#hasRetried) this.#decision = "revoked";
+  }
+
+  get grant(): GuestHost["grant"] {
+    return this.credentials.grant;
+  }
+
+  /** A new node id, and the credentials, in the form of a transport's options. */
+  newNode(random: (bytes: number) => Uint8Array) {
+    const guest = { key: this.credentials.key, grant: () => this.credentials.presented };
+    return { self: guestId(this.person, toHex(random(2))), guest };
+  }
+
+  start(store: RunningStore): void {
+    const { login, loginFailure } = this.credentials;
+    const isRestored = this.#renewal !== undefined;
+    this.#store = store;
+    this.#renewal = login && new GrantRenewal(login, store.host, (outcome) => this.#onLogin(outcome));
+    // In both cases, somebody else may be signed in by now.
+    if (isRestored || loginFailure !== undefined) this.#renewal?.request();
+  }
+
+  /** Resolves when the credentials are stored. */
+  stop(): Promise<void> {
+    this.#store = undefined;
+    this.#renewal?.stop();
+    this.#cancelRedial();
+    return this.credentials.flush();
+  }
+
+  /** Why members keep this guest out, permanently or for now. */
+  get verdict(): Error | undefined {
+    const access = this.#access;
+    if (access === "pending" || access === "admitted") return this.#store?.refusals.otherParameters;
+    return access === "invalid-grant" ? this.#invalidGrant : refusalError(access, this.grant.role);
+  }
+
+  get ended(): AccessError | undefined {
+    const access = this.#access;
+    const isFinal = access === "revoked" || (access === "expired" && this.credentials.login === undefined);
+    return isFinal ? refusalError(access, this.grant.role) : undefined;
+  }
+
+  refusal(action: AccessAction, target: string, bytes = 0): AccessError | undefined {
+    const { ended, rights } = this;
+    if (ended !== undefined || rights === undefined) return ended;
+    if (!rights.can(action, target)) return rightsError(rights, action, target);
+    return bytes > rights.limits.valueBytes ? sizeError(rights, action, target, bytes) : undefined;
+  }
+
+  operation(id: string): OperationId {
+    const prefix = operationPrefix(this.person);
+    if (id.startsWith(prefix)) return id as OperationId;
+    const suffix = id.endsWith(SINGLE_USE) ? SINGLE_USE : "";
+    // The id is hashed rather than truncated, because a caller's ids may differ in any one digit.
+    return ((prefix + toHex(sha256(utf8Encode(id)))).slice(0, 32 - suffix.length) + suffix) as OperationId;
+  }
+
+  onChange(listener: () => void): () => void {
+    return this.#listeners.add("change", listener, undefined);
+  }
+
+  /** Extends the status of a light client. */
+  status(base: StoreStatus): StoreStatus {
+    const { grant, isRemembered: remembered, loginFailure } = this.credentials;
+    const { role, scopes, id } = grant;
+    const own = { role, scopes, grant: id, expiresAt: expiryOfGrant(id), remembered, loginFailure };
+    const hasMetOlder = this.#store?.refusals.otherVersion !== undefined;
+    const obstacles = { verdict: this.verdict, isRefused: this.#isRefused, hasMetOlder };
+    return withGuestStatus({ ...base, person: this.person }, { ...own, access: this.#access }, obstacles);
+  }
+
+  /** A member has sent its decision. This runs during a step of the node. */
+  onStanding(standing: GuestStanding): void {
+    if (standing.type === "admitted") this.#onAdmitted(standing);
+    else this.#onRefused(standing.why);
+  }
+
+  /** Links have changed. Anybody can fail a handshake, so `Refusals` decides when the grant is certainly invalid. */
+  onStatus(): void {
+    if (this.#store === undefined || this.#decision === "revoked") return;
+    const { host, refusals } = this.#store;
+    const isLinked = this.#members().some((node) => host.driver().linkOf(node) !== undefined);
+    if (!isLinked && refusals.verdict instanceof AccessError) {
+      this.#invalidGrant = refusals.verdict;
+      this.#onRefused("invalid-grant");
+    }
+  }
+
+  get #isRefused(): boolean {
+    return this.#decision !== undefined && this.#decision !== "admitted";
+  }
+
+  /** Whether another grant could end the refusal. */
+  get #needsGrant(): boolean {
+    return this.#isRefused && this.#decision !== "too-many-links" && this.credentials.login !== undefined;
+  }
+
+  get #access(): GuestStatus["access"] {
+    return this.#needsGrant && !this.#hasRetried ? "pending" : (this.#decision ?? "pending");
+  }
+
+  #onAdmitted(standing: GuestStanding & { type: "admitted" }): void {
+    const { credentials } = this;
+    const { entry } = credentials;
+    const { person, role, scopes, definition, personalGrant = entry.personalGrant } = standing;
+    const terms = { person, role, scopes, definition };
+    const isSame = JSON.stringify(terms) === JSON.stringify(this.rights?.terms);
+    this.#renewal?.onAdmitted(credentials.grant.text, standing.expiresInMs);
+    this.#store?.refusals.clear();
+    if (isSame && this.#decision === "admitted" && personalGrant === entry.personalGrant) return;
+    if (!isSame) this.rights = new Rights(terms);
+    this.#decision = "admitted";
+    this.#hasRetried = false;
+    void credentials.saveEntry({ terms, personalGrant, revoked: undefined }).then(() => this.#changed());
+    this.#changed();
+  }
+
+  #onRefused(why: GuestRefusal | "invalid-grant"): void {
+    const isNew = why !== this.#decision;
+    this.#decision = why;
+    if (this.#needsGrant) {
+      if (this.#hasRetried) this.#renewal?.request();
+      else this.#renewal?.requestNow();
+    }
+    // A node that has never been admitted knows no members, and would not dial them again.
+    if (why === "too-many-links" || why === "unknown-role") {
+      this.#cancelRedial();
+      if (this.#store) this.#cancelRedial = this.#store.host.parts().clock.after(REDIAL_MS, () => this.#dial());
+    }
+    if (!isNew) return;
+    const { credentials } = this;
+    const { presented, grant } = credentials;
+    if (why === "revoked")
+      void credentials.saveEntry({ revoked: presented }).then(() => {
+        // Another tab may have received the personal grant before the shared grant was closed.
+        if (credentials.grant === grant && credentials.presented !== presented) this.#present();
+      });
+    this.#changed();
+  }
+
+  #onLogin(outcome: LoginOutcome): void {
+    const { credentials } = this;
+    this.#hasRetried ||= this.#needsGrant;
+    credentials.loginFailure = "failure" in outcome ? outcome.failure : undefined;
+    if ("grant" in outcome) {
+      const { grant } = outcome;
+      void credentials.saveLogin(grant);
+      if (grant === null) return this.#store?.close("the user has signed out");
+      if (!credentials.isOwn(grant)) return this.#store?.close("another user has signed in");
+      if (grant.text !== credentials.grant.text) {
+        credentials.grant = grant;
+        return this.#present();
+      }
+    }
+    if ("failure" in outcome || this.#needsGrant) this.#renewal?.request();
+    this.#changed();
+  }
+
+  /** Presents a new grant to the members. */
+  #present(): void {
+    if (this.#store === undefined) return;
+    const { host, refusals } = this.#store;
+    const { transport } = host.parts();
+    this.#decision = undefined;
+    refusals.clear();
+    // Handshakes in progress end too, so that a refusal of the old grant is not taken for one of the new grant.
+    for (const node of this.#members()) if (host.driver().linkOf(node) === undefined) transport.disconnect(node);
+    host.driver().relink();
+    this.#dial();
+    this.#changed();
+  }
+
+  #dial(): void {
+    for (const node of this.#members().slice(0, REDIALS_MAX)) this.#store!.host.parts().transport.connect(node, true);
+  }
+
+  /** The nodes that are, or may be, members. */
+  #members(): NodeId[] {
+    const { host } = this.#store!;
+    const { seedNode, present = [] } = host.parts().transport;
+    const known = host.driver().view?.members.map(({ node }) => node) ?? [];
+    return [...new Set([...(seedNode === undefined ? [] : [seedNode]), ...present, ...known])];
+  }
+
+  #changed(): void {
+    this.#store?.host.statusChanged();
+    const state = JSON.stringify([this.rights?.terms, this.ended?.reason]);
+    if (state !== this.#notified) queueMicrotask(() => this.#listeners.tell("change", undefined));
+    this.#notified = state;
+  }
+}

@@ -1,0 +1,91 @@
+/** The part of the access API that every page loads. A member's calls are in the lazy chunk `member-calls.ts`. */
+
+import type { AccessAction, Person, Store } from "../../api.ts";
+import { AccessError } from "../../base/errors.ts";
+import { plainCopy } from "../../base/plain-copy.ts";
+import { personIn } from "../../core/access/person.ts";
+import { TEXT, oneOf, parseArgument } from "../../driver/arguments.ts";
+import { onDemand } from "../../driver/on-demand.ts";
+import type { StoreHost } from "../parts.ts";
+
+type MemberCall = "setRole" | "roles" | "grant" | "revoke";
+
+export const loadMemberCalls = onDemand("roles and grants", () => import("./member-calls.ts"));
+
+const NOTHING = "Nothing was changed.";
+const ACTION = oneOf(
+  ...(["read", "write", "list", "listen", "send", "presence"] satisfies AccessAction[]),
+  ...(["read-table", "write-table", "read-document", "write-document"] satisfies AccessAction[]),
+);
+
+/**
+ * Returns the person behind a guest's node id, such as the sender of a channel message. Returns undefined for a node
+ * that has the secret. Members verify node ids, so a guest cannot appear as another person. Throws an
+ * `InvalidArgumentError` unless `node` is a string.
+ *
+ * ```ts
+ * import { personOf } from "tabring";
+ *
+ * store.channel<string>("chat").on((text, from) => console.log(personOf(from) ?? "the host", text));
+ * ```
+ */
+export function personOf(node: string): Person | undefined {
+  return personIn(parseArgument("The argument of personOf", node, TEXT, NOTHING));
+}
+
+function membersOnly(host: StoreHost, call: string): AccessError {
+  const role = host.guest()?.grant.role;
+  return new AccessError(
+    `Only a member can call \`${call}\`, but this store is a ${role ? `guest with the role "${role}"` : "light client"}. ` +
+      `${NOTHING} Use a store that was opened with the secret and without \`light\`.`,
+    { reason: "members-only", role, action: call },
+  );
+}
+
+export function assertNotGuest(host: StoreHost, call: string): void {
+  if (host.guest() !== undefined) throw membersOnly(host, call);
+}
+
+/** For requests that need a member. Otherwise a refused guest would be told only that no node is reachable. */
+export function assertAdmitted(host: StoreHost): void {
+  const verdict = host.parts().guest?.verdict;
+  if (verdict === undefined) return;
+  host.assertOpen();
+  throw verdict;
+}
+
+export function assertAllowed(host: StoreHost, action: AccessAction, target: string, bytes?: number): void {
+  const refusal = host.guest()?.refusal(action, target, bytes);
+  if (refusal !== undefined) throw refusal;
+}
+
+export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "guests" | "can"> {
+  const assertMember = (call: string): void => {
+    if (host.parts().light === true) throw membersOnly(host, call);
+  };
+  const lazy =
+    (call: MemberCall) =>
+    async (...given: unknown[]) => {
+      assertMember(call);
+      host.assertOpen();
+      const [first, second] = plainCopy(given);
+      return (await loadMemberCalls())[call](host, first, second) as never;
+    };
+  return {
+    setRole: lazy("setRole"),
+    roles: lazy("roles"),
+    grant: lazy("grant"),
+    revoke: lazy("revoke"),
+    guests() {
+      assertMember("guests");
+      const driver = host.driver();
+      return plainCopy(driver.access?.guests().filter(({ node }) => driver.linkOf(node)) ?? []);
+    },
+    can(action, target) {
+      parseArgument("The action of can", action, ACTION, NOTHING);
+      parseArgument("The target of can", target, TEXT, NOTHING);
+      const guest = host.guest();
+      return guest === undefined || (guest.ended === undefined && guest.rights?.can(action, target) === true);
+    },
+  };
+}
