@@ -1,10 +1,13 @@
+import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { LeapingClock } from "../../src/driver/leaping-clock.ts";
 import { LinkRunner, TurnFlusher } from "../../src/driver/link-runner.ts";
 import { NONCE_BYTES } from "../../src/wire/handshake.ts";
+import type { Link } from "../../src/wire/link.ts";
 import { RELAYED_FRAME_BYTES_MAX, decodeRelayPayload, encodeRelayPayload } from "../../src/wire/link-payload.ts";
-import { decodeServerNews } from "../../src/wire/signaling-news.ts";
+import { decodeServerNews, encodeServerNews } from "../../src/wire/signaling-news.ts";
+import { filled, GUEST, guestEnd, issuer, sharedGrant } from "../../src/wire/testing/guest-ends.ts";
 import { SeedTransport } from "./seed-transport.ts";
 import type { SeedListeners } from "../server.ts";
 
@@ -57,4 +60,70 @@ test.each([
     if (turn >= 5) server.handOut(list);
   }
   expect(story).toEqual(expected);
+});
+
+/** A server with one linked guest. `story` has what the server reports, and the updates that the guest gets. */
+async function serverWithGuest() {
+  const clock = new LeapingClock();
+  const story: unknown[] = [];
+  const sessions: Link[] = [];
+  let listeners: SeedListeners;
+  const pump = (session: number, kind: "open" | "frame" = "frame"): void => {
+    for (const frame of sessions[session]!.poll(0, 0))
+      queueMicrotask(() => listeners.relay(GUEST, encodeRelayPayload({ kind, session, frame })));
+  };
+  const send = (_to: NodeId, payload: Uint8Array): boolean => {
+    const { session, frame } = decodeRelayPayload(payload);
+    for (const event of sessions[session]!.receive(frame, 0))
+      if (event.kind === "message") story.push(decodeServerNews(event.bytes)?.iceServers);
+    pump(session);
+    return true;
+  };
+  const room = { listen: (given: SeedListeners) => (listeners = given), send, bufferedBytes: () => 0, detach: nothing };
+  const server = new SeedTransport({
+    ...issuer,
+    self: seed,
+    room: { ...room, proved: () => story.push("proved") },
+    clock,
+    random: randomBytes,
+    onServer: (_, address) => story.push(address),
+  });
+  await server.open({
+    connected: (_, { guest }) => story.push(guest?.role),
+    lost: () => story.push("lost"),
+    received: () => story.push("received"),
+    refused: ({ name }) => story.push(name),
+  });
+  const happened = async (): Promise<unknown[]> => {
+    await clock.pass(1);
+    return story.splice(0);
+  };
+  const dial = (link: Link): void => pump(sessions.push(link) - 1, "open");
+  const say = (bytes: Uint8Array): void => {
+    sessions[0]!.send(bytes, "foreground");
+    pump(0);
+  };
+  dial(guestEnd());
+  expect(await happened()).toEqual(["pupil"]);
+  return { server, happened, dial, say };
+}
+
+test("a guest counts as proved, and gets the ICE servers, only once and while the gate admits it", async () => {
+  const { server, happened } = await serverWithGuest();
+  server.handOut(list);
+  expect(await happened()).toEqual([]);
+  server.setAdmitted(GUEST, true);
+  expect(await happened()).toEqual(["proved", list]);
+  server.setAdmitted(GUEST, false);
+  server.handOut([]);
+  expect(await happened()).toEqual([]);
+});
+
+test("a guest cannot announce a server, and a classmate with its id cannot end its link", async () => {
+  const { happened, dial, say } = await serverWithGuest();
+  say(encodeServerNews({ iceServers: [], servers: [{ node: tab, address: "ws://server.test" }] }));
+  dial(guestEnd({}, sharedGrant, filled(9)));
+  expect(await happened()).toEqual(["AccessError"]);
+  say(Uint8Array.of(0, 1));
+  expect(await happened()).toEqual(["received"]);
 });

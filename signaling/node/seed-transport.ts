@@ -104,6 +104,7 @@ export class SeedTransport implements StoreTransport {
     this.#options.room.listen({
       absent: (node) => this.#onAbsent(node),
       relay: (from, payload) => this.#onRelay(from, payload),
+      isAdmitted: (guest) => this.#up.get(guest)?.lastUpdate !== undefined,
       dial: (node) => this.#dial(node),
       drained: (node) => {
         this.#up.get(node)?.runner.drained();

@@ -92,6 +92,10 @@ export class LateTransport implements Transport {
     return this.#real?.relayedPeers ?? 0;
   }
 
+  get serverRefusal(): Error | undefined {
+    return this.#real?.serverRefusal;
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#real?.rtcRefusal;
   }

@@ -245,6 +245,10 @@ export class WebRtcTransport implements Transport {
     return [...this.#links.values()].filter(({ kind }) => kind === "relayed").length;
   }
 
+  get serverRefusal(): Error | undefined {
+    return this.#signaling?.refusal;
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#ice.refusal;
   }
