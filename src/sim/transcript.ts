@@ -202,6 +202,8 @@ const messages: Formats<Message, "kind", string | undefined> = {
   "follow-renew": ({ leases }) => `leases=${leases.length}`,
   "follow-renewed": ({ changes, stale }) => `changes=${changes.length} stale=${stale.length}`,
   "follow-version": ({ key }) => key,
+  "follow-end": ({ id }) => `window=${id}`,
+  "access-message": ({ text }, names) => formatJson(text, names),
   "channel-message": ({ channel, author, sequence }, names) => `${channel} ${names.node(author)}:${sequence}`,
   "table-message": ({ text }, names) => formatJson(text, names),
   "recent-request": ({ log, since }) =>
@@ -284,6 +286,8 @@ const notes: Formats<Note, "what"> = {
   "peer-down": formatPeer,
   "rings-differ": formatPeer,
   "light-client": formatPeer,
+  guest: (note, names) => `${formatPeer(note, names)} ${note.verdict}`,
+  "guest-denied": (note, names) => `guest-denied ${note.message} of ${names.node(note.peer)}`,
   "view-stale": formatPeer,
   "view-refreshed": (note, names) => `view-refreshed by ${names.node(note.peer)}${note.news ? " with news" : ""}`,
   "protocol-shared": (note) => `protocol-shared ${note.version}`,
@@ -325,6 +329,8 @@ const events: Formats<NodeEvent, "kind"> = {
   "client-table": ({ request, ask }, names) => `client-table #${request} ${formatJson(JSON.stringify(ask), names)}`,
   "channel-post": ({ post }) => `channel-post ${post.channel}`,
   "set-bucket": (event) => `set-bucket #${event.request} ${event.name} ${formatBucket(event.properties)}`,
+  "change-access": ({ request, change }, names) =>
+    `change-access #${request} ${formatJson(JSON.stringify(change), names)}`,
   "client-statistics": (event) => `client-statistics #${event.request}`,
   "client-abandoned": (event) => `client-abandoned #${event.request}`,
   "message-received": (event, names) =>
@@ -348,7 +354,7 @@ const events: Formats<NodeEvent, "kind"> = {
   visibility: (event) => `visibility ${event.hidden ? "hidden" : "shown"}`,
 };
 
-/** Shortens the JSON of a table request or result, and replaces node ids with names. */
+/** Shortens the JSON of a request, result or message, and replaces node ids with names. */
 function formatJson(text: string, names: Names): string {
   return text
     .replace(/(\d{6})\.\d{14}\.([0-9a-f]{32})\.\d+\.\d+/g, (_, count: string, by: string) => `${Number(count)}.${by}`)
@@ -372,6 +378,7 @@ function formatAddress(store: RecordStore, address: string, names: Names): strin
 
 const answers: Formats<Answer, "kind"> = {
   "table-result": ({ result }, names) => ` ${formatJson(JSON.stringify(result), names)}`,
+  "access-changed": ({ result }, names) => ` ${formatJson(JSON.stringify(result), names)}`,
   "report-sizes": (answer) => ` partitions=${answer.sizes.length}`,
   "report-change": (answer) => (answer.refusal === undefined ? " made" : ` refused: ${answer.refusal.code}`),
   gathered: (answer) =>
@@ -401,6 +408,7 @@ const effects: Formats<Effect, "kind"> = {
   store: ({ ticket, writes, durability }, names) => {
     const texts = writes.map((write) => {
       if (write.store === "meta") return `meta incarnation=${write.meta.incarnation}`;
+      if (write.store === "access") return "access list";
       if (write.store === "table") return `${write.key}${write.text === null ? " removed" : ""}`;
       if (write.store === "leaves") return `leaf ${write.leaf} ${write.change === "add" ? "changed" : "corrected"}`;
       const record = write.record === null ? "removed" : formatSet(write.record.set, names);

@@ -108,7 +108,7 @@ export class ImmutableDisk implements WatchedDisk {
 
   /** The disk with this write applied. */
   written(write: Write): ImmutableDisk {
-    assert(write.store !== "table", "bucket worlds do not support tables");
+    assert(write.store !== "table" && write.store !== "access", "bucket worlds support neither tables nor guests");
     if (write.store === "meta") return new ImmutableDisk(write.meta, this.#shelf, this.leaves, this.line, this.loads);
     if (write.store === "leaves") {
       const { leaf, change } = write;

@@ -654,7 +654,7 @@ export class Transition implements Watched {
     for (const write of writes) {
       const disk = this.#state.disks[place]!;
       this.#state.disks = replaced(this.#state.disks, place, disk.written(write));
-      if (write.store === "meta" || write.store === "leaves" || write.store === "table") continue;
+      if (!("record" in write)) continue;
       const before = disk.get(write.store, write.address) ?? null;
       if (before === null) continue;
       const checker = new DurabilityChecker(this, this.#state.known.history);

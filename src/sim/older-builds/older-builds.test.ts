@@ -489,8 +489,8 @@ describe("the handshake", () => {
     const proofOfMine = mine.receive(old.hello);
     const proofOfOld = old.receive(mine.hello);
     if (proofOfMine.kind !== "proving" || proofOfOld.kind !== "proving") throw new Error("no proofs");
-    expect(mine.receive(proofOfOld.proof)).toMatchObject({ kind: "done", protocol: { min: 1, max } });
-    expect(old.receive(proofOfMine.proof)).toMatchObject({ kind: "done" });
+    expect(mine.receive(proofOfOld.proof!)).toMatchObject({ kind: "done", protocol: { min: 1, max } });
+    expect(old.receive(proofOfMine.proof!)).toMatchObject({ kind: "done" });
   });
 
   test("with a build that lacks version 1 fails on both sides, and both errors name both ranges", () => {

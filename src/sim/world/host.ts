@@ -9,6 +9,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { Prng, Seed } from "../../base/prng.ts";
+import type { GuestPass } from "../../core/access/guest-protocol.ts";
 import type { Answer, AnswerOf } from "../../core/protocol/answer.ts";
 import type { Config } from "../../core/protocol/config.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
@@ -50,6 +51,8 @@ export interface HostWorld {
   steps: number;
   /** Whether some node is taking a step now. */
   isStepping: boolean;
+  /** Whether a guest was ever added, or the access list changed. */
+  usesAccess: boolean;
 }
 
 /** A client that is waiting for replies of one kind. */
@@ -159,8 +162,9 @@ export class Host {
     return WALL_START + Math.floor(this.#world.queue.now * this.#wallRate) + this.wallSkewMs;
   }
 
-  /** The protocol range that the node announces in its handshake; omitted if the node runs the current build. */
-  get greeting(): { readonly protocol?: ProtocolRange } {
+  /** What peers learn in the handshake: a guest's pass, or the protocol range of an older build. */
+  get greeting(): { readonly protocol?: ProtocolRange; readonly guest?: GuestPass } {
+    if (this.#options.pass !== undefined) return { guest: this.#options.pass() };
     const { protocolMax } = this.#options.config;
     return protocolMax < PROTOCOL_VERSION ? { protocol: { min: PROTOCOL_MIN, max: protocolMax } } : {};
   }
@@ -187,7 +191,8 @@ export class Host {
     // A build that predates tables does not read the table data.
     const hasTables = reads(config.protocolMax, "table-message");
     const savedTables = hasTables ? this.storage.savedTables() : new Map<string, string>();
-    const node = options.makeNode({ id: this.id, config, meta, seed, seeds, savedTables }, light === true);
+    const savedAccess = reads(config.protocolMax, "access-message") ? this.storage.access : undefined;
+    const node = options.makeNode({ id: this.id, config, meta, seed, seeds, savedTables, savedAccess }, light === true);
     this.#node = node;
     this.#step({ kind: "started", wall: this.wallMs });
     if (meta?.view === undefined && found !== undefined && this.#node === node)
@@ -432,8 +437,8 @@ export class Host {
     this.#inspected = undefined;
     // Object spread is slow here, because events have many different shapes.
     const event = Object.assign({}, happening, { at: this.#clockOrigin + now * this.#clockRate }) as NodeEvent;
-    // After the start, only tables read the wall clock.
-    if (node.tables?.group !== undefined) Object.assign(event, { wall: this.wallMs });
+    // After the start, only tables and access control read the wall clock.
+    if (node.tables?.group !== undefined || world.usesAccess) Object.assign(event, { wall: this.wallMs });
     let effects: readonly Effect[];
     const earlier = this.#batch.splice(0);
     const ends = [0];

@@ -1,5 +1,8 @@
 /** The types that configure a simulation: its nodes, their hosts and its observer. */
 
+import type { GuestPass } from "../../core/access/guest-protocol.ts";
+import type { OwnStanding } from "../../core/access/own-standing.ts";
+import type { MemberAccess } from "../../core/member-access.ts";
 import type { ClusterParameters, Config } from "../../core/protocol/config.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { Effect, RecordStore, StoredRecord } from "../../core/protocol/effect.ts";
@@ -19,6 +22,7 @@ export interface SimulatedNode {
   stepAll?(events: readonly Happening[], at: Millis, isQuiet: boolean, ends: number[], wall?: Millis): Effect[];
   addTables?(Door: typeof Tables, saved: SavedTables): void;
   readonly tables?: Tables | undefined;
+  readonly access?: MemberAccess | OwnStanding | undefined;
   wakeAt(): Millis | undefined;
   inspect(): NodeView;
   /** The node's view of the cluster. Cheap, unlike `inspect`. */
@@ -67,6 +71,8 @@ export interface HostOptions {
   readonly disk?: DiskPicture | undefined;
   /** Whether the host runs a light client (paper, section 6.4), which is listed in `lights` instead of `nodes`. */
   readonly light?: boolean;
+  /** Makes the light client a guest. Called for each new link, in place of the handshake that verifies a grant. */
+  readonly pass?: () => GuestPass;
 }
 
 export interface Observer {

@@ -8,6 +8,9 @@
 
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
+import type { AccessList } from "../../core/access/access-list.ts";
+import type { AccessChange, AccessChangeResult, GuestStanding } from "../../core/access/guest-protocol.ts";
+import { isGuestId } from "../../core/access/person.ts";
 import type { BucketProperties } from "../../core/membership/buckets.ts";
 import type { AnswerOf, BucketRefusal } from "../../core/protocol/answer.ts";
 import { isServer } from "../../core/membership/acquaintance.ts";
@@ -20,6 +23,7 @@ import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../.
 import type { ChangeRefusal, MembershipChange } from "../../core/membership/membership-change.ts";
 import type { View } from "../../core/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
+import { reads } from "../../core/protocol/protocol-versions.ts";
 import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
 import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
 import type { Tables } from "../../core/tables/tables.ts";
@@ -71,7 +75,7 @@ export class Simulator extends EventQueue {
       },
       options.codec,
     );
-    this.#world = { options, prng, queue: this, network: this.network, steps: 0, isStepping: false };
+    this.#world = { options, prng, queue: this, network: this.network, steps: 0, isStepping: false, usesAccess: false };
   }
 
   /** How many steps all nodes have taken so far. */
@@ -87,6 +91,7 @@ export class Simulator extends EventQueue {
     const host = new Host(this.#world, options);
     this.#hosts.set(host.id, host);
     if (options.light !== true) this.#nodes = [...this.#nodes, host.id];
+    if (options.pass !== undefined) this.#world.usesAccess = true;
     host.start();
     return host.id;
   }
@@ -173,6 +178,18 @@ export class Simulator extends EventQueue {
   /** Undefined unless the node runs. */
   tablesOf(node: NodeId): Tables | undefined {
     return this.#hosts.get(node)?.node?.tables;
+  }
+
+  /** Undefined unless the node is a running member whose build supports guests. */
+  accessListOf(node: NodeId): AccessList | undefined {
+    const access = this.#host(node).node?.access;
+    return access !== undefined && "list" in access && this.#supportsGuests(node) ? access.list : undefined;
+  }
+
+  /** Undefined unless the node is a running guest that has received a member's decision. */
+  standingOf(node: NodeId): GuestStanding | undefined {
+    const access = this.#host(node).node?.access;
+    return access === undefined || "list" in access ? undefined : access.standing;
   }
 
   statisticsOf(node: NodeId): StatisticsSnapshot | undefined {
@@ -351,6 +368,13 @@ export class Simulator extends EventQueue {
     );
   }
 
+  /** Changes a role or revokes access. Calls `answer` once, or never if the node stops first. */
+  changeAccess(node: NodeId, change: AccessChange, answer: (result: AccessChangeResult) => void): void {
+    const request = this.#nextRequest++;
+    this.#world.usesAccess = true;
+    this.#host(node).ask({ kind: "change-access", request, change }, "access-changed", ({ result }) => answer(result));
+  }
+
   /** Requests the metrics of all members from a node. Calls `answer` once, or never if the node stops first. */
   survey(node: NodeId, answer: (report: StatisticsReport) => void): void {
     const request = this.#nextRequest++;
@@ -421,10 +445,15 @@ export class Simulator extends EventQueue {
 
   /** As in `WebRtcTransport`, a server has no link limit, and a link to a server is always accepted. */
   #accepts(node: NodeId, peer: NodeId, links: number): boolean {
+    if (isGuestId(peer) && !this.#supportsGuests(node)) return false;
     const config = this.configOf(node);
     // For a light client, `linksMax` is the number of links that it opens, not the limit of its transport.
     const limit = this.isLight(node) ? defaultConfig.linksMax : config.linksMax;
     return links < limit || isServer(config) || isServer(this.configOf(peer));
+  }
+
+  #supportsGuests(node: NodeId): boolean {
+    return reads(this.configOf(node).protocolMax, "access-message");
   }
 
   #emit(what: string): void {

@@ -134,6 +134,7 @@ export interface DiskPicture {
   readonly shelves: Record<RecordStore, readonly (readonly [string, StoredRecord])[]>;
   readonly leaves: readonly (readonly [Leaf, Digest])[];
   readonly tables?: readonly (readonly [key: string, text: string | undefined])[];
+  readonly access?: string;
 }
 
 interface Commit {
@@ -160,6 +161,7 @@ interface Unflushed {
 export class VirtualStorage {
   profile: StorageProfile;
   #meta: NodeMeta | undefined;
+  #access: string | undefined;
   readonly #prng: Prng;
   readonly #host: StorageHost;
   readonly #codec: StorageCodec | undefined;
@@ -203,6 +205,11 @@ export class VirtualStorage {
   /** The node's durable metadata, which the node reads at its next start. */
   get meta(): NodeMeta | undefined {
     return this.#meta;
+  }
+
+  /** The access list that the node reads at its next start. */
+  get access(): string | undefined {
+    return this.#access;
   }
 
   /** The table entries that the node reads at its next start. */
@@ -326,6 +333,7 @@ export class VirtualStorage {
       },
       leaves: [...this.#leaves],
       ...(this.tables.size > 0 && { tables: [...this.tables] }),
+      ...(this.#access !== undefined && { access: this.#access }),
     };
   }
 
@@ -334,6 +342,7 @@ export class VirtualStorage {
     assert(this.#waiting.length === 0, "a disk snapshot cannot be restored while commits are pending");
     this.#unflushed.length = 0;
     this.#meta = picture.meta;
+    this.#access = picture.access;
     this.tables.clear();
     for (const [key, text] of picture.tables ?? []) this.tables.set(key, text);
     this.#leaves.clear();
@@ -482,6 +491,12 @@ export class VirtualStorage {
         const last = this.#meta;
         unflushed.undo.push(() => (this.#meta = last));
         this.#meta = this.#codec?.roundTripMeta(write.meta) ?? write.meta;
+        continue;
+      }
+      if (write.store === "access") {
+        const last = this.#access;
+        unflushed.undo.push(() => (this.#access = last));
+        this.#access = write.text;
         continue;
       }
       if (write.store === "table") {
