@@ -1,7 +1,7 @@
 /**
  * `npm run sim -- --seeds 200 [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink]`
  * `[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small]`
- * `[--browser] [--tables] [--fast-clocks]`
+ * `[--browser] [--tables] [--fast-clocks] [--guests]`
  *
  * Runs seeds, `jobs` at a time, and stops at the first failure. It then prints the faults that the failure needs, the
  * events that led to it and a command to replay it, and exits with code 1. Every hundredth seed runs twice and must
@@ -13,6 +13,7 @@
  * - `--browser` runs the seeds in Chromium, which is faster than Node 20.
  * - `--tables` adds clients, faults and checkers for tables (`table-run.ts`). With `--fast-clocks`, the clocks around a
  *   partitioned leader run at twice the speed that its lease tolerates, so some seeds must fail with a stale read.
+ * - `--guests` runs short seeds with honest guests, a rogue guest and changing access (`guest-run.ts`).
  */
 
 import { execFileSync } from "node:child_process";
@@ -25,8 +26,10 @@ import type { SeedReport } from "./seed-order.ts";
 import { describeOptions, shrink } from "./shrink.ts";
 import { sometimesPoints, tablePoints, versionsReadPoints } from "./checkers/sometimes.ts";
 import { clusterOfSeed } from "./faults/focused-faults.ts";
+import { STANDARD_GUEST_SEEDS, guestPoints } from "./guests/guest-points.ts";
 import { linkOfSeed } from "./seed-link.ts";
-import { HARNESS, type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
+import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
+import { HARNESS, type SeedOutcome } from "./swarm.ts";
 
 /** A run with at least this many seeds must reach every `sometimes` point. */
 const STANDARD_SEEDS = 50;
@@ -38,7 +41,7 @@ const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 const USAGE =
   "npm run sim -- [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink] " +
   "[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small] " +
-  "[--browser] [--tables] [--fast-clocks]";
+  "[--browser] [--tables] [--fast-clocks] [--guests]";
 
 /** Returns the current commit, with a note if there are uncommitted changes. */
 function commit(): string {
@@ -52,7 +55,7 @@ function commit(): string {
 }
 
 /** Formats the options as command-line flags. */
-function asFlags(options: SeedOptions): string {
+function asFlags(options: AnySeedOptions): string {
   return describeOptions(options)
     .split(" ")
     .filter((word) => word !== "")
@@ -60,7 +63,7 @@ function asFlags(options: SeedOptions): string {
     .join(" ");
 }
 
-function replayOf(seed: number, options: SeedOptions, ...flags: readonly string[]): string {
+function replayOf(seed: number, options: AnySeedOptions, ...flags: readonly string[]): string {
   const name = process.env["TABRING_MUTANT"] ?? "";
   const mutant = name === "" ? "" : `--mutant ${name}`;
   return ["npm run sim --", `--seed ${seed}`, mutant, asFlags(options), ...flags]
@@ -69,10 +72,10 @@ function replayOf(seed: number, options: SeedOptions, ...flags: readonly string[
 }
 
 /** Shrinks a failing seed and prints what remains. Returns the options of the shrunken run. */
-function explainFailure(seed: number, options: SeedOptions, write: (text: string) => void): SeedOptions {
+function explainFailure(seed: number, options: AnySeedOptions, write: (text: string) => void): AnySeedOptions {
   const until = performance.now() + SHRINK_SECONDS * 1_000;
   const shrunk = shrink(seed, options, () => performance.now() < until);
-  const replay = runSeed(seed, { ...shrunk.options, trace: true });
+  const replay = runAnySeed(seed, { ...shrunk.options, trace: true });
   const { failure, shape, actions } = replay;
   write(`seed ${seed} failed after ${(replay.simulatedMs / 1_000).toFixed(1)} s, at commit ${commit()}\n  ${shape}\n`);
   write(`faults needed to reproduce the failure, found in ${shrunk.runs} runs:\n`);
@@ -86,8 +89,8 @@ function explainFailure(seed: number, options: SeedOptions, write: (text: string
   write(`failed: ${failure?.message ?? OTHER_TRANSCRIPT}\n`);
   write(`replay: ${replayOf(seed, shrunk.options, "--trace")}\n`);
   const { without = [], dropActions = [], callersMax } = shrunk.options;
-  // The lab supports neither mutants nor tables, so a link would replay a different run.
-  if ((process.env["TABRING_MUTANT"] ?? "") === "" && options.tables === undefined)
+  // The lab supports no mutants, tables or guests, so a link would replay a different run.
+  if ((process.env["TABRING_MUTANT"] ?? "") === "" && options.tables === undefined && options.guests !== true)
     write(
       `in the lab: ${linkOfSeed({ seed, variant: { without, dropActions, callersMax }, at: replay.simulatedMs })}\n`,
     );
@@ -104,9 +107,12 @@ if (mutantAt >= 0)
     ),
   );
 const line = new CommandLine(USAGE, given, {
-  flags: ["json", "trace", "all", "shrink", "hashes", "small", "browser", "tables", "fast-clocks"],
+  flags: ["json", "trace", "all", "shrink", "hashes", "small", "browser", "tables", "fast-clocks", "guests"],
   values: ["seeds", "first", "seed", "jobs", "minutes", "without", "drop", "callers"],
 });
+const hasGuests = line.has("guests");
+if (hasGuests && (["tables", "fast-clocks", "small"].some((flag) => line.has(flag)) || line.list("callers").length > 0))
+  line.fail("--guests cannot be combined with --tables, --fast-clocks, --small or --callers");
 const onlySeed = line.number("seed");
 const settings = {
   first: onlySeed ?? line.number("first") ?? 1,
@@ -121,7 +127,8 @@ const settings = {
     dropActions: line.list("drop").map((text) => line.wholeNumber("drop", text)),
     callersMax: line.number("callers"),
     tables: line.has("fast-clocks") ? "fast-clocks" : line.has("tables") ? "sound-clocks" : undefined,
-  } satisfies SeedOptions,
+    guests: hasGuests,
+  } satisfies AnySeedOptions,
 };
 const out = (text: string): boolean => process.stdout.write(text);
 const err = (text: string): boolean => process.stderr.write(text);
@@ -186,7 +193,7 @@ const orders = Array.from({ length: settings.seeds }, (_, i) => settings.first +
 if (line.has("trace"))
   orders.every(({ seed, options }) => {
     const onLine = (text: string): void => void out(`${text}\n`);
-    return onReport({ outcome: runSeed(seed, { ...options, trace: true, onLine }), same: true });
+    return onReport({ outcome: runAnySeed(seed, { ...options, trace: true, onLine }), same: true });
   });
 else {
   const processes = Math.min(settings.jobs, settings.seeds);
@@ -208,9 +215,11 @@ if (failed !== undefined) {
 
 const seconds = (performance.now() - startedAt) / 1_000;
 const countOf = (what: string): number => sometimes[what] ?? 0;
-const points = settings.options.tables === undefined ? sometimesPoints : tablePoints;
+const points = hasGuests ? guestPoints : settings.options.tables === undefined ? sometimesPoints : tablePoints;
 const neverReached =
-  totals.seeds >= STANDARD_SEEDS && !settings.small ? points.filter((point) => countOf(point) === 0) : [];
+  totals.seeds >= (hasGuests ? STANDARD_GUEST_SEEDS : STANDARD_SEEDS) && !settings.small
+    ? points.filter((point) => countOf(point) === 0)
+    : [];
 const tables = settings.options.tables && {
   written: countOf("table answer written"),
   conditionsFailed: countOf("table answer refused"),

@@ -1,10 +1,11 @@
 /** The request and response types of a worker process in the pool (`run-pool.ts`). */
 
-import { type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
+import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
+import type { SeedOutcome } from "./swarm.ts";
 
 export interface SeedOrder {
   readonly seed: number;
-  readonly options: SeedOptions;
+  readonly options: AnySeedOptions;
   /** Whether to run the seed twice, to check that both transcripts are identical. */
   readonly twice: boolean;
 }
@@ -15,7 +16,7 @@ export interface SeedReport {
 }
 
 export function runOrder({ seed, options, twice }: SeedOrder): SeedReport {
-  const run = (): SeedOutcome => runSeed(seed, { ...options, trace: twice || options.trace === true });
+  const run = (): SeedOutcome => runAnySeed(seed, { ...options, trace: twice || options.trace === true });
   const outcome = run();
   return { outcome, same: !twice || run().transcriptHash === outcome.transcriptHash };
 }

@@ -6,22 +6,23 @@
  * Limit: each attempt is a complete run, and `mayGoOn` is called before each one.
  */
 
-import { type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
+import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
+import type { SeedOutcome } from "./swarm.ts";
 
 export interface Shrunk {
-  readonly options: SeedOptions;
+  readonly options: AnySeedOptions;
   readonly outcome: SeedOutcome;
   readonly runs: number;
 }
 
-/** `run` is `runSeed`, unless a test replaces it. */
-export function shrink(seed: number, options: SeedOptions, mayGoOn: () => boolean, run = runSeed): Shrunk {
+/** `run` is `runAnySeed`, unless a test replaces it. */
+export function shrink(seed: number, options: AnySeedOptions, mayGoOn: () => boolean, run = runAnySeed): Shrunk {
   let best: Shrunk = { options, outcome: run(seed, options), runs: 1 };
   const invariant = best.outcome.failure?.invariant;
   if (invariant === undefined) return best;
 
   /** Whether the run still fails in the same way after this change. If so, the change is kept. */
-  const fails = (change: SeedOptions): boolean => {
+  const fails = (change: AnySeedOptions): boolean => {
     if (!mayGoOn()) return false;
     const smaller = { ...best.options, ...change };
     const outcome = run(seed, smaller);
@@ -38,13 +39,14 @@ export function shrink(seed: number, options: SeedOptions, mayGoOn: () => boolea
     for (const name of ["core", "ambush", "chained-puts", "older-versions", ...best.outcome.faultClasses])
       if (!without().includes(name)) fails({ without: [...without(), name] });
   } while (without().length > before);
-  for (const callersMax of [1, 2, 3]) if (fails({ callersMax })) break;
+  if (options.guests === true) fails({ without: [...without(), "rogue"] });
+  else for (const callersMax of [1, 2, 3]) if (fails({ callersMax })) break;
   dropActions(() => best, fails);
   return best;
 }
 
 /** Tries to drop halves of the actions first, then quarters, down to single actions. */
-function dropActions(best: () => Shrunk, fails: (change: SeedOptions) => boolean): void {
+function dropActions(best: () => Shrunk, fails: (change: AnySeedOptions) => boolean): void {
   const all = best().outcome.actions.map((_, i) => i);
   for (let size = Math.ceil(all.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let from = 0; from < all.length; from += size) {
@@ -56,8 +58,15 @@ function dropActions(best: () => Shrunk, fails: (change: SeedOptions) => boolean
 }
 
 /** The options as written on the command line and in a scenario. */
-export function describeOptions({ without = [], dropActions: dropped = [], callersMax, tables }: SeedOptions): string {
+export function describeOptions({
+  without = [],
+  dropActions: dropped = [],
+  callersMax,
+  tables,
+  guests,
+}: AnySeedOptions): string {
   return [
+    ...(guests === true ? ["guests"] : []),
     ...(tables === undefined ? [] : [tables === "fast-clocks" ? "tables fast-clocks" : "tables"]),
     ...(without.length > 0 ? [`without=${without.join(",")}`] : []),
     ...(dropped.length > 0 ? [`drop=${dropped.join(",")}`] : []),
@@ -66,8 +75,8 @@ export function describeOptions({ without = [], dropActions: dropped = [], calle
 }
 
 /** The reverse of `describeOptions`; undefined if a word is not an option. */
-export function parseOptions(words: readonly string[]): SeedOptions | undefined {
-  let options: SeedOptions = {};
+export function parseOptions(words: readonly string[]): AnySeedOptions | undefined {
+  let options: AnySeedOptions = {};
   for (const word of words) {
     const [name, text = ""] = word.split("=");
     const items = text.split(",").filter((item) => item !== "");
@@ -76,6 +85,7 @@ export function parseOptions(words: readonly string[]): SeedOptions | undefined 
     else if (name === "drop" && numbers.every(Number.isInteger)) options = { ...options, dropActions: numbers };
     else if (name === "callers" && Number.isInteger(numbers[0])) options = { ...options, callersMax: numbers[0] };
     else if (word === "tables") options = { tables: "sound-clocks", ...options };
+    else if (word === "guests") options = { ...options, guests: true };
     else if (word === "fast-clocks") options = { ...options, tables: "fast-clocks" };
     else return undefined;
   }

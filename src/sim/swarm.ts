@@ -315,14 +315,7 @@ export class SeedRun {
     try {
       pass();
     } catch (error) {
-      if (error instanceof InvariantViolation) this.#failure = { invariant: error.invariant, message: error.message };
-      else if (error instanceof SimulationError) this.#failure = { invariant: "step", message: error.message };
-      else {
-        // A checker or the simulator itself has a bug or has reached its limits. This says nothing about the nodes, but
-        // it must not stop other seeds.
-        const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-        this.#failure = { invariant: HARNESS, message };
-      }
+      this.#failure = failureFrom(error);
       this.#stop = Infinity;
       this.#trace?.fail(this.#failure.message);
     }
@@ -547,7 +540,16 @@ export class SeedRun {
   }
 }
 
-const asBytes: StorageCodec = {
+/** Converts the exception that ended a run into its failure. */
+export function failureFrom(error: unknown): NonNullable<SeedOutcome["failure"]> {
+  if (error instanceof InvariantViolation) return { invariant: error.invariant, message: error.message };
+  if (error instanceof SimulationError) return { invariant: "step", message: error.message };
+  // A checker or the simulator itself has a bug or has reached its limits. This says nothing about the nodes, but it
+  // must not stop other seeds.
+  return { invariant: HARNESS, message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
+}
+
+export const asBytes: StorageCodec = {
   roundTrip: (record) => decodeRecord(encodeRecord(record)),
   roundTripMeta: (meta) => decodeMeta(encodeMeta(meta)),
 };

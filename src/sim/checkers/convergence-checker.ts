@@ -4,6 +4,7 @@
  * tombstone or long clock may remain, and every acknowledged put must be at every owner unless another put replaced it.
  */
 
+import { isGuestId } from "../../core/access/person.ts";
 import { keepMsOf } from "../../core/backup/history-ledger.ts";
 import type { Config } from "../../core/protocol/config.ts";
 import type { Key, Millis, NodeId, RingDigest } from "../../core/protocol/identifiers.ts";
@@ -63,6 +64,8 @@ export class ConvergenceChecker {
     if (ring === undefined) return undefined;
     for (const light of world.lights ?? []) {
       const view = world.inspect(light);
+      // A refused guest learns nothing about the ring.
+      if (isGuestId(light)) continue;
       if (view?.ringDigest !== ring.digest) return `${world.nameOf(light)}, a light client, sees another ring`;
       if (view.requests > 0) return `${world.nameOf(light)} has ${view.requests} requests under way`;
     }

@@ -92,6 +92,19 @@ export type Invariant =
   | "seats-meet"
   | "expiry"
   | "recovery"
+  // A guest is sent nothing outside its rights (delivery-checker.ts).
+  | "no-leak"
+  // Whatever is stored or heard was allowed, and names its real author (author-checker.ts).
+  | "guest-rights"
+  // A guest's false context, timestamp or operation id does not affect other writers (author-checker.ts).
+  | "guest-claims"
+  // A guest changes no view, role or voter (list-checker.ts, forged-messages.ts).
+  | "members-only"
+  // A member serves no guest whose access it knows to be revoked or expired, also after a restart
+  // (admission-checker.ts, list-checker.ts).
+  | "revocation"
+  // No allowed request is denied, and every key stays readable and writable (delivery-checker.ts, final-service.ts).
+  | "guest-served"
   // Maps and queues stay within their limits (limits-checker.ts), and hedged reads within their budget
   // (hedging-checker.ts).
   | "bounded"

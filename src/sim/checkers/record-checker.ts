@@ -21,11 +21,14 @@ const SOUND_MAX = 8;
 export class RecordChecker {
   readonly #world: Pick<Watched, "nameOf">;
   readonly #history: History;
+  readonly #isContested: ((key: Key) => boolean) | undefined;
   readonly #checked = new WeakSet<DvvSet>();
   /** The latest SOUND_MAX records of each key whose clocks and siblings passed the checks. */
   readonly #sound = new Map<Key, readonly DvvSet[]>();
 
-  constructor(world: Pick<Watched, "nameOf">, history: History) {
+  /** Keys for which `isContested` is true are skipped, because a rogue guest writes them outside the history. */
+  constructor(world: Pick<Watched, "nameOf">, history: History, isContested?: (key: Key) => boolean) {
+    this.#isContested = isContested;
     this.#world = world;
     this.#history = history;
   }
@@ -69,6 +72,7 @@ export class RecordChecker {
    * and reaped versions.
    */
   check(key: Key, set: DvvSet, node: NodeId, does: string, past = false): void {
+    if (this.#isContested?.(key) === true) return;
     const history = this.#history.keys.get(key);
     const where = `${this.#world.nameOf(node)} ${does} a record of ${key}`;
     const back = past ? undefined : history?.backFromTheDead(set);
@@ -169,7 +173,7 @@ export class RecordChecker {
   }
 }
 
-function keyAt(store: RecordStore, address: string): Key {
+export function keyAt(store: RecordStore, address: string): Key {
   if (store === "records") return keyOfRecord(address);
   return store === "hints" ? parseHintAddress(address).key : parseHistoryAddress(address).key;
 }

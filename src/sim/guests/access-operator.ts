@@ -1,0 +1,66 @@
+/** The operator of a seed with guests. It defines the tables, changes roles and revokes access, at random members. */
+
+import type { Prng } from "../../base/prng.ts";
+import type { AccessChange } from "../../core/access/guest-protocol.ts";
+import type { NodeId } from "../../core/protocol/identifiers.ts";
+import { ROLES, ROLE_NAMES, TABLES, narrowed } from "./classroom.ts";
+import type { GuestWorld } from "./honest-callers.ts";
+
+export class AccessOperator {
+  readonly #world: GuestWorld;
+  readonly #prng: Prng;
+  /** The roles whose widest definition is requested, but not acknowledged yet. */
+  readonly #widening = new Set<string>();
+
+  constructor(world: GuestWorld, prng: Prng) {
+    this.#world = world;
+    this.#prng = prng;
+  }
+
+  get isWidening(): boolean {
+    return this.#widening.size > 0;
+  }
+
+  /** Sets the widest definition of each role. It wins only if this member knows all earlier definitions. */
+  widenRoles(member: NodeId): void {
+    for (const name of ROLE_NAMES) {
+      this.#widening.add(name);
+      this.#world.simulator.changeAccess(member, { kind: "set-role", name, role: ROLES[name] }, ({ outcome }) => {
+        if (outcome === "changed") this.#widening.delete(name);
+      });
+    }
+  }
+
+  /** Retries until the table exists. */
+  defineTables(member: NodeId, tables = TABLES): void {
+    const { simulator } = this.#world;
+    for (const table of tables) {
+      const ask = { kind: "define", table, settings: { partition: "id" }, operation: this.#prng.hex(16) } as const;
+      simulator.table(member, ask, undefined, (result) => {
+        if (result?.outcome !== "written") simulator.after(1_000, () => this.defineTables(member, [table]));
+      });
+    }
+  }
+
+  /** Makes one random change. */
+  act(): void {
+    const { simulator, count } = this.#world;
+    const member = this.#prng.pick(simulator.running.filter((node) => simulator.accessListOf(node) !== undefined));
+    if (member === undefined) return;
+    const change = this.#sampleChange();
+    simulator.changeAccess(member, change, (result) =>
+      count(result.outcome === "changed" ? `operator did ${change.kind}` : `access change failed: ${result.code}`),
+    );
+  }
+
+  #sampleChange(): AccessChange {
+    const { classroom, tabs } = this.#world;
+    const prng = this.#prng;
+    const who = prng.pick([...classroom.honest, classroom.rogue])!;
+    const { person, grant } = tabs.passOf(who);
+    if (prng.chance(0.08)) return { kind: "revoke-person", person };
+    if (prng.chance(0.15)) return { kind: "revoke-grant", grant, keepGuests: prng.chance(0.6) };
+    const widest = ROLES[who.role];
+    return { kind: "set-role", name: who.role, role: prng.chance(0.5) ? widest : narrowed(widest, prng) };
+  }
+}

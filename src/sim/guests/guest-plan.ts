@@ -1,0 +1,93 @@
+/**
+ * Samples the cluster, faults and builds of a seed with guests. Each member enforces access on its own, so many short
+ * runs of small clusters find more than a few large ones.
+ */
+
+import type { Prng } from "../../base/prng.ts";
+import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { ClusterPlan } from "../faults/cluster-plan.ts";
+import { type FaultClass, type FaultPlan, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
+import { ONE_VERSION, type VersionPlan, sampleVersions } from "../faults/mixed-versions.ts";
+import type { PlanOptions } from "../seed-plan.ts";
+
+const WORKLOAD_FROM: Millis = 3_000;
+/** A run must wait for its last late frame, so frames are less late than in other seeds. */
+export const LATE_MS_MAX: Millis = 4_000;
+/** After these faults, the tables may need an operator's recovery, which only seeds with `--tables` simulate. */
+const NEED_RECOVERY: readonly FaultClass[] = ["wiped-disks", "old-disks", "removals", "leaves"];
+
+export interface GuestPlan {
+  readonly cluster: ClusterPlan;
+  readonly faults: FaultPlan;
+  readonly versions: VersionPlan;
+  readonly hasTables: boolean;
+  readonly batchMs: Millis | undefined;
+}
+
+export function sampleGuestPlan(prng: Prng, { without = [], dropActions = [] }: PlanOptions): GuestPlan {
+  // Such a ring exceeds its link limit, so access lists and guests' requests are routed.
+  const isSparse = prng.chance(1 / 40);
+  const members = isSparse ? 9 : prng.pick([1, 2, 3, 3, 3, 4, 4, 5])!;
+  const faultsUntil = WORKLOAD_FROM + prng.between(8_000, 16_000);
+  const mixed = sampleVersions(prng.fork(), members, 1_000, faultsUntil, true);
+  const isMixed = prng.chance(0.6) && mixed.isMixed && !isSparse && !without.includes("older-versions");
+  const hasTables = prng.chance(0.4) && !(isMixed && mixed.olderVersion === 1);
+  const share = prng.pick([0.1, 0.25, 0.5])!;
+  const classes = new Set(faultClasses.filter(() => prng.chance(share)));
+  const spared = [...without, ...(hasTables ? NEED_RECOVERY : [])];
+  const faults = sampleFaultPlan(prng.fork(), WORKLOAD_FROM, faultsUntil, spared, { classes, hurry: 0.7 });
+  // Reaping relies on disks that never go back in time, and is off in sparse rings; see `seed-plan.ts`.
+  const reaps = prng.chance(0.3) && !classes.has("old-disks") && !classes.has("removals") && !isSparse;
+  const quorums = prng.chance(0.75) ? { n: 3, r: 2, w: 2 } : { n: prng.between(1, 3), r: 1, w: 1 };
+  const cluster: ClusterPlan = {
+    parameters: parametersFrom({ ...quorums, partitions: isSparse ? 16 : 8 }),
+    founderCapacity: members > 1 && prng.chance(0.3) ? 0 : 1,
+    joins: Array.from({ length: members - 1 }, (_, i) => ({
+      at: prng.below(i > 0 && prng.chance(0.25) ? faultsUntil : 500),
+      capacity: 1,
+      zone: `zone-${i + 1}`,
+    })),
+    config: {
+      ...defaultConfig,
+      linksMax: isSparse ? 8 : defaultConfig.linksMax,
+      cachedRecordsMax: prng.pick([1, 4_096, 4_096])!,
+      antiEntropyMs: 4_000,
+      reapAfterMs: reaps ? 500 : Infinity,
+      spareClockEntriesMax: 2,
+      dormantAfterMs: prng.chance(0.2) ? prng.between(2_000, 8_000) : undefined,
+    },
+    workloadFrom: WORKLOAD_FROM,
+    faultsUntil,
+    usesCodec: prng.chance(0.25) || isMixed,
+    large: false,
+  };
+  return {
+    cluster,
+    faults: {
+      ...faults,
+      network: { ...faults.network, lateMsMax: LATE_MS_MAX },
+      actions: faults.actions.filter((_, i) => !dropActions.includes(i)),
+    },
+    // The final checks need followers, which version 1 lacks, and rights by partition key, which version 3 lacks.
+    versions: isMixed
+      ? { ...mixed, endsUpgraded: mixed.endsUpgraded || hasTables || mixed.olderVersion === 1 }
+      : ONE_VERSION,
+    hasTables,
+    batchMs: prng.chance(0.25) && !without.includes("batches") ? 4 : undefined,
+  };
+}
+
+export function describePlan({ cluster, faults, versions, hasTables, batchMs }: GuestPlan): string {
+  const { n, r, w } = cluster.parameters;
+  const features = Object.entries({
+    server: cluster.founderCapacity === 0,
+    bytes: cluster.usesCodec,
+    batches: batchMs !== undefined,
+    reaping: cluster.config.reapAfterMs < Infinity,
+    dormancy: cluster.config.dormantAfterMs !== undefined,
+    tables: hasTables,
+    [`version-${versions.olderVersion}`]: versions.isMixed,
+  }).map(([name, isOn]) => (isOn ? ` ${name}` : ""));
+  return `n=${n} r=${r} w=${w}${features.join("")}; faults: ${[...faults.classes].join(" ")}`;
+}
