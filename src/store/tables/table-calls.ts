@@ -42,6 +42,7 @@ import {
   writeOf,
   writesOf,
 } from "./table-arguments.ts";
+import { knownRefusal } from "./table-denials.ts";
 import { tableError } from "./table-errors.ts";
 
 /** How long one request waits for changes. */
@@ -213,7 +214,7 @@ export class TableCalls {
         return this.#writeOnce(writes, options, end);
       }
     }
-    throw tableError(plainCopy(failure), ask);
+    throw tableError(plainCopy(failure), ask, this.#host.guest());
   }
 
   async #ask<Name extends TableResult["outcome"]>(
@@ -222,7 +223,7 @@ export class TableCalls {
     end = this.#endOf(options),
   ): Promise<Outcome<Name>> {
     const result = await this.#send(ask, options.signal, end);
-    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask);
+    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask, this.#host.guest());
     // The kind of the request decides the kind of its answer.
     return result as Outcome<Name>;
   }
@@ -231,7 +232,12 @@ export class TableCalls {
   async #send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
     this.#host.assertOpen();
     const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
-    const send = () => driver.table(ask, Math.max(0, end - clock.now()), signal);
+    const guest = this.#host.guest();
+    const refusal = guest && knownRefusal(guest, ask);
+    if (refusal !== undefined) throw refusal;
+    // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
+    const sent = guest && ask.kind === "write" ? { ...ask, operation: guest.operation(ask.operation) } : ask;
+    const send = () => driver.table(sent, Math.max(0, end - clock.now()), signal);
     let result = await send();
     while (result.outcome === "failed") {
       const { failure } = result;
@@ -277,7 +283,7 @@ export class TableCalls {
     for (let asked = first; !isOver(); asked = undefined) {
       let answer: Outcome<"changes">;
       try {
-        asked ??= this.#ask<"changes">({ kind: "changes", table, since }, { timeoutMs: CHANGES_WAIT_MS, signal });
+        asked ??= this.#poll({ kind: "changes", table, since }, signal);
         answer = await asked;
       } catch (error) {
         if (isOver()) return;
@@ -292,6 +298,20 @@ export class TableCalls {
       }
       since = answer.cursor;
     }
+  }
+
+  /** A member withholds the reply once a guest has lost its right, so the guest must end the long poll itself. */
+  #poll(ask: TableAsk, signal: AbortSignal | undefined): Promise<Outcome<"changes">> {
+    const reply = this.#ask<"changes">(ask, { timeoutMs: CHANGES_WAIT_MS, signal });
+    const guest = this.#host.guest();
+    if (guest === undefined) return reply;
+    return new Promise((resolve, reject) => {
+      const stop = guest.onChange(() => {
+        const refusal = knownRefusal(guest, ask);
+        if (refusal !== undefined) reject(refusal);
+      });
+      reply.finally(stop).then(resolve, reject);
+    });
   }
 
   #pause(): Promise<void> {

@@ -19,6 +19,8 @@ import {
   type TableFailure,
   type VoteCount,
 } from "../../core/tables/table-request.ts";
+import type { GuestHost } from "../access/guest-host.ts";
+import { denialError, refusedAfter } from "./table-denials.ts";
 
 const NOTHING = "Nothing was changed.";
 
@@ -37,9 +39,17 @@ export function voteMessage(
   return names.length === 0 ? count : `${count} Missing: ${names.join(", ")}.`;
 }
 
-export function tableError(failure: TableFailure, ask: TableAsk): Error {
+export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHost): Error {
   switch (failure.code) {
+    case "denied":
+      return refusedAfter(failure, denialError(guest!, ask, failure.denial));
     case "no-majority":
+      if (guest?.ended !== undefined) return refusedAfter(failure, guest.ended);
+      // A guest's request never bootstraps the group, so no leader exists that could answer "no-table".
+      if (guest !== undefined && !failure.hasTables && !failure.mayTakeEffect && failure.countedBy !== undefined)
+        return new NoTableError(
+          `The members that this guest reached know of no tables. ${NOTHING} Call \`setTable\` at a member first.`,
+        );
       return noMajority(failure, ask);
     case "forgotten":
       return new OutcomeUnknownError(
@@ -50,6 +60,7 @@ export function tableError(failure: TableFailure, ask: TableAsk): Error {
     case "older-node":
       return new InvalidTableRequestError(
         `The node ${failure.node.slice(0, 6)}, which would serve this request, runs an older version of Tabring and ` +
+          (guest === undefined ? "" : "cannot confine a guest to its partition keys, or ") +
           `would misread its nested path, key type or fractional amount. ${NOTHING} Reload that tab, or upgrade ` +
           "that server.",
       );

@@ -1,0 +1,58 @@
+/** Explains to a guest why a table request was refused, by its own store or by a member. */
+
+import { AccessError } from "../../base/errors.ts";
+import { guardedItems } from "../../core/tables/guarded-items.ts";
+import { authorize } from "../../core/tables/guest-rights.ts";
+import type { TableAction, TableAsk, TableDenial } from "../../core/tables/table-request.ts";
+import type { GuestHost } from "../access/guest-host.ts";
+
+const NOTHING = "Nothing was changed.";
+const IN_DOUBT = "An earlier attempt of this write may have taken effect.";
+
+/** The refusal that the guest can predict without asking a member. */
+export function knownRefusal(guest: GuestHost, ask: TableAsk): AccessError | undefined {
+  if (guest.ended !== undefined) return guest.ended;
+  if (subjectOf(ask) === undefined) return denialError(guest, ask, { why: "members-only" });
+  const verdict = guest.rights === undefined ? ask : authorize(ask, guest.rights);
+  return "why" in verdict ? denialError(guest, ask, verdict) : undefined;
+}
+
+export function denialError(guest: GuestHost, ask: TableAsk, denial: TableDenial): AccessError {
+  const { role } = guest.grant;
+  const subject = subjectOf(ask);
+  if (denial.why === "members-only" || subject === undefined)
+    return new AccessError(
+      `Guests, including those of the role "${role}", can only read and write the items of tables. ${NOTHING} ` +
+        "Create tables, recover them and read left-behind items at a member.",
+      { reason: "members-only", role },
+    );
+  if (denial.why === "value-bytes")
+    return new AccessError(
+      `The request for the table "${subject.target}" has ${denial.bytes} bytes, which is more than the role ` +
+        `"${role}" allows. ${NOTHING} Send less, or raise the role's \`limits.valueBytes\`.`,
+      { reason: "limit", role, ...subject },
+    );
+  const { action, target } = denial.why === "rights" ? denial : subject;
+  return (
+    guest.refusal(action, target) ??
+    new AccessError(
+      `A member refused the role "${role}" access to the table ${JSON.stringify(target)}. ${NOTHING} ` +
+        "The member may have a different version of the role. Retry in a moment.",
+      { reason: "rights", role, action, target, allowed: guest.rights?.allowed(action) },
+    )
+  );
+}
+
+/** If a write lost its right between two attempts, its error must not claim that nothing was changed. */
+export function refusedAfter({ mayTakeEffect }: { readonly mayTakeEffect: boolean }, error: AccessError): AccessError {
+  if (!mayTakeEffect) return error;
+  const message = `${error.message.replace(` ${NOTHING}`, "")} ${IN_DOUBT}`;
+  return new AccessError(message, error);
+}
+
+/** The first table of a request; undefined for the requests that only members may make. */
+function subjectOf(ask: TableAsk): { action: TableAction; target: string } | undefined {
+  if (ask.kind === "query" || ask.kind === "changes") return { action: "read-table", target: ask.table };
+  const [first] = ask.kind === "get" || ask.kind === "write" ? guardedItems(ask) : [];
+  return first && { action: first.action, target: first.table };
+}
