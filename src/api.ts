@@ -169,7 +169,7 @@ export interface Store extends AsyncDisposable {
   buckets(): readonly BucketEntry[];
   /**
    * Defines or replaces a role for the whole cluster. The new definition also applies to grants that were already
-   * issued. Resolves when this node has stored it, and the reachable members have confirmed it or 2 seconds have passed.
+   * issued. Resolves when this node has stored it, and the reachable members have confirmed it or timed out.
    *
    * Rejects with an `InvalidArgumentError` if the name or a pattern is invalid, and with an `AccessError` if there are
    * already 64 roles. Like `roles`, `grant` and `revoke`, it rejects with an `AccessError` on a guest or light client,
@@ -222,9 +222,9 @@ export interface Store extends AsyncDisposable {
    */
   guests(): readonly GuestInfo[];
   /**
-   * Returns whether this store may perform an action, for example to hide a button. Always true with the secret. A guest
-   * uses its last known rights, also offline; the result is false before its first admission and after its access has
-   * ended. The `status` event reports changes. Throws an `InvalidArgumentError` if the action is unknown.
+   * Returns whether this store may perform an action, for example to hide a button. Always true with the secret. A
+   * guest uses its last known rights, also offline. The result is false before its first admission and after its access
+   * has ended. The `status` event reports changes. Throws an `InvalidArgumentError` if the action is unknown.
    *
    * ```ts
    * const isReadOnly = !store.can("write", "notes/today");

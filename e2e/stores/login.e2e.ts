@@ -64,8 +64,12 @@ test.afterAll(async () => {
 
 const statusAt = (page: Page) => page.evaluate(() => window.tabring!.store.status);
 const ready = (page: Page) => page.evaluate(() => window.tabring!.store.ready());
+/** Resolves with the number of members that stored the write. */
 const write = (page: Page, key: string) =>
-  page.evaluate(async (name) => (await window.tabring!.store.bucket("notes").put(name, name)).reached, key);
+  page.evaluate(
+    async (name) => (await window.tabring!.store.bucket("notes").put(name, name)).report.answered.length,
+    key,
+  );
 const read = (page: Page, key: string) =>
   page.evaluate(async (name) => (await window.tabring!.store.bucket("notes").get(name)).value, key);
 const authorsOf = async (key: string) => (await server.store.get(`notes/${key}`)).siblings.map(({ author }) => author);
@@ -88,7 +92,7 @@ test("a user signs in, starts offline, shares the browser with another user, and
     await server.store.revoke({ grant: guest!.grant });
     await expect.poll(() => server.store.guests().map(({ person }) => person)).toEqual([ada]);
     await ready(page);
-    expect(await write(page, "team/online")).toBe(true);
+    expect(await write(page, "team/online")).toBe(1);
     expect(await authorsOf("team/online")).toEqual([ada]);
   });
 
@@ -99,7 +103,7 @@ test("a user signs in, starts offline, shares the browser with another user, and
     expect(await statusAt(page)).toMatchObject({ person: ada, guest: { access: "pending", remembered: true } });
     expect(await read(page, "team/online")).toBe("team/online");
     await expect(write(page, "other/a")).rejects.toThrow('The role "user" may not write');
-    expect(await write(page, "team/offline")).toBe(false);
+    expect(await write(page, "team/offline")).toBe(0);
     await page.goto("about:blank");
   });
 
@@ -124,7 +128,7 @@ test("a user signs in, starts offline, shares the browser with another user, and
     user = undefined;
     await page.evaluate(() => window.tabring!.store.faults.cutOff());
     await expect.poll(async () => (await statusAt(page)).reachable).toBe(0);
-    expect(await write(page, "team/last")).toBe(false);
+    expect(await write(page, "team/last")).toBe(0);
     const result = await page.evaluate((cluster) => window.forgetCluster!(cluster), server.invite.cluster);
     expect([result.handedOver, await authorsOf("team/last")]).toEqual([true, [ada]]);
     await expect.poll(() => page.evaluate(() => indexedDB.databases())).toEqual([]);

@@ -39,7 +39,7 @@ export interface GuestInvite {
 
 /** The result of {@link Store.grant}. It can be sent as JSON. */
 export interface Grant extends Omit<GuestInvite, "seal"> {
-  /** Identifies the grant for `revoke`. The id is not secret. The cluster does not list grants, so store it yourself. */
+  /** Identifies the grant for `revoke`. It is not secret. The cluster does not list grants, so store it yourself. */
   readonly id: GrantId;
   /** When the grant expires, in milliseconds since 1970. */
   readonly expiresAt: number;

@@ -15,7 +15,7 @@ async function signedIn(expiresMs = 20_000, size = 1) {
   return { ...room, as, login, guest: await room.cluster.add({ grant: login }) };
 }
 
-test("grants are renewed before they expire, also by a wrong clock, and requests and live values continue", async () => {
+test("grants are renewed in time despite a wrong clock, and requests and live values continue", async () => {
   const { cluster, teacher, login, guest } = await signedIn(20_000, 3);
   guest.faults.skewClock(-3_600_000);
   const verdicts = new Set<string>();

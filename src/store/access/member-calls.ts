@@ -106,7 +106,7 @@ function assertGrantable(list: AccessList, role: string, person: string | undefi
     );
   if (person !== undefined && list.persons.includes(person))
     throw new AccessError(
-      `This user's access has been revoked, which is permanent. ${NO_GRANT} To admit the user again, use a new user id.`,
+      `This user's access has been revoked, which is permanent. ${NO_GRANT} Only a new user id can be admitted.`,
       { reason: "revoked", role },
     );
 }

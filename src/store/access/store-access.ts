@@ -35,8 +35,9 @@ export function personOf(node: string): Person | undefined {
 
 function membersOnly(host: StoreHost, call: string): AccessError {
   const role = host.guest()?.grant.role;
+  const kind = role === undefined ? "light client" : `guest with the role "${role}"`;
   return new AccessError(
-    `Only a member can call \`${call}\`, but this store is a ${role ? `guest with the role "${role}"` : "light client"}. ` +
+    `Only a member can call \`${call}\`, but this store is a ${kind}. ` +
       `${NOTHING} Use a store that was opened with the secret and without \`light\`.`,
     { reason: "members-only", role, action: call },
   );
