@@ -11,6 +11,7 @@ export { InvalidClusterOptionsError } from "./store/open-options.ts";
 export { ChannelLimitError } from "./store/channels.ts";
 export { InvalidFaultError } from "./store/faults.ts";
 export { DepartedError, MembershipChangeError } from "./store/membership/operator.ts";
+export { SealError } from "./store/buckets/seal-error.ts";
 export { mergeOf } from "./store/buckets/versions.ts";
 export { DamagedInviteError, inviteLink, parseInvite } from "./open/invite.ts";
 export { json } from "./store/json.ts";

@@ -19,8 +19,10 @@ import type {
   BucketOptions,
   BucketPutResult,
   Entry,
+  GuestStoreOptions,
   ListOptions,
   Live,
+  LiveValue,
   LocalStoreOptions,
   OpenStoreOptions,
   Store,
@@ -58,7 +60,7 @@ export type TabringProviderProps = {
   readonly fallback?: ReactNode;
   readonly children?: ReactNode;
 } & (
-  | { readonly options: OpenStoreOptions | LocalStoreOptions; readonly store?: undefined }
+  | { readonly options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions; readonly store?: undefined }
   | { readonly store: Store; readonly options?: undefined }
 );
 
@@ -74,9 +76,9 @@ const Context = createContext<Provided | undefined>(undefined);
 
 /**
  * Opens a store for its descendants, and closes it once they have unmounted and their edits are saved. The store stays
- * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `cluster`, `secret` or `light`
- * opens a new store; the other options are read only when a store opens. If you pass `store` instead of `options`, the
- * provider uses that store and never closes it.
+ * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `cluster`, `secret`, `light`, `seal`
+ * or a `grant` string opens a new store; the other options are read only when a store opens. If you pass `store` instead
+ * of `options`, the provider uses that store and never closes it.
  *
  * Throws errors from `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt prop.
  *
@@ -122,8 +124,8 @@ export function useStatus(): StoreStatus {
 }
 
 /**
- * Returns a bucket whose identity is stable across renders. The options are read only once for each name. Throws like
- * `useStore` and `store.bucket`.
+ * Returns a bucket whose identity is stable across renders. The options are read only once for each name and `seal`.
+ * Throws like `useStore` and `store.bucket`.
  *
  * ```ts
  * import { counter } from "tabring/crdt";
@@ -134,13 +136,13 @@ export function useStatus(): StoreStatus {
  */
 export function useBucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
   const store = useStore();
-  return useMemo(() => store.bucket<Value>(name, options), [store, name]);
+  return useMemo(() => store.bucket<Value>(name, options), [store, name, options?.seal]);
 }
 
 /**
- * Returns the current value of a live value or list, and re-renders the component when the value or `live.state`
- * changes. Pass the same object on every render; for a bucket with options, get the bucket from `useBucket`. Throws an
- * `InvalidArgumentError` if the argument is not a live value.
+ * Returns the current value of a live value or list, and re-renders the component when the value, `live.state` or
+ * `live.error` changes. Pass the same object on every render; for a bucket with options, get the bucket from `useBucket`.
+ * Throws an `InvalidArgumentError` if the argument is not a live value.
  *
  * ```ts
  * import { useLive, useStore } from "tabring/react";
@@ -151,13 +153,17 @@ export function useBucket<Value>(name: string, options?: Partial<BucketOptions<V
 export function useLive<Value>(live: Live<Value>): Value {
   parseArgument("The argument of useLive", live, LIVE, NOTHING);
   const [state, current] = [() => live.state, () => live.current];
+  const [error, author] = [() => live.error, () => (live as Partial<LiveValue<Value>>).author];
   useSyncExternalStore(live.subscribe, state, state);
+  useSyncExternalStore(live.subscribe, error, error);
+  useSyncExternalStore(live.subscribe, author, author);
   return useSyncExternalStore(live.subscribe, current, current);
 }
 
 /**
  * Like `useState`, but backed by one key of a bucket with default options. The value is undefined if the key has no
- * value, and while the state is "loading".
+ * value, and while the state is "loading". If a guest may not read the key, the value is undefined and the state is
+ * "offline"; `useLive` gives access to the `AccessError`.
  *
  * The setter accepts a value, an updater function as for `update`, or undefined to delete the key. It re-renders
  * immediately, and returns a promise that resolves when the edit is saved. If the promise rejects, with the same errors
@@ -226,9 +232,10 @@ function useProvided(): Provided {
   );
 }
 
-function useOpened(options: OpenStoreOptions | LocalStoreOptions | undefined): Provided | undefined {
+function useOpened(options: TabringProviderProps["options"]): Provided | undefined {
   // The options are usually a new object on every render, so compare them by value.
-  const name = JSON.stringify([options !== undefined, options?.cluster, options?.secret, options?.light === true]);
+  const { cluster, secret, light, seal, grant }: Record<string, unknown> = { ...options };
+  const name = JSON.stringify([options !== undefined, cluster, secret, light === true, seal, grant, typeof grant]);
   // Create a new object whenever the name changes, so that returning to an earlier name never yields its closed store.
   const wanted = useMemo(() => ({ options }), [name]);
   const [outcome, setOutcome] = useState<{ wanted: object; provided?: Provided; error?: unknown }>();

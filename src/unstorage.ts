@@ -73,7 +73,10 @@ export default function tabring(options: UnstorageOptions): Driver {
     async watch(changed) {
       const { loaded, stop } = watchAll(await bucket, changed);
       watches.add(stop);
-      await loaded;
+      await loaded.catch((error: unknown) => {
+        watches.delete(stop);
+        throw error;
+      });
       return () => {
         watches.delete(stop);
         stop();

@@ -1,7 +1,9 @@
 /** Types for buckets: groups of keys that share a name, a value type and request defaults. */
 
+import type { AccessError } from "../base/errors.ts";
+import type { Person } from "../core/access/person.ts";
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
-import type { Entry, ListOptions, Listing, Live, LiveValue } from "./live.ts";
+import type { ListOptions, Listing, LiveList, LiveValue } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
 
 export type { BucketEntry, BucketPolicy };
@@ -13,6 +15,12 @@ export interface Codec<Value> {
   /** Decodes a value. Must throw if the bytes are not a valid value. */
   decode(bytes: Uint8Array): Value;
 }
+
+/** The concurrent values of a key, as passed to a merge function. */
+export type Siblings<Value> = readonly Value[] & {
+  /** For each value, the guest who wrote it, or undefined for a store with the secret. A bucket always sets this. */
+  readonly authors?: readonly (Person | undefined)[];
+};
 
 /**
  * Options for {@link Store.bucket}. Four defaults depend on whether you pass a `codec`.
@@ -27,7 +35,7 @@ export interface BucketOptions<Value> {
    * Merges two or more siblings into one value. The function may modify the values it receives. If omitted, the policy
    * from `setBucket` applies: either the newest value by wall clock, or the result of the named merge.
    */
-  readonly reconcile?: (siblings: readonly Value[]) => Value;
+  readonly reconcile?: (siblings: Siblings<Value>) => Value;
   /**
    * The default `r` for requests through this object. Like `w`, `pr`, `pw`, `dw` and `policy` here, it overrides the
    * setting from `setBucket`.
@@ -77,13 +85,27 @@ export interface BucketOptions<Value> {
    * each encoding is a separate key.
    */
   readonly keys?: "exact" | "composed";
+  /**
+   * A key from `newSealKey`. Values are encrypted with it before they reach any node, the cache or the outbox. Key
+   * names, sizes and times are not encrypted. An explicit undefined is rejected, so that a missing key never results in
+   * plaintext.
+   *
+   * A call that finds a value which this key cannot unseal rejects with a `SealError`. That includes `put` and `delete`,
+   * which read the key first unless you pass a `context`.
+   */
+  readonly seal?: string | undefined;
+  /**
+   * A sealed value is bound to the names of its cluster, bucket and key. After restoring an archive into another
+   * cluster or bucket, pass the original names here.
+   */
+  readonly sealedAs?: { readonly cluster?: string; readonly bucket?: string };
 }
 
 /**
  * Merges the bytes of two or more siblings into one value. It must return the same result in every store and for any
  * order of the siblings. Use `mergeOf` to create one from a codec and a function.
  */
-export type Merge = (siblings: readonly Uint8Array[]) => Uint8Array;
+export type Merge = (siblings: Siblings<Uint8Array>) => Uint8Array;
 
 /**
  * The cluster-wide request defaults for a bucket, as passed to {@link Store.setBucket}. `r` and `w` default to the
@@ -125,6 +147,8 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
   readonly values: readonly Value[];
   /** The value, reconciled if there are siblings. Undefined if the key has no value. */
   readonly value: Value | undefined;
+  /** The guest who wrote `value`; see `Entry.author`. Each of `siblings` has its own author. */
+  readonly author?: Person;
   /** False if the read did not reach its quorum, in which case a newer value may exist. */
   readonly reached: boolean;
   /**
@@ -140,6 +164,46 @@ export interface BucketPutResult extends PutResult {
   readonly reached: boolean;
   /** True if no node has acknowledged the write. The write is saved in this device's outbox. */
   readonly local?: true;
+}
+
+/** A guest's write that waited in the outbox and was then refused. It stays on the device until retried or discarded. */
+export interface RefusedWrite {
+  /** The full key, as `bucket/key`. */
+  readonly key: string;
+  /** The value, parsed as JSON. Undefined for a delete, and for a value that is sealed or not JSON; use `decode` then. */
+  readonly value: unknown;
+  /** True if the write was a delete. */
+  readonly deleted: boolean;
+  /** When the write was made, in milliseconds since 1970. */
+  readonly at: number;
+  /** Why the write was refused. */
+  readonly error: AccessError;
+  /**
+   * Decodes the value with the options of its bucket. Resolves with undefined for a delete. Rejects with a `SealError`
+   * or with any error that the codec throws.
+   *
+   * ```ts
+   * for (const write of store.refusedWrites.current) console.log(await write.decode({ codec: json() }));
+   * ```
+   */
+  decode<Value>(options?: Partial<BucketOptions<Value>>): Promise<Value | undefined>;
+  /**
+   * Moves the write back into the outbox. It keeps its time, and replaces only the versions that it had seen. Rejects
+   * with an `AccessError` if this store still may not make the write. Does nothing if the write is no longer listed.
+   *
+   * ```ts
+   * for (const write of store.refusedWrites.current) if (store.can("write", write.key)) await write.retry();
+   * ```
+   */
+  retry(): Promise<void>;
+  /**
+   * Deletes the write from the device. Rejects with a `NotReadyError` if the store is closed.
+   *
+   * ```ts
+   * for (const write of store.refusedWrites.current) await write.discard();
+   * ```
+   */
+  discard(): Promise<void>;
 }
 
 /**
@@ -211,6 +275,8 @@ export interface Bucket<Value> {
    * Lists the bucket's current entries, sorted by key. Rejects with an `IncompleteListError` if too few nodes reply,
    * unless `offline` is "keep". In that case it returns the available entries, with `complete` set to false.
    *
+   * A guest's value that cannot be decoded or merged is listed in `unreadable`. Any other such value rejects the call.
+   *
    * ```ts
    * for (const { key, value } of await notes.list({ prefix: "2026-" })) console.log(key, value);
    * ```
@@ -228,18 +294,19 @@ export interface Bucket<Value> {
   live(key: string): LiveValue<Value>;
   /**
    * Returns a live list of all entries, or of those that the options select, sorted by key. An entry that cannot be
-   * decoded or merged is omitted, and its error is reported like an error thrown by an event listener.
+   * decoded or merged is omitted and listed in `unreadable`. Its error is reported like an error thrown by an event
+   * listener, or only logged if a guest wrote the value.
    *
    * ```ts
    * notes.live().subscribe((entries) => console.log(entries.length));
    * ```
    */
-  live(options?: ListOptions): Live<readonly Entry<Value>[]>;
+  live(options?: ListOptions): LiveList<Value>;
   /**
    * Yields the key's current state and then each new state, until the signal aborts or the store closes. While too few
    * nodes are reachable to push changes, it polls every `intervalMs` milliseconds (1,000 by default).
    *
-   * Throws on permanent errors, such as an `InvalidKeyError` or an `UnknownMergeError`. If the codec or the reconciler
+   * Throws on permanent errors, such as an `AccessError` or an `UnknownMergeError`. If the codec or the reconciler
    * throws, that state is skipped and the error is reported like an error thrown by an event listener.
    *
    * ```ts

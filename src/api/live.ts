@@ -1,5 +1,7 @@
 /** Types for live values, which update automatically, and for lists of keys. */
 
+import type { Person } from "../core/access/person.ts";
+
 /**
  * An observable value. It works with `for await`, Svelte's `$`, React's `useSyncExternalStore` and RxJS's `from`.
  *
@@ -15,9 +17,15 @@ export interface Live<Value> extends AsyncIterable<Value> {
    * Whether the value is up to date.
    * - "loading": no value is known yet.
    * - "live": changes are being received.
-   * - "offline": too few nodes are reachable, so changes may be missing.
+   * - "offline": too few nodes are reachable, or `error` prevents updates, so changes may be missing.
    */
   readonly state: "loading" | "live" | "offline";
+  /**
+   * Why the value cannot be shown, for example an `AccessError`, a `SealError` or an error from the codec. Listeners are
+   * called when it changes, and it clears by itself once its cause is gone. With an `AccessError`, `current` is empty,
+   * `state` is "offline", and a `for await` loop throws.
+   */
+  readonly error?: Error | undefined;
   /** Calls the listener immediately with the current value, then on each change. Returns a function to unsubscribe. */
   readonly subscribe: (listener: (value: Value) => void) => () => void;
 }
@@ -26,6 +34,21 @@ export interface Live<Value> extends AsyncIterable<Value> {
 export interface LiveValue<Value> extends Live<Value | undefined> {
   /** When `current` expires, in milliseconds since 1970. Listeners are also called when only this time changes. */
   readonly expiresAt: number | undefined;
+  /** The guest who wrote `current`; see {@link Entry.author}. Listeners are also called when only the author changes. */
+  readonly author?: Person | undefined;
+}
+
+/** A live list of a bucket's entries. */
+export interface LiveList<Value> extends Live<readonly Entry<Value>[]> {
+  /** The keys that are omitted from `current` because their values cannot be read. */
+  readonly unreadable?: readonly UnreadableEntry[];
+}
+
+/** A key whose value cannot be unsealed, decoded or merged. */
+export interface UnreadableEntry {
+  readonly key: string;
+  /** What reading the value threw. */
+  readonly error: Error;
 }
 
 /** A key and its value, as returned in a bucket's list. */
@@ -34,6 +57,11 @@ export interface Entry<Value> {
   readonly value: Value;
   /** When the value was written according to the writer's clock, in milliseconds since 1970. */
   readonly at: number;
+  /**
+   * The guest who wrote the value. Absent if a store with the secret wrote it, and if the value was merged from the
+   * siblings of different writers.
+   */
+  readonly author?: Person;
   /** True if concurrent writes have left siblings. `get` returns all of them. */
   readonly conflict: boolean;
   /** When the value expires, in milliseconds since 1970. Absent if it never expires. */
@@ -43,7 +71,7 @@ export interface Entry<Value> {
 }
 
 /**
- * The entries returned by {@link Bucket.list}, which always sets both additional properties. They are optional and not
+ * The entries returned by {@link Bucket.list}, which always sets the additional properties. They are optional and not
  * enumerable so that a plain array of entries, such as a filtered copy, can be used in place of a listing.
  */
 export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
@@ -54,6 +82,8 @@ export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
   readonly complete?: boolean;
   /** The required nodes that did not reply, as far as they are known. Empty if the list is complete. */
   readonly unreached?: readonly string[];
+  /** The keys that are omitted because a guest wrote a value that cannot be read. */
+  readonly unreadable?: readonly UnreadableEntry[];
 }
 
 /** Options for {@link Bucket.list} and for live lists. */

@@ -1,5 +1,6 @@
 /** Options and results of `get`, `put` and `delete`. */
 
+import type { Person } from "../core/access/person.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { RequestReport } from "../core/protocol/message.ts";
 import type { Clock, Sibling } from "../core/replica/dvvset.ts";
@@ -62,7 +63,8 @@ export interface PutOptions {
   /**
    * An idempotency key for this write: 32 hexadecimal digits, random by default. A retry with the same id does not
    * create a sibling. A different write to the same key with this id rejects with an `OperationReusedError`. To detect
-   * such reuse, the store reads the key before it first uses the id.
+   * such reuse, the store reads the key before it first uses the id. A guest's ids are scoped to its person, and
+   * appear in a derived form in siblings and errors.
    */
   readonly operation?: string;
   /**
@@ -77,6 +79,8 @@ export interface PutOptions {
 
 /** One version of a key, as returned by a read. An expired version has the value null, like a deleted one. */
 export interface ReadSibling extends Sibling {
+  /** The guest who wrote this version. Absent if a store with the secret wrote it. */
+  readonly author?: Person;
   /** When the version expires or expired, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAt?: number;
 }

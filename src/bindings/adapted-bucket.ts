@@ -38,7 +38,10 @@ export async function deleteAll<Value>(bucket: Bucket<Value>, prefix: string): P
     await Promise.all(entries.splice(0, DELETE_CONCURRENCY).map(({ key }) => bucket.delete(key)));
 }
 
-/** Reports each key that is updated or removed after `loaded` has resolved. */
+/**
+ * Reports each key that is updated or removed after `loaded` has resolved. `loaded` rejects if a guest may not list the
+ * bucket. If the guest loses that right later, the reports pause until it returns.
+ */
 export function watchAll(
   bucket: Bucket<string>,
   changed: (event: "update" | "remove", key: string) => void,
@@ -48,7 +51,8 @@ export function watchAll(
   let known: Map<string, string> | undefined;
   let isStopped = false;
   let onLoaded = (): void => undefined;
-  const loaded = new Promise<void>((resolve) => (onLoaded = resolve));
+  let onRefused: (error: Error) => void;
+  const loaded = new Promise<void>((resolve, reject) => ([onLoaded, onRefused] = [resolve, reject]));
 
   const leave = (unused: Iterable<Live<unknown>>): void => {
     for (const page of unused) {
@@ -63,7 +67,11 @@ export function watchAll(
     for (let isFull = true; isFull;) {
       const page = bucket.live({ limit, ...afterLast(entries) });
       if (!unused.delete(page)) pages.set(page, page.subscribe(compareSoon));
-      if (page.state === "loading") return undefined;
+      if (page.error !== undefined && known === undefined) {
+        onRefused(page.error);
+        stop();
+      }
+      if (page.state === "loading" || page.error !== undefined) return undefined;
       entries.push(...page.current);
       isFull = page.current.length === limit;
     }
@@ -82,12 +90,12 @@ export function watchAll(
   };
   const compareSoon = (): void => queueMicrotask(compare);
 
-  compare();
   const stop = (): void => {
     isStopped = true;
     leave(pages.keys());
     onLoaded();
   };
+  compare();
   return { loaded, stop };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Stores a cluster's offline cache and outbox in the IndexedDB database `tabring/<cluster>/device`, which all tabs of
- * the browser share. It needs no Web Lock, so it also works on pages served over plain HTTP.
+ * the browser share. It needs no Web Lock, so it also works on pages served over plain HTTP. Each guest has its
+ * own database, `tabring/<cluster>/device/<person>`.
  */
 
 import { type IDBPDatabase, deleteDB, openDB } from "idb";
@@ -8,7 +9,7 @@ import type { DeviceDisk, DeviceEntry, DeviceListener } from "../driver/device-d
 
 const STORE = "values";
 
-const nameOf = (cluster: string): string => `tabring/${cluster}/device`;
+const nameOf = (cluster: string, person?: string): string => `tabring/${cluster}/device${person ? `/${person}` : ""}`;
 
 export class DeviceDatabase implements DeviceDisk {
   readonly #name: string;
@@ -18,8 +19,8 @@ export class DeviceDatabase implements DeviceDisk {
   #database: IDBPDatabase | undefined;
   #isClosed = false;
 
-  constructor(cluster: string) {
-    this.#name = nameOf(cluster);
+  constructor(cluster: string, person?: string) {
+    this.#name = nameOf(cluster, person);
   }
 
   open(listener: DeviceListener): void {
@@ -96,8 +97,8 @@ export class DeviceDatabase implements DeviceDisk {
 }
 
 /** Deletes the cache and the outbox. Open tabs close their connections; a frozen tab only delays the deletion. */
-export function forgetDevice(cluster: string): Promise<void> {
+export function forgetDevice(cluster: string, person?: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    deleteDB(nameOf(cluster), { blocked: () => resolve() }).then(resolve, reject);
+    deleteDB(nameOf(cluster, person), { blocked: () => resolve() }).then(resolve, reject);
   });
 }

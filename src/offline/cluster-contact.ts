@@ -3,9 +3,13 @@
  */
 
 import type { Store } from "../api.ts";
+import { toHex } from "../base/bytes.ts";
+import { Prng } from "../base/prng.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
 import { isGone, presentMembers } from "../core/membership/membership.ts";
-import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
+import { OperationDots } from "../core/replica/operation-dots.ts";
 import { writersOf } from "../core/requests/request-quorum.ts";
 import type { StoreHost } from "../store/parts.ts";
 
@@ -15,6 +19,7 @@ export class ClusterContact {
   readonly #store: Pick<Store, "preferenceList">;
   readonly #host: StoreHost;
   #reachable = 0;
+  #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
 
   constructor(store: Pick<Store, "preferenceList">, host: StoreHost) {
     this.#store = store;
@@ -78,8 +83,24 @@ export class ClusterContact {
     return view === undefined ? (w ?? 1) : writersOf(view, key, w);
   }
 
-  policyOf(key: Key) {
-    return bucketOf(this.view?.buckets ?? [], key)?.properties.policy;
+  /** The write's policy if that is last-write-wins, whether the write or its bucket sets it. */
+  lastWinsPolicy(key: Key, write: ClientWrite): "last-write-wins" | undefined {
+    const policy = write.policy ?? bucketOf(this.view?.buckets ?? [], key)?.properties.policy;
+    return policy === "last-write-wins" ? policy : undefined;
+  }
+
+  /** Chooses the dots of this node's writes. */
+  dots(): OperationDots {
+    const { node, random, guest } = this.#host.parts();
+    if (this.#dots?.node !== node) {
+      const words = new DataView(Uint8Array.from(random(16)).buffer);
+      const prng = new Prng([words.getUint32(0), words.getUint32(4), words.getUint32(8), words.getUint32(12)]);
+      // Members never reap the tombstones of writers they do not know, such as light clients (`reaping.ts`). That makes
+      // resending safe forever, so a member that reaps queues its writes under an unknown writer id.
+      const writer = guest || this.reapAfterMs === Infinity ? node : (toHex(random(16)) as NodeId);
+      this.#dots = { node, chooser: new OperationDots(writer, prng) };
+    }
+    return this.#dots.chooser;
   }
 
   /** Whether this node holds the key and expects a write to get as many copies as the cluster can make. */

@@ -5,10 +5,8 @@
  */
 
 import type { BucketPutResult, GetResult } from "../api.ts";
-import { toHex } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
 import { OperationReusedError, TimedOutError } from "../base/errors.ts";
-import { Prng } from "../base/prng.ts";
 import { type Kept, endOf, isAbsence, keptGet, keptPut, pause } from "../store/buckets/kept-requests.ts";
 import type {
   Acknowledged,
@@ -22,7 +20,6 @@ import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { EMPTY, covers, descends, joinClocks, update } from "../core/replica/dvvset.ts";
-import { OperationDots } from "../core/replica/operation-dots.ts";
 import { within } from "../driver/time-limit.ts";
 import type { StoreHost } from "../store/parts.ts";
 import { encodeContext } from "../wire/context.ts";
@@ -39,10 +36,9 @@ const SAVING_MS: Millis = 1_000;
 
 export class DeviceRequests {
   readonly #host: RequestHost;
-  readonly #store: Pick<StoreHost, "parts" | "assertOpen">;
+  readonly #store: Pick<StoreHost, "assertOpen">;
   readonly #device: Device;
   readonly #delivery: OutboxDelivery;
-  #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
 
   constructor(host: RequestHost, store: StoreHost, device: Device, delivery: OutboxDelivery) {
     this.#host = host;
@@ -70,6 +66,7 @@ export class DeviceRequests {
         await within(host, options.endsAt, device.refresh(key), "the device").catch(() => undefined);
         options.signal?.throwIfAborted();
         this.#store.assertOpen();
+        host.guest()?.assertAllowed("read", key);
         if (isWorthWaiting() && READ_RETRY_MS < Math.min(options.endsAt - host.now(), device.patienceMs(false))) {
           await pause(host, READ_RETRY_MS, options.signal);
           continue;
@@ -91,12 +88,14 @@ export class DeviceRequests {
       return this.#acknowledged(key, write, await keptPut(host, key, write, options));
 
     options.signal?.throwIfAborted();
+    // The guest may have learned its role while it waited for the first link.
+    host.guest()?.assertAllowed("write", key);
     const dotted = this.#withDot(key, write);
-    const row = rowOf(key, dotted);
+    const row = this.#rowOf(key, dotted);
     if (device.contact.isCutOff || this.#delivery.isWaiting(key)) return this.#queue(row, options.endsAt, false);
     const leftMs = options.endsAt - host.now();
     const held = { ...row, heldUntil: host.wall() + Math.min(leftMs, HELD_MS_MAX) };
-    const isRepeat = device.outbox.find(key, row.operation) !== undefined;
+    const isRepeat = device.outbox.has(row);
     let isSaved = false;
     const cancel = host.after(SAVE_AHEAD_MS, () => (isSaved = !isRepeat && device.outbox.saveAhead(held)));
     const endsAt = options.endsAt - Math.min(SAVING_MS, leftMs / 4);
@@ -149,24 +148,12 @@ export class DeviceRequests {
       if (!isSameValue(earlier.write.value, write.value)) throw new OperationReusedError(write.operation);
       return { ...write, ...earlier.write, at: earlier.at, siblingsMax: undefined };
     }
-    const policy = (write.policy ?? contact.policyOf(key)) === "last-write-wins" ? "last-write-wins" : undefined;
+    const policy = contact.lastWinsPolicy(key, write);
     // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
     const replaced = policy === undefined ? [] : outbox.rowsOf(key);
-    const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
-    return this.#chooser().assign(key, { ...write, context }, policy);
-  }
-
-  #chooser(): OperationDots {
-    const { node, random } = this.#store.parts();
-    if (this.#dots?.node !== node) {
-      const words = new DataView(Uint8Array.from(random(16)).buffer);
-      const prng = new Prng([words.getUint32(0), words.getUint32(4), words.getUint32(8), words.getUint32(12)]);
-      // Members never reap the tombstones of writers they do not know, such as light clients (`reaping.ts`). That makes
-      // resending safe forever, so a member that reaps queues its writes under an unknown writer id.
-      const writer = this.#device.contact.reapAfterMs === Infinity ? node : (toHex(random(16)) as NodeId);
-      this.#dots = { node, chooser: new OperationDots(writer, prng) };
-    }
-    return this.#dots.chooser;
+    const seen = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
+    const context = this.#host.guest()?.rejected.cover(key, seen) ?? seen;
+    return contact.dots().assign(key, { ...write, context }, policy);
   }
 
   async #queue(row: Row, endsAt: Millis, wasSent: boolean): Promise<BucketPutResult> {
@@ -185,9 +172,11 @@ export class DeviceRequests {
   /** Caches a write that a node has stored, and keeps an outbox entry for it until it reaches its quorum. */
   #acknowledged(key: Key, write: ClientWrite, result: Kept<Acknowledged>, wasSaved = false): BucketPutResult {
     const { contact, outbox } = this.#device;
-    const { clock, report } = result;
+    const { report } = result;
+    // Members drop from a guest's context the dots that never left this device, but the write still replaces them here.
+    const clock = this.#host.guest() ? joinClocks(result.clock, write.context) : result.clock;
     const reached = result.reached && report.answered.length >= contact.writersOf(key, write.w);
-    const sent = rowOf(key, write);
+    const sent = this.#rowOf(key, write);
     // The coordinator ignores the chosen dot if it already has the operation under a different dot.
     const isOwnDot = sent.write !== undefined && descends(clock, sent.clock);
     // If the dot is unknown, the cached version takes every dot that is new to the writer, which includes the real one.
@@ -200,6 +189,11 @@ export class DeviceRequests {
     if (reached) outbox.settle({ ...sent, clock });
     else outbox.track(isOwnDot ? { ...sent, isStored: true } : { ...sent, clock, write: undefined, isStored: true });
     return { ...this.#resultOf(key, result), reached };
+  }
+
+  #rowOf(key: Key, write: ClientWrite): Row {
+    const origin = this.#host.guest()?.outbox.origin;
+    return { ...rowOf(key, write), ...(origin && { origin }) };
   }
 
   #resultOf(key: Key, { clock, siblings, report }: Acknowledged) {

@@ -15,10 +15,15 @@ const POLL_MS = 100;
  * Resolves with true if no write remains that exists only in the outbox. Without `openLight`, nothing is sent. Never
  * rejects, because the user has asked for the data to be deleted and a failure here must not prevent that.
  */
-export async function deliverOutbox(cluster: string, openLight: (() => Promise<Store>) | undefined): Promise<boolean> {
-  const disk = new DeviceDatabase(cluster);
+export async function deliverOutbox(
+  cluster: string,
+  openLight: (() => Promise<Store>) | undefined,
+  person?: string,
+): Promise<boolean> {
+  const disk = new DeviceDatabase(cluster, person);
   const writes = async () => ((await disk.read(ROW)) as [string, Row][]).filter(([, row]) => row.write !== undefined);
-  const hasUnsent = async () => (await writes()).some(([, row]) => !row.isStored);
+  const undelivered = async () => (await writes()).filter(([, row]) => !row.isStored);
+  const hasUnsent = async () => (await undelivered()).some(([, row]) => row.refusal === undefined);
   let store: Store | undefined;
   try {
     // Resend stored entries too: the node that stored them may belong to this browser, and is about to be deleted.
@@ -30,7 +35,7 @@ export async function deliverOutbox(cluster: string, openLight: (() => Promise<S
     const hasTime = ({ status }: Store) =>
       pageClock.now() - startedAt < (status.reachable > 0 ? DELIVERY_MS : REACH_MS);
     while (hasTime(store) && (await hasUnsent())) await pause(pageClock, POLL_MS);
-    return !(await hasUnsent());
+    return (await undelivered()).length === 0;
   } catch {
     // The entries will be deleted undelivered, as when no member is reachable.
     return false;

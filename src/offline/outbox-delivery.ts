@@ -4,9 +4,10 @@
  * Locks are available, the tabs take turns. Otherwise two tabs may send the same entry, which is harmless.
  *
  * An entry that the cluster rejects stays in the outbox, is reported once, and is retried every RETRY_MS_MAX.
+ * `guest-outbox.ts` handles the denials and rate limits of guests.
  */
 
-import { OverloadedError } from "../base/errors.ts";
+import { AccessError, OverloadedError } from "../base/errors.ts";
 import { REQUEST_MS, isAbsence } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -23,7 +24,10 @@ export const HELD_MS_MAX: Millis = 5_000;
 const TRACELESS_MS: Millis = 7 * 86_400_000;
 const KEY_CONCURRENCY = 32;
 
-export interface DeliveryHost extends Pick<RequestHost, "read" | "send" | "now" | "wall" | "after" | "closed"> {
+export interface DeliveryHost extends Pick<
+  RequestHost,
+  "read" | "send" | "now" | "wall" | "after" | "closed" | "guest"
+> {
   inTurnOfTabs(work: () => Promise<void>): Promise<void>;
   undeliverable(key: Key, error: Error): void;
 }
@@ -31,7 +35,7 @@ export interface DeliveryHost extends Pick<RequestHost, "read" | "send" | "now" 
 export class OutboxDelivery {
   readonly #host: DeliveryHost;
   readonly #device: Device;
-  readonly #failures = new WeakMap<Row, { readonly retryAt: Millis; readonly waitMs: Millis }>();
+  #failures = new WeakMap<Row, { readonly retryAt: Millis; readonly waitMs: Millis }>();
   readonly #refused = new WeakSet<Row>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
@@ -56,10 +60,21 @@ export class OutboxDelivery {
     this.#wake(this.#device.outbox.keys());
   }
 
+  /** A guest's rights have changed, or its access has ended. */
+  onAccess(): void {
+    this.#failures = new WeakMap();
+    this.#wake(this.#device.outbox.keys());
+  }
+
   /** Whether the key has an entry that no node has stored yet. Later writes must queue behind such an entry. */
   isWaiting(key: Key): boolean {
     const rows = this.#device.outbox.rowsOf(key);
-    return rows.some((row) => !row.isStored && row.heldUntil === undefined && !this.#refused.has(row));
+    return rows.some((row) => !row.isStored && row.heldUntil === undefined && !this.#isSetAside(row));
+  }
+
+  /** Whether later writes of the key may overtake this entry. */
+  #isSetAside(row: Row): boolean {
+    return this.#refused.has(row) || (this.#host.guest()?.outbox.deferralOf(row) ?? 0) > 0;
   }
 
   #wake(keys: Iterable<Key>, inMs = SOON_MS): void {
@@ -99,9 +114,12 @@ export class OutboxDelivery {
 
   /** The time until the entry is due. Infinity while too few nodes are reachable to make progress. */
   #waitOf(row: Row, reachable: number): Millis {
-    if (reachable < (row.isStored ? this.#device.contact.writersOf(row.key, row.w) : 1)) return Infinity;
+    const guest = this.#host.guest()?.outbox;
+    const needed = guest?.hasEnded ? 0 : row.isStored ? this.#device.contact.writersOf(row.key, row.w) : 1;
+    if (reachable < needed) return Infinity;
+    const retryAt = Math.max(this.#failures.get(row)?.retryAt ?? 0, guest?.resumesAt ?? 0);
     const heldMs = (row.heldUntil ?? 0) - this.#host.wall();
-    return Math.max(heldMs > HELD_MS_MAX ? 0 : heldMs, (this.#failures.get(row)?.retryAt ?? 0) - this.#host.now());
+    return Math.max(heldMs > HELD_MS_MAX ? 0 : heldMs, retryAt - this.#host.now(), guest?.deferralOf(row) ?? 0);
   }
 
   async #deliverKey(key: Key, reachable: number): Promise<void> {
@@ -109,7 +127,7 @@ export class OutboxDelivery {
     for (const row of outbox.rowsOf(key)) {
       if (!outbox.rowsOf(key).includes(row)) continue;
       if (this.#waitOf(row, reachable) <= 0) await this.#attempt(row, reachable);
-      if (!row.isStored && outbox.rowsOf(key).includes(row) && !this.#refused.has(row)) return;
+      if (!row.isStored && outbox.rowsOf(key).includes(row) && !this.#isSetAside(row)) return;
     }
   }
 
@@ -118,7 +136,9 @@ export class OutboxDelivery {
     try {
       await (row.write === undefined ? this.#confirm(row) : this.#send(row, reachable));
     } catch (error) {
-      if (!isAbsence(error) && !(error instanceof OverloadedError) && row.write !== undefined) {
+      if (await this.#host.guest()?.outbox.onFailure(row, error)) return;
+      const isPassing = isAbsence(error) || error instanceof OverloadedError || error instanceof AccessError;
+      if (!isPassing && row.write !== undefined) {
         if (!this.#refused.has(row)) this.#host.undeliverable(row.key, error as Error);
         this.#refused.add(row);
         waitMs = RETRY_MS_MAX;
@@ -135,7 +155,9 @@ export class OutboxDelivery {
     // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
     const write = { ...row.write!, operation, at, ...quorum, policy: "siblings" } as const;
     const { report } = await this.#host.send(key, write, { timeoutMs: REQUEST_MS });
-    if (!outbox.rowsOf(key).includes(row)) return;
+    // A tab with another grant may have marked the entry as refused in the meantime.
+    const isMarked = outbox.has(row) && outbox.find(key, operation) === undefined;
+    if (!isMarked && !outbox.rowsOf(key).includes(row)) return;
     this.#device.wrote(key, recordOf(row), true);
     if (quorum.w === w && report.answered.length >= w) outbox.remove(row);
     else if (!row.isStored) outbox.track({ ...row, isStored: true, heldUntil: undefined });

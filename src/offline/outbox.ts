@@ -10,12 +10,15 @@
  *
  * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry.
  *
+ * A guest's refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but is
+ * neither shown nor sent.
+ *
  * Limits: OUTBOX_ROWS_MAX entries and OUTBOX_BYTES_MAX bytes. To make room, entries that a node has stored are evicted,
  * oldest first.
  */
 
 import { crc32 } from "../base/crc32.ts";
-import { OutboxFullError, StorageError } from "../base/errors.ts";
+import { type AccessError, OutboxFullError, StorageError } from "../base/errors.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type DvvSet, EMPTY, descends, sync, update } from "../core/replica/dvvset.ts";
@@ -37,6 +40,18 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly isStored: boolean;
   /** Until this wall-clock time, the call that created the entry is in flight and may still withdraw it. */
   readonly heldUntil?: Millis | undefined;
+  /** Set if a guest wrote the entry. */
+  readonly origin?: Origin;
+  /** Set once members have refused the entry. */
+  readonly refusal?: Pick<AccessError, "message" | "reason" | "role" | "action" | "target" | "allowed"> | undefined;
+}
+
+/** The access under which a guest made a write; see `guest-outbox.ts`. */
+export interface Origin {
+  /** The role and the scopes. */
+  readonly terms: string;
+  /** The grant's id. Undefined if a login supplies the grants. */
+  readonly grant: string | undefined;
 }
 
 const records = new WeakMap<Row, DvvSet>();
@@ -59,6 +74,7 @@ const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.len
 
 export class Outbox {
   readonly count = new LiveSource(0, "live");
+  readonly refused = new Set<Row>();
   readonly #writer: DeviceWriter;
   readonly #changed: (keys: readonly Key[]) => void;
   /** The entries by name, oldest first. */
@@ -77,13 +93,18 @@ export class Outbox {
     return this.#byKey.keys();
   }
 
-  /** Returns the key's entries, oldest first. */
+  /** Returns the key's entries, oldest first, without the refused ones. */
   rowsOf(key: Key): readonly Row[] {
     return this.#byKey.get(key) ?? [];
   }
 
   find(key: Key, operation: OperationId): Row | undefined {
     return this.rowsOf(key).find((row) => row.operation === operation);
+  }
+
+  /** Whether there is an entry for this write, even a refused one. */
+  has(row: Row): boolean {
+    return this.#rows.has(nameOf(row));
   }
 
   /** Returns the record as it will be once the key's entries have been delivered. */
@@ -129,7 +150,15 @@ export class Outbox {
 
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
   settle(row: Row): void {
-    if (this.#byKey.has(row.key)) this.#replace(row.key, this.#replacedBy(row));
+    if (this.#byKey.has(row.key) || this.has(row)) this.#replace(row.key, this.#replacedBy(row));
+  }
+
+  refuse(row: Row, refusal: Row["refusal"]): void {
+    const refused = { ...row, refusal, heldUntil: undefined };
+    this.#save(refused);
+    // If the disk fails, it still has the unmarked entry, which the next visit sends again.
+    this.#writer.flush(true).catch(() => undefined);
+    this.#replace(row.key, [row], refused);
   }
 
   remove(row: Row): void {
@@ -148,20 +177,27 @@ export class Outbox {
     for (const [name, row] of rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))) {
       const before = this.#rows.get(name);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
-      const isSame = before?.isStored === row?.isStored && before?.heldUntil === row?.heldUntil;
+      const isSame =
+        before?.isStored === row?.isStored &&
+        before?.heldUntil === row?.heldUntil &&
+        before?.refusal?.message === row?.refusal?.message &&
+        before?.write?.actor === row?.write?.actor;
       if (isSame || this.#writer.isPending(name)) continue;
       if (before !== undefined) this.#drop(before);
       if (row !== undefined) this.#add(row);
       const key = (row ?? before)?.key;
       if (key !== undefined) keys.add(key);
     }
-    this.count.set(this.#rows.size);
+    this.count.set(this.#rows.size - this.refused.size);
     if (keys.size > 0) this.#changed([...keys]);
   }
 
-  #replacedBy({ key, clock, operation }: Row): Row[] {
+  #replacedBy(row: Row): Row[] {
+    const { key, clock, operation } = row;
+    const same = this.#rows.get(nameOf(row));
+    const rows = same?.refusal ? [same, ...this.rowsOf(key)] : this.rowsOf(key);
     // Among the writes that nodes stored under their own dots, only the latest for each key is tracked.
-    return this.rowsOf(key).filter((old) => !old.write || old.operation === operation || descends(clock, old.clock));
+    return rows.filter((old) => !old.write || old.operation === operation || descends(clock, old.clock));
   }
 
   #replace(key: Key, old: readonly Row[], row?: Row): void {
@@ -170,7 +206,7 @@ export class Outbox {
       if (each.operation !== row?.operation) this.#writer.set(nameOf(each), { isAnnounced: true });
     }
     if (row !== undefined) this.#add(row);
-    this.count.set(this.#rows.size);
+    this.count.set(this.#rows.size - this.refused.size);
     this.#changed([key]);
   }
 
@@ -195,7 +231,8 @@ export class Outbox {
 
   #add(row: Row): void {
     this.#rows.set(nameOf(row), row);
-    this.#byKey.set(row.key, [...this.rowsOf(row.key), row]);
+    if (row.refusal) this.refused.add(row);
+    else this.#byKey.set(row.key, [...this.rowsOf(row.key), row]);
     this.#bytes += bytesOf(row);
   }
 
@@ -205,6 +242,7 @@ export class Outbox {
     const others = this.rowsOf(row.key).filter((other) => other !== row);
     if (others.length === 0) this.#byKey.delete(row.key);
     else this.#byKey.set(row.key, others);
+    this.refused.delete(row);
     this.#rows.delete(nameOf(row));
     this.#bytes -= bytesOf(row);
   }

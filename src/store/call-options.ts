@@ -20,6 +20,7 @@ import {
   ANY,
   FLAG,
   FUNCTION,
+  InvalidArgumentError,
   type Kinds,
   MILLIS,
   SIGNAL,
@@ -56,6 +57,7 @@ const REQUEST_OR_RESULT = {
   ...REQUEST,
   ...{ value: ANY, values: ANY, siblings: ANY, clock: ANY, expiresAt: ANY, report: ANY, reached: ANY, created: ANY },
   local: ANY,
+  author: ANY,
 };
 
 /** For each call, an option that callers might expect to work but that has no effect. Passing it logs a warning. */
@@ -70,12 +72,12 @@ const WITHOUT_EFFECT = {
 export type RequestCall = keyof typeof WITHOUT_EFFECT;
 
 /**
- * Option names that other databases use for conditional writes or expiry. They are rejected, because a write that
- * ignored them would overwrite data that it was meant to protect, or would never expire.
+ * Option names that other databases use for conditional writes, expiry or encryption. They are rejected, because a write
+ * that ignored them would overwrite data that it was meant to protect, would never expire, or would send plaintext.
  */
-function isConditionOrExpiry(name: string): boolean {
+function isSafeguard(name: string): boolean {
   return (
-    /^(if|unless|onlyif|cas|nx|xx|ex|px)$|^(condition|expect|expir|maxage|dryrun)|ttl$|^ttl/i.test(name) ||
+    /^(if|unless|onlyif|cas|nx|xx|ex|px)$|^(condition|expect|expir|maxage|dryrun|seal|encrypt)|ttl$|^ttl/i.test(name) ||
     /^if[A-Z]/.test(name)
   );
 }
@@ -92,7 +94,7 @@ export function isNotShared(name: string): boolean {
 export function requestOptions(call: RequestCall, given: unknown): RequestOptions {
   const kinds = isPlain(given) && "report" in given && "context" in given ? REQUEST_OR_RESULT : REQUEST;
   const isRead = call === "get" || call === "watch";
-  const options = parseOptions<RequestOptions>(call, given, kinds, undefined, isRead ? "warned" : isConditionOrExpiry);
+  const options = parseOptions<RequestOptions>(call, given, kinds, undefined, isRead ? "warned" : isSafeguard);
   const idle = WITHOUT_EFFECT[call];
   if (idle !== undefined && options[idle] !== undefined) warnIgnored(call, idle);
   return options;
@@ -130,6 +132,9 @@ const BUCKET: Kinds<BucketOptions<unknown>> = {
   overwrites: oneOf("nothing", "seen"),
   offline: oneOf("fail", "keep"),
   keys: oneOf("exact", "composed"),
+  // Validated separately, so that the error never quotes the key.
+  seal: ANY,
+  sealedAs: ANY,
 };
 /** The defaults for buckets that are given a codec. They preserve the behaviour from before these options existed. */
 const STRICT = { conflicts: "throw", overwrites: "nothing", offline: "fail", keys: "exact" } as const;
@@ -142,10 +147,29 @@ export type ChosenOptions<Value> = BucketOptions<Value> &
   };
 
 export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
-  const options = parseOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isConditionOrExpiry);
+  const options = parseOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isSafeguard);
+  const isSealed = "seal" in (given ?? {}) || "sealedAs" in options;
+  if (isSealed && !(typeof options.seal === "string" && /^[\w-]{43}$/.test(options.seal)))
+    throw new InvalidArgumentError(
+      "The option `seal` of bucket must be a key from `newSealKey`. Nothing was sent. " +
+        "If the key comes from a link, check that the link is complete.",
+    );
+  const sealedAs = parseOptions<object>(
+    "sealedAs",
+    options.sealedAs,
+    { cluster: TEXT, bucket: TEXT },
+    undefined,
+    "refused",
+  );
   const { codec } = options;
   const deletesAll = options.overwrites !== "nothing";
-  return { ...(codec === undefined ? FRIENDLY : STRICT), ...options, codec: codec ?? exactJson(), deletesAll };
+  return {
+    ...(codec === undefined ? FRIENDLY : STRICT),
+    ...options,
+    sealedAs,
+    codec: codec ?? exactJson(),
+    deletesAll,
+  };
 }
 
 /** The node validates the quorums and the policy. */

@@ -1,6 +1,7 @@
-/** Values that expire, as readers see them. `core/replica/deadline.ts` has the stored format. */
+/** Versions as readers see them, with their expiry and author. `core/replica/deadline.ts` has the stored format. */
 
 import type { ReadSibling } from "../api.ts";
+import { operationPrefix, personIn } from "../core/access/person.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { NEVER, deadlineOf, withDeadline, withoutDeadline } from "../core/replica/deadline.ts";
 import type { Sibling } from "../core/replica/dvvset.ts";
@@ -18,10 +19,23 @@ export function expiryOf(versions: readonly Pick<ReadSibling, "expiresAt">[]): {
 }
 
 /**
+ * Adds the guest who wrote this version. The operation id must be that guest's too, because the cached copy of a write
+ * can carry the dots of versions that the write replaced.
+ */
+function withAuthor(sibling: Sibling): ReadSibling {
+  for (const { actor } of sibling.dots) {
+    const author = personIn(actor);
+    if (author !== undefined && sibling.operation.startsWith(operationPrefix(author))) return { ...sibling, author };
+  }
+  return sibling;
+}
+
+/**
  * A stored version as callers see it at time `wall`: the value with a separate `expiresAt`, or a tombstone if it has
  * expired.
  */
-export function readableAt(wall: Millis, sibling: Sibling): ReadSibling {
+export function readableAt(wall: Millis, stored: Sibling): ReadSibling {
+  const sibling = withAuthor(stored);
   const deadline = deadlineOf(sibling.value);
   if (deadline === undefined) return sibling;
   if (deadline <= wall) return { ...sibling, value: null, checksum: 0, expiresAt: deadline };

@@ -5,6 +5,7 @@
  */
 
 import type { Live } from "../api.ts";
+import { AccessError } from "../base/errors.ts";
 import { FUNCTION, parseArgument, rejectOptions } from "../driver/arguments.ts";
 import { callAside } from "../driver/request-errors.ts";
 
@@ -15,9 +16,16 @@ export function reportAside(error: unknown): void {
   });
 }
 
+/** Logs an error that other people can cause. `reportAside` would let them end a Node process. */
+export function warnAside(subject: string, error: unknown): void {
+  // oxlint-disable-next-line no-console -- Without this, a page that ignores `error` would be empty for no visible reason.
+  console.warn(`Tabring: ${JSON.stringify(subject)} is not shown. ${String(error)}`);
+}
+
 export class LiveSource<Value> implements Live<Value> {
   #current: Value;
   #state: Live<Value>["state"];
+  #error: Error | undefined;
   readonly #listeners = new Set<{ readonly notify: (value: Value) => void; readonly end: () => void }>();
   readonly #start: () => () => void;
   #stop: (() => void) | undefined;
@@ -44,6 +52,11 @@ export class LiveSource<Value> implements Live<Value> {
     return this.#state;
   }
 
+  get error(): Error | undefined {
+    this.#catchUp();
+    return this.#error;
+  }
+
   /** Bound, because frameworks call it without `this`. */
   readonly subscribe = (listener: (value: Value) => void, options?: unknown): (() => void) => {
     rejectOptions("subscribe", options);
@@ -51,8 +64,10 @@ export class LiveSource<Value> implements Live<Value> {
     return this.#add(listener, () => undefined);
   };
 
-  /** Notifies all listeners if the value or the state differs from before, or if `hasChanged` is true. */
-  set(value: Value, state: Live<Value>["state"] = "live", hasChanged = false): void {
+  /** Notifies all listeners if the value, state or error differs from before, or if `hasChanged` is true. */
+  set(value: Value, state: Live<Value>["state"] = "live", hasChanged = false, error?: Error): void {
+    this.#hasPendingChange ||= error !== this.#error;
+    this.#error = error;
     this.#hasPendingChange ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;
     this.#current = value;
     this.#state = state;
@@ -109,7 +124,8 @@ export class LiveSource<Value> implements Live<Value> {
     );
     try {
       for (;;)
-        if (isFresh && this.#state !== "loading") {
+        if (this.#error instanceof AccessError) throw this.#error;
+        else if (isFresh && this.#state !== "loading") {
           isFresh = false;
           yield this.#current;
         } else if (this.#ended) return;

@@ -11,6 +11,7 @@ import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver } from "../driver/driver.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
+import type { Credentials } from "./access/credentials.ts";
 import type { GuestHost } from "./access/guest-host.ts";
 
 /** A transport that can simulate network partitions, and that reports the state of its server connection. */
@@ -64,6 +65,7 @@ export interface Spares {
 
 /** How a store drives its guest. `access/guest.ts` implements and documents it. */
 export interface StoreGuest extends GuestHost {
+  readonly credentials: Credentials;
   readonly verdict: Error | undefined;
   start(store: RunningStore): void;
   stop(): Promise<void>;

@@ -14,6 +14,7 @@ import { type GuestRefusal, type GuestStanding, expiryOfGrant } from "../../core
 import { type Person, guestId, operationPrefix } from "../../core/access/person.ts";
 import { type AccessAction, Rights } from "../../core/access/rights.ts";
 import { type NodeId, type OperationId, SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import { GuestBuckets } from "../buckets/guest-buckets.ts";
 import { Listeners } from "../listeners.ts";
 import type { RunningStore, StoreGuest } from "../parts.ts";
 import type { Credentials } from "./credentials.ts";
@@ -28,6 +29,8 @@ const REDIAL_MS = 3_000;
 export class Guest implements StoreGuest {
   readonly person: Person;
   readonly credentials: Credentials;
+  /** The store's buckets get their guest code from here, so that it loads with this chunk. */
+  readonly Buckets: typeof GuestBuckets = GuestBuckets;
   rights: Rights | undefined;
   readonly #listeners = new Listeners<{ change: undefined }>();
   /** Undefined while stopped. */

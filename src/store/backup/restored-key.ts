@@ -2,7 +2,7 @@
 
 import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import { COMMON, halfId, newestOf } from "../buckets/versions.ts";
+import { COMMON, halfId, isCommon, newestOf } from "../buckets/versions.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../../core/replica/dvvset.ts";
 import { hasExpired, isLiveAt } from "../expiry.ts";
@@ -94,8 +94,8 @@ export function planRestore(key: KeyToRestore): RestorePlan {
 
 function asNewVersions({ present, restoredId }: KeyToRestore, versions: readonly Sibling[]) {
   return versions.map((version) => {
-    // An initial value (see `commonOperation`) keeps its prefix, so that other writes still take precedence over it.
-    const id = version.operation.startsWith(COMMON) ? COMMON + restoredId(version).slice(16) : restoredId(version);
+    // An initial value (see `isCommon`) keeps its prefix, so that other writes still take precedence over it.
+    const id = isCommon(version) ? COMMON + restoredId(version).slice(16) : restoredId(version);
     // If the key already has this id, the coordinator would treat the put as a retry and replace nothing.
     const isTaken = present.siblings.some(({ operation }) => operation === id);
     return { ...version, operation: isTaken ? id.slice(0, 28) + halfId(present.clock).slice(0, 4) : id };

@@ -1,6 +1,6 @@
 /** The state shared by all buckets of a store: requests, seen versions, followed keys, and per-key write queues. */
 
-import type { Store } from "../../api.ts";
+import type { Live, RefusedWrite, Store } from "../../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { bucketNamed } from "../../core/membership/buckets.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -10,9 +10,13 @@ import { ClusterContact } from "../../offline/cluster-contact.ts";
 import { DeviceRequests } from "../../offline/device-requests.ts";
 import { Device } from "../../offline/device.ts";
 import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
+import type { Guest } from "../access/guest.ts";
+import { LiveSource } from "../live.ts";
 import type { StoreHost } from "../parts.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
-import { FollowedPrefixes } from "./followed-keys.ts";
+import { FollowedPrefixes } from "./followed-prefixes.ts";
+import type { GuestBuckets } from "./guest-buckets.ts";
+import { MEMBER_IDS } from "./operation-ids.ts";
 import { OperationUses } from "./operation-uses.ts";
 import type { RequestHost } from "./request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
@@ -29,6 +33,8 @@ export interface BucketHost extends RequestHost, MergeRules {
   readonly followed: FollowedPrefixes;
   readonly expired: ExpiredKeys;
   readonly operations: OperationUses;
+  readonly refusedWrites: Live<readonly RefusedWrite[]>;
+  cluster(): string;
   /** Called when the store's status may have changed. */
   onStatus(): void;
   firstOwner(key: Key): NodeId;
@@ -54,12 +60,32 @@ export function bucketHost(
   {
     undeliverable,
     ...calls
-  }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "closed"> & Pick<DeliveryHost, "undeliverable">,
+  }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "closed" | "guest" | "ids"> &
+    Pick<DeliveryHost, "undeliverable">,
   closed: AbortSignal,
 ): BucketHost {
   const { parts, driver, wall, random, assertOpen } = storeHost;
+  const refusedWrites = new LiveSource<readonly RefusedWrite[]>([], "live");
+  let guestBuckets: GuestBuckets | undefined;
+  /** Created on first use, because the store has no parts yet when it creates this host. */
+  const guest = (): GuestBuckets | undefined => {
+    // `StoreParts` cannot name this class, because the class imports it.
+    const own = parts().guest as Guest | undefined;
+    if (own === undefined || guestBuckets !== undefined) return guestBuckets;
+    own.onChange(() => {
+      followed.review();
+      delivery.onAccess();
+    });
+    return (guestBuckets = new own.Buckets(storeHost, { ...requests, ...calls }, device, refusedWrites));
+  };
   const requests: RequestHost = {
     ...calls,
+    get: (...request) => (guest() ?? calls).get(...request),
+    read: (...request) => (guest() ?? calls).read(...request),
+    put: (...request) => (guest() ?? calls).put(...request),
+    send: (...request) => (guest() ?? calls).send(...request),
+    guest,
+    ids: () => guest()?.ids ?? MEMBER_IDS,
     self: () => parts().node,
     now: () => parts().clock.now(),
     wall,
@@ -74,12 +100,27 @@ export function bucketHost(
     { ...requests, undeliverable, inTurnOfTabs: (work) => inTurnOfTabs("outbox", work) },
     device,
   );
-  closed.addEventListener("abort", () => device.outbox.count.end());
+  // Refused writes must be listed as soon as they are loaded, even if no call has been made.
+  device.watch(guest);
+  closed.addEventListener("abort", () => {
+    device.outbox.count.end();
+    refusedWrites.end();
+  });
+  const followed = new FollowedPrefixes({
+    ...requests,
+    device,
+    onRead: (key, set) => expired.onRead(key, set),
+    follow: (...wanted) => driver().follow(...wanted),
+    readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
+    readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
+  });
   const turns = new Map<Key, Promise<unknown>>();
   const firstOwner = (key: Key): NodeId =>
     store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node;
   return {
     ...requests,
+    refusedWrites,
+    cluster: () => parts().cluster,
     assertOpen,
     firstOwner,
     operations: new OperationUses({
@@ -94,16 +135,10 @@ export function bucketHost(
     onStatus() {
       device.onStatus();
       delivery.onStatus();
+      followed.review();
     },
-    followed: new FollowedPrefixes({
-      ...requests,
-      device,
-      onRead: (key, set) => expired.onRead(key, set),
-      follow: (...wanted) => driver().follow(...wanted),
-      readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
-      readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
-    }),
-    newOperation: () => toHex(parts().random(16)),
+    followed,
+    newOperation: () => requests.ids().own(toHex(parts().random(16))),
     below: (bound) => random().below(bound),
     inTurn(key, endsAt, work) {
       const before = turns.get(key);

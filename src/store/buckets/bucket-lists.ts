@@ -1,18 +1,32 @@
 /** The lists and live values of one bucket, built from the keys that its store follows (`followed-keys.ts`). */
 
-import type { BucketOptions, Entry, ListOptions, Listing, Live, LiveValue } from "../../api.ts";
+import type {
+  BucketOptions,
+  Entry,
+  ListOptions,
+  Listing,
+  Live,
+  LiveList,
+  LiveValue,
+  UnreadableEntry,
+} from "../../api.ts";
 import { FollowLimitError, IncompleteListError } from "../../base/errors.ts";
 import { listOptions } from "../call-options.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { rejectOptions } from "../../driver/arguments.ts";
+import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
-import { LiveSource, reportAside } from "../live.ts";
+import { LiveSource, reportAside, warnAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
-import { type Shown, limitReporter } from "./followed-keys.ts";
+import type { Shown } from "./followed-keys.ts";
+import { limitReporter } from "./followed-prefixes.ts";
 import { formsOf } from "./key-forms.ts";
 import { ListedKeys } from "./listed-keys.ts";
-import type { VersionReader } from "./versions.ts";
+import { SealError } from "./seal-error.ts";
+import { type VersionReader, hasGuestValue } from "./versions.ts";
 import { WeakValues } from "./weak-values.ts";
+
+const LOAD_AGAIN_MS = 5_000;
 
 export class BucketLists<Value> {
   readonly #host: BucketHost;
@@ -22,6 +36,8 @@ export class BucketLists<Value> {
   readonly #live = new WeakValues<Live<unknown>>();
   /** An unchanged entry keeps its object identity, so that frameworks need not re-render it. */
   readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
+  readonly #failures = new WeakMap<Shown, UnreadableEntry>();
+  #lastLogged = "";
 
   constructor(host: BucketHost, name: string, options: BucketOptions<Value>, versions: VersionReader<Value>) {
     this.#host = host;
@@ -32,11 +48,13 @@ export class BucketLists<Value> {
 
   async list(given: unknown): Promise<Listing<Value>> {
     const { signal, ...options } = listOptions("list", given);
+    const { seal } = this.#versions;
+    // Wait in the same way as writes do, so that the list includes the writes that were started before it.
+    if (seal) await within(this.#host, undefined, seal.load(), "its code to load");
     signal?.throwIfAborted();
-    const keys = this.#keysOf(options);
     let wake = (): void => undefined;
     const changed = (): void => wake();
-    const stop = keys.watch(changed);
+    const keys = this.#keysOf(options, changed);
     signal?.addEventListener("abort", changed);
     try {
       for (;;) {
@@ -45,6 +63,7 @@ export class BucketLists<Value> {
           signal?.throwIfAborted();
         }
         this.#host.assertOpen();
+        if (keys.watched.refusal !== undefined) throw keys.watched.refusal;
         const { windows, state, unreached, cutShort } = keys;
         const limited = windows.find(({ isLimited }) => isLimited);
         if (limited !== undefined) throw new FollowLimitError(limited.prefix);
@@ -54,14 +73,18 @@ export class BucketLists<Value> {
         const isKept = this.#options.offline === "keep" && hasSomething;
         if (state === "offline" && !isKept) throw new IncompleteListError(this.#name, unreached);
         for (const window of windows) window.expire();
-        const entries = this.#page(keys, options, (shown) => this.#read(shown));
-        if (entries.length === options.limit || cutShort === undefined)
-          return listing(entries, state === "live", unreached);
-        if (cutShort.isStuck) return listing(entries, false, unreached);
+        const unreadable: UnreadableEntry[] = [];
+        const entries = this.#page(keys, options, (shown) => this.#listEntry(shown, unreadable));
+        const isWhole = entries.length === options.limit || cutShort === undefined;
+        if (isWhole || cutShort.isStuck) {
+          const failure = sealFailure(entries, unreadable, options);
+          if (failure !== undefined) throw failure;
+          return listing(entries, isWhole && state === "live", unreached, unreadable);
+        }
         cutShort.widen();
       }
     } finally {
-      stop();
+      keys.watched.stop();
       signal?.removeEventListener("abort", changed);
     }
   }
@@ -79,11 +102,13 @@ export class BucketLists<Value> {
   #liveValue(given: string | number): LiveValue<Value> {
     const forms = formsOf(this.#name, given, this.#options.keys);
     let entry: Entry<Value> | undefined;
-    const source: LiveSource<Value | undefined> = new LiveSource<Value | undefined>(undefined, "loading", () => {
+    const source: LiveSource<Value | undefined> = this.#source<Value | undefined>(undefined, () => {
       const show = (): void => {
         const [shown, before] = [key.shown(), entry];
         entry = shown && this.#liveEntry(shown);
-        source.set(entry?.value, key.state(), entry?.expiresAt !== before?.expiresAt);
+        const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
+        const hasChanged = entry?.expiresAt !== before?.expiresAt || entry?.author !== before?.author;
+        source.set(entry?.value, key.state(), hasChanged, error);
         if (this.#host.closed.aborted) source.end();
       };
       const key = this.#host.followed.watchKey(forms, () => source.refresh(show));
@@ -91,44 +116,85 @@ export class BucketLists<Value> {
       return key.stop;
     });
     // Reading `current` brings `entry` up to date.
-    const get = () => (source.current === undefined ? undefined : entry?.expiresAt);
-    return Object.defineProperty(source, "expiresAt", { get }) as typeof source & LiveValue<Value>;
+    const field = (name: keyof Entry<Value>) => ({
+      get: () => (source.current === undefined ? undefined : entry?.[name]),
+    });
+    const fields = { expiresAt: field("expiresAt"), author: field("author") };
+    return Object.defineProperties(source, fields) as typeof source & LiveValue<Value>;
   }
 
-  #liveList(options: ListOptions): Live<readonly Entry<Value>[]> {
+  #liveList(options: ListOptions): LiveList<Value> {
     // Throws immediately if the prefix is invalid.
     formsOf(this.#name, options.prefix ?? "", this.#options.keys);
     // Listeners get a copy, which they may sort.
     let before: readonly Entry<Value>[] = [];
-    const source: LiveSource<readonly Entry<Value>[]> = new LiveSource<readonly Entry<Value>[]>([], "loading", () => {
-      const keys = this.#keysOf(options);
-      const reportLimit = limitReporter(keys.windows);
+    let unreadable: readonly UnreadableEntry[] = [];
+    const source: LiveSource<readonly Entry<Value>[]> = this.#source<readonly Entry<Value>[]>([], () => {
       let changed: Set<Key> | undefined;
       const show = (): void => {
-        const addresses = changed;
-        changed = new Set();
-        const entries =
-          (addresses && keys.windows.length === 1 ? this.#patched(before, addresses, keys, options) : undefined) ??
-          this.#page(keys, options, (shown) => this.#liveEntry(shown));
-        const isSame = entries.length === before.length && entries.every((entry, i) => entry === before[i]);
-        before = entries;
-        source.set(isSame ? source.current : [...entries], keys.state);
+        const refusal = this.#logged(keys.watched.refusal);
+        const failures = new Set<UnreadableEntry>();
+        const entryOf = (shown: Shown) => this.#liveEntry(shown, failures);
+        // Patching does not visit unchanged keys, so it would lose track of the unreadable ones.
+        const addresses = keys.windows.length === 1 && unreadable.length === 0 ? changed : undefined;
+        changed = refusal ? undefined : new Set();
+        const entries = refusal
+          ? []
+          : ((addresses && this.#patched(before, addresses, keys, options, entryOf)) ??
+            this.#page(keys, options, entryOf));
+        const isSame = areSame(entries, before) && areSame([...failures], unreadable);
+        if (!isSame) [before, unreadable] = [entries, [...failures]];
+        const error = refusal ?? sealFailure(entries, unreadable, options);
+        source.set(isSame ? source.current : [...entries], keys.state, false, error);
         if (this.#host.closed.aborted) source.end();
-        else if (entries.length !== options.limit) keys.cutShort?.widen();
+        else if (!refusal && entries.length !== options.limit) keys.cutShort?.widen();
         reportLimit();
       };
-      const stop = keys.watch((addresses) => {
+      const keys = this.#keysOf(options, (addresses) => {
         for (const address of addresses) changed?.add(address);
         source.refresh(show);
       });
+      const reportLimit = limitReporter(keys);
       show();
-      return stop;
+      return keys.watched.stop;
+    });
+    // Reading `current` brings `unreadable` up to date.
+    return Object.defineProperty(source, "unreadable", { get: () => source.current && unreadable });
+  }
+
+  /** Creates a live source that, in a sealed bucket, starts once the cipher has loaded. */
+  #source<Current>(empty: Current, start: () => () => void): LiveSource<Current> {
+    const { seal } = this.#versions;
+    const source: LiveSource<Current> = new LiveSource(empty, "loading", () => {
+      if (seal === undefined || seal.cipher !== undefined) return start();
+      let stop: (() => void) | undefined;
+      let isStopped = false;
+      const load = async (): Promise<void> => {
+        await seal.load().catch((error: unknown) => source.set(empty, "offline", false, error as Error));
+        if (isStopped) return;
+        if (seal.cipher !== undefined || this.#host.closed.aborted) stop = start();
+        else stop = this.#host.after(LOAD_AGAIN_MS, () => void load());
+        // A listener may have unsubscribed when it received the first value.
+        if (isStopped) stop();
+      };
+      void load();
+      return () => {
+        isStopped = true;
+        stop?.();
+      };
     });
     return source;
   }
 
-  #keysOf(options: ListOptions): ListedKeys {
-    return new ListedKeys(this.#host.followed, this.#name, this.#options.keys, options);
+  #logged(refusal: Error | undefined): Error | undefined {
+    if (refusal === undefined || refusal.message === this.#lastLogged) return refusal;
+    this.#lastLogged = refusal.message;
+    warnAside(this.#name, refusal);
+    return refusal;
+  }
+
+  #keysOf(options: ListOptions, changed: (keys: readonly Key[]) => void): ListedKeys {
+    return new ListedKeys(this.#host.followed, this.#name, this.#options.keys, options, changed);
   }
 
   /** Returns the addresses that belong to the list, in list order. */
@@ -157,6 +223,7 @@ export class BucketLists<Value> {
     changed: Set<Key>,
     keys: ListedKeys,
     options: ListOptions,
+    entryOf: (shown: Shown) => Entry<Value> | undefined,
   ): Entry<Value>[] | undefined {
     const { limit = Infinity, reverse } = options;
     const entries: Entry<Value>[] = [];
@@ -167,7 +234,7 @@ export class BucketLists<Value> {
       // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
       if (entries.length >= limit) break;
       const shown = keys.shown(address);
-      const entry = shown && this.#liveEntry(shown);
+      const entry = shown && entryOf(shown);
       if (entry !== undefined) entries.push(entry);
       if (before[at]?.key !== key) continue;
       if (entry === undefined && before.length === limit) return undefined;
@@ -177,20 +244,39 @@ export class BucketLists<Value> {
   }
 
   /** An unreadable value must not end a live list, so it is omitted and its error is reported once. */
-  #liveEntry(shown: Shown): Entry<Value> | undefined {
+  #liveEntry(shown: Shown, failures?: Set<UnreadableEntry>): Entry<Value> | undefined {
     if (!this.#entries.has(shown))
       try {
         this.#entries.set(shown, this.#read(shown));
       } catch (error) {
         this.#entries.set(shown, undefined);
-        reportAside(error);
+        this.#failures.set(shown, this.#unreadable(shown, error));
+        if (hasGuestValue(shown.versions) || error instanceof SealError) warnAside(shown.address, error);
+        else reportAside(error);
       }
+    const failure = this.#failures.get(shown);
+    if (failure !== undefined) failures?.add(failure);
     return this.#entries.get(shown);
+  }
+
+  /** Guests can write any bytes, so their values must not be able to make a whole list fail. */
+  #listEntry(shown: Shown, unreadable: UnreadableEntry[]): Entry<Value> | undefined {
+    try {
+      return this.#read(shown);
+    } catch (error) {
+      if (!hasGuestValue(shown.versions)) throw error;
+      unreadable.push(this.#unreadable(shown, error));
+      return undefined;
+    }
+  }
+
+  #unreadable({ address }: Shown, error: unknown): UnreadableEntry {
+    return { key: address.slice(this.#name.length + 1), error: error as Error };
   }
 
   /** Undefined if the key is deleted. */
   #read({ address, versions, clock, isLocal }: Shown): Entry<Value> | undefined {
-    const { values, value, expiresAt } = this.#versions.read(address, versions);
+    const { values, value, expiresAt, author } = this.#versions.read(address, versions);
     if (this.#options.overwrites === "seen" && clock.length > 0) this.#host.seen.add(address, clock);
     if (value === undefined) return undefined;
     const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
@@ -200,15 +286,39 @@ export class BucketLists<Value> {
       at,
       conflict: values.length > 1,
       ...expiring(expiresAt),
+      ...(author !== undefined && { author }),
       ...(isLocal === true && { local: true }),
     };
   }
 }
 
-/** The two properties are not enumerable, so that the listing still equals a plain array of its entries. */
-function listing<Value>(entries: Entry<Value>[], complete: boolean, unreached: readonly string[]): Listing<Value> {
-  const properties = { complete: { value: complete }, unreached: { value: complete ? [] : unreached } };
+/** The properties are not enumerable, so that the listing still equals a plain array of its entries. */
+function listing<Value>(
+  entries: Entry<Value>[],
+  complete: boolean,
+  unreached: readonly string[],
+  unreadable: readonly UnreadableEntry[],
+): Listing<Value> {
+  const properties = {
+    complete: { value: complete },
+    unreached: { value: complete ? [] : unreached },
+    unreadable: { value: unreadable },
+  };
   return Object.defineProperties(entries, properties);
+}
+
+/** With the wrong sealing key, a bucket that only guests write must not look empty. */
+function sealFailure(
+  entries: readonly unknown[],
+  unreadable: readonly UnreadableEntry[],
+  { after }: ListOptions,
+): Error | undefined {
+  if (entries.length > 0 || after !== undefined) return undefined;
+  return unreadable.find(({ error }) => error instanceof SealError && error.reason !== "unsealed")?.error;
+}
+
+function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
+  return a.length === b.length && a.every((item, i) => item === b[i]);
 }
 
 function precedes(a: string, b: string, reverse: boolean | undefined): boolean {

@@ -4,23 +4,26 @@
  */
 
 import type { Bucket, BucketOptions, BucketPutResult, Context, GetResult } from "../../api.ts";
-import { OperationReusedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
+import { AccessError, OperationReusedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
 import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
+import { personIn } from "../../core/access/person.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Clock, descends, joinClocks } from "../../core/replica/dvvset.ts";
 import { FUNCTION, TEXT, parseArgument } from "../../driver/arguments.ts";
-import { parseValue } from "../../driver/request.ts";
+import { parseOperation, parseValue } from "../../driver/request.ts";
+import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
 import { decodeContext, encodeContext } from "../../wire/context.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
+import { sealOf } from "./bucket-seal.ts";
 import { type Kept, REQUEST_MS, endOf } from "./kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
 import { type BucketSteps, type Write, create, update } from "./read-modify-write.ts";
 import type { ReadOptions, Timed, WriteOptions } from "./request-host.ts";
 import { VersionReader } from "./versions.ts";
-import { watchKey } from "./watch.ts";
+import { type OnFound, watchKey } from "./watch.ts";
 
 /** See `Store.bucket`. */
 export function makeBucket<Value>(
@@ -30,16 +33,43 @@ export function makeBucket<Value>(
 ): Bucket<Value> {
   parseArgument("The bucket's name", name, TEXT, "Nothing was sent.");
   const options = bucketOptions(given);
-  const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...quorums } = options;
-  const versions = new VersionReader(host, name, options);
+  const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...others } = options;
+  const { seal: _key, sealedAs: _names, ...quorums } = others;
+  const seal = sealOf(host.cluster(), options);
+  const versions = new VersionReader(host, name, options, seal);
   const lists = new BucketLists(host, name, options, versions);
   /** Copies the bytes, because the codec may reuse its buffer. */
   const encode = (value: Value): Uint8Array => parseValue(codec.encode(value));
+  const sealed = (address: Key, bytes: Uint8Array): Uint8Array =>
+    seal ? parseValue(seal.cipher!.seal(address, bytes)) : bytes;
+
+  /** Starts a call on the forms of its key that a guest may use, once the cipher of a sealed bucket has loaded. */
+  const start = <Result>(
+    action: "read" | "write",
+    forms: KeyForms,
+    { endsAt }: Timed,
+    call: (allowed: KeyForms) => Promise<Result>,
+  ): Promise<Result> => {
+    const guest = host.guest();
+    const allowed = guest?.allowedForms(action, forms) ?? forms;
+    const result = seal
+      ? within(host, endsAt, seal.load(), "its code to load").then(() => call(allowed))
+      : call(allowed);
+    if (guest === undefined) return result;
+    return result.catch((error: unknown) => {
+      // A guest learns its role with the first denial, which may concern only one form, or the read before a write.
+      const known = error instanceof AccessError ? guest.allowedForms(action, allowed) : allowed;
+      if (known.all.length === allowed.all.length) throw error;
+      return call(known);
+    });
+  };
 
   /** An explicit `timeoutMs` is counted from the start of the call. */
   const optionsOf = (call: RequestCall, given: unknown): RequestOptions & Timed => {
     // `keys.map(bucket.get)` passes the index as the second argument. Treat it as no options.
-    const asked = requestOptions(call, typeof given === "number" ? undefined : given);
+    const asked = { ...requestOptions(call, typeof given === "number" ? undefined : given) };
+    // Copy the context, because the caller may modify its bytes while the write is queued.
+    if (asked.context instanceof Uint8Array) asked.context = new Uint8Array(asked.context);
     return asked.timeoutMs === undefined || call === "watch" ? asked : timed(asked);
   };
 
@@ -55,14 +85,20 @@ export function makeBucket<Value>(
   /** An internal read. The caller does not see the result, so its versions are not marked as seen. */
   const look = async (address: Key, asked: ReadOptions, needsValue = true): Promise<Kept<GetResult>> => {
     const all = { ...quorums, ...asked };
-    if (offline === "keep") return host.kept.get(address, all, needsValue);
-    return { ...(await host.get(address, all)), reached: true };
+    const got =
+      offline === "keep"
+        ? await host.kept.get(address, all, needsValue)
+        : { ...(await host.get(address, all)), reached: true };
+    // This throws before a value that cannot be unsealed becomes part of any context.
+    if (seal) versions.unsealed(address, got.siblings);
+    return got;
   };
 
-  const read = async (address: Key, asked: ReadOptions) => {
+  const read = async (address: Key, asked: ReadOptions, onFound?: OnFound) => {
     // A bucket reports the expiry of the value that it returns, not the combined expiry of all siblings.
     const { expiresAt: _all, ...got } = await look(address, asked);
     if (overwrites === "seen") host.seen.add(address, clockOf(address, got.context));
+    onFound?.(got.siblings);
     return { ...got, ...versions.read(address, got.siblings) };
   };
 
@@ -85,7 +121,8 @@ export function makeBucket<Value>(
   /** The context for a write whose caller passed none. */
   const seenContext = async (address: Key, asked: ReadOptions): Promise<Context> => {
     const seen = host.seen.of(address);
-    const got = seen?.unplaced.length === 0 ? undefined : await lookBeforeWrite(address, asked);
+    // Seen versions are shared by all buckets of the store, so a sealed bucket must check them with its own key.
+    const got = seen?.unplaced.length === 0 && !seal ? undefined : await lookBeforeWrite(address, asked);
     if (got !== undefined && seen === undefined) host.seen.add(address, got.clock);
     else if (got !== undefined) host.seen.place(address, got.siblings);
     return encodeContext({ key: address, clock: host.seen.of(address)?.clock ?? [], first: host.self() });
@@ -109,7 +146,7 @@ export function makeBucket<Value>(
     lookBeforeWrite(address, asked, true).catch((error: unknown) => {
       if (!(error instanceof QuorumError)) throw error;
       // Under last-write-wins a delete needs no context.
-      return versions.lastWriteWins ? undefined : look(address, { ...halved(asked), r: 1, pr: 0 });
+      return versions.lastWriteWins && !seal ? undefined : look(address, { ...halved(asked), r: 1, pr: 0 });
     });
 
   const write = async (address: Key, value: Uint8Array | null, asked: Write, siblingsMax?: number) => {
@@ -154,7 +191,8 @@ export function makeBucket<Value>(
   ): Promise<Result> => {
     const at = host.wall();
     const expiry = expiring(expiresMs === undefined ? deadline : at + expiresMs);
-    const ended = host.followed.writes(address, { value, operation, at, ...expiry });
+    const author = personIn(host.self());
+    const ended = host.followed.writes(address, { value, operation, at, ...expiry, ...(author && { author }) });
     let result: Result | undefined;
     try {
       return (result = await work());
@@ -163,12 +201,13 @@ export function makeBucket<Value>(
     }
   };
 
-  const put = (forms: KeyForms, value: Uint8Array | null, given: WriteOptions): Promise<BucketPutResult> => {
+  const put = (forms: KeyForms, plain: Uint8Array | null, given: WriteOptions): Promise<BucketPutResult> => {
     const asked = { operation: host.newOperation(), isCallersId: given.operation !== undefined, ...given };
-    // Copy the context, because the caller may modify its bytes while the write is queued.
-    if (asked.context instanceof Uint8Array) asked.context = new Uint8Array(asked.context);
-    const writeTo = async (address: Key, own: Write) => {
+    if (host.guest()) asked.operation = host.ids().own(parseOperation(asked.operation));
+    const writeTo = async (address: Key, value: Uint8Array | null, own: Write) => {
       const findContext = value === null && deletesAll ? deleteContext : overwrites === "seen" && seenContext;
+      // Even a write without a context can replace a value, under last-write-wins, or make its key unreadable.
+      if (seal && own.context === undefined && findContext === false) await lookBeforeWrite(address, own);
       if (own.context !== undefined || findContext === false) return write(address, value, own);
       return write(address, value, { ...own, context: await findContext(address, own) });
     };
@@ -177,10 +216,12 @@ export function makeBucket<Value>(
       return host.inTurn(fresh, asked.endsAt, async () => {
         const own = timed(asked);
         const address = await addressOf(forms, own);
-        return showing(address, value, own, () => writeTo(address, own));
+        const value = plain && sealed(address, plain);
+        return showing(address, value, own, () => writeTo(address, value, own));
       });
-    const work = () => writeTo(all[0]!, timed(asked));
-    if (overwrites === "seen" || (value === null && deletesAll))
+    const value = plain && sealed(all[0]!, plain);
+    const work = () => writeTo(all[0]!, value, timed(asked));
+    if (overwrites === "seen" || seal || (value === null && deletesAll))
       return showing(all[0]!, value, asked, () => host.inTurn(fresh, asked.endsAt, work));
     // Other puts run concurrently. But a put must not overtake a delete that is still reading its context, or the
     // delete would remove it.
@@ -193,39 +234,65 @@ export function makeBucket<Value>(
     return { read: offline === "keep" ? halved(write) : write, endsAt: write.endsAt };
   };
 
-  const steps: BucketSteps<Value> = { host, versions, encode, timesOfTry, look, read, write, writeFirst, showing };
+  const steps: BucketSteps<Value> = {
+    host,
+    versions,
+    encode: (address, value) => sealed(address, encode(value)),
+    timesOfTry,
+    look,
+    read,
+    write,
+    writeFirst,
+    showing,
+  };
 
-  const get = async (forms: KeyForms, given: ReadOptions) => {
+  const get = async (forms: KeyForms, given: ReadOptions, onFound?: OnFound) => {
     const asked = timed(given);
     const find = (form: Key) => look(form, halved(asked));
-    return read(forms.all.length === 1 ? forms.fresh : await addressOf(forms, asked, find), asked);
+    return read(forms.all.length === 1 ? forms.fresh : await addressOf(forms, asked, find), asked, onFound);
   };
 
   return {
     async get(key, given) {
-      const [forms, asked] = [formsOf(name, key, keys), optionsOf("get", given)];
-      // A read waits for the writes to this key that this store started earlier.
-      if (overwrites === "seen") await host.inTurn(forms.fresh, asked.endsAt, () => Promise.resolve());
-      return get(forms, asked);
+      const [all, asked] = [formsOf(name, key, keys), optionsOf("get", given)];
+      return start("read", all, asked, async (forms) => {
+        // A read waits for the writes to this key that this store started earlier.
+        if (overwrites === "seen") await host.inTurn(forms.fresh, asked.endsAt, () => Promise.resolve());
+        return get(forms, asked);
+      });
     },
-    put: async (key, value, given) => put(formsOf(name, key, keys), encode(value), optionsOf("put", given)),
-    delete: async (key, given) => put(formsOf(name, key, keys), null, optionsOf("delete", given)),
+    async put(key, value, given) {
+      const [all, bytes, asked] = [formsOf(name, key, keys), encode(value), optionsOf("put", given)];
+      return start("write", all, asked, (forms) => put(forms, bytes, asked));
+    },
+    async delete(key, given) {
+      const [all, asked] = [formsOf(name, key, keys), optionsOf("delete", given)];
+      return start("write", all, asked, (forms) => put(forms, null, asked));
+    },
     async create(key, value, given) {
-      const [forms, bytes, asked] = [formsOf(name, key, keys), encode(value), optionsOf("create", given)];
-      const work = async () => create(steps, await addressOf(forms, asked), bytes, asked);
-      return host.inTurn(forms.fresh, asked.endsAt, work);
+      const [all, bytes, asked] = [formsOf(name, key, keys), encode(value), optionsOf("create", given)];
+      return start("write", all, asked, (forms) =>
+        host.inTurn(forms.fresh, asked.endsAt, async () => {
+          const address = await addressOf(forms, asked);
+          return create(steps, address, sealed(address, bytes), asked);
+        }),
+      );
     },
     async update(key, change, given) {
-      const [forms, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
+      const [all, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
       parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
-      const work = async () => update(steps, await addressOf(forms, asked), change, asked);
-      return host.inTurn(forms.fresh, asked.endsAt, () => host.inTurnOfTabs(forms.fresh, asked.endsAt, work));
+      return start("write", all, asked, (forms) => {
+        const work = async () => update(steps, await addressOf(forms, asked), change, asked);
+        return host.inTurn(forms.fresh, asked.endsAt, () => host.inTurnOfTabs(forms.fresh, asked.endsAt, work));
+      });
     },
     list: (given) => lists.list(given),
     live: ((given: unknown, further: unknown) => lists.live(given, further)) as Bucket<Value>["live"],
     async *watch(key, given) {
       const [forms, asked] = [formsOf(name, key, keys), optionsOf("watch", given)];
-      yield* watchKey(host, forms, asked, () => get(forms, asked));
+      yield* watchKey(host, forms, asked, (onFound) =>
+        start("read", forms, asked, (allowed) => get(allowed, asked, onFound)),
+      );
     },
   };
 }

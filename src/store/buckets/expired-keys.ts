@@ -10,7 +10,6 @@ import type { DvvSet } from "../../core/replica/dvvset.ts";
 import { hasExpired } from "../expiry.ts";
 import { encodeContext } from "../../wire/context.ts";
 import type { RequestHost } from "./request-host.ts";
-import { commonOperation } from "./versions.ts";
 
 const KEYS_MAX = 10_000;
 
@@ -32,8 +31,9 @@ export class ExpiredKeys {
     for (const [key, { clock, siblings }] of this.#waiting) {
       const context = encodeContext({ key, clock, first: this.#host.self() });
       // The delete must neither replace nor hide a value that was written since the read.
-      const options = { context, operation: commonOperation(key, clock), policy: "siblings" } as const;
+      const options = { context, operation: this.#host.ids().common(key, clock), policy: "siblings" } as const;
       const terms = { at: Math.max(...siblings.map(({ at }) => at)), siblingsMax: 1 };
+      // A guest's store rejects the put without sending it if the role does not allow it.
       await this.#host.put(key, null, options, terms).catch(() => undefined);
       this.#waiting.delete(key);
     }

@@ -10,15 +10,12 @@
  */
 
 import type { Live } from "../../api.ts";
-import { FollowLimitError } from "../../base/errors.ts";
-import { type Followed, type WantedKeys, contains, isBeyond, nameOf } from "../../core/follow/followed.ts";
+import { type Followed, type WantedKeys, contains, isBeyond } from "../../core/follow/followed.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, EMPTY, descends, equal, sync } from "../../core/replica/dvvset.ts";
 import { deadlineOf, readableAt } from "../expiry.ts";
-import { reportAside } from "../live.ts";
 import type { CompleteSince, Device } from "../../offline/device.ts";
 import { type RequestHost, pause } from "./kept-requests.ts";
-import type { KeyForms } from "./key-forms.ts";
 import type { Version } from "./versions.ts";
 
 const LINGER_MS: Millis = 3_000;
@@ -33,9 +30,9 @@ const OWN_MS: Millis = 15_000;
 /** Timers stop while a device sleeps, so expiry times are checked against the wall clock at least this often. */
 const DEADLINES_MS: Millis = 10_000;
 
-type State = Live<unknown>["state"];
+export type State = Live<unknown>["state"];
 
-export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed"> {
+export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed" | "guest"> {
   follow(wanted: WantedKeys, signal: AbortSignal): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
@@ -54,7 +51,7 @@ export interface Shown {
 }
 
 /** The coordinator's reply to a write. */
-interface Stored {
+export interface Stored {
   readonly clock: Clock;
   readonly isAlone: boolean;
 }
@@ -76,7 +73,13 @@ export class FollowedKeys {
   /** Why the state is offline: these holders do not reply, or (`isLimited`) too many keys are followed. */
   unreached: readonly NodeId[] = [];
   isLimited = false;
+  /** Why a guest may not follow these keys. While it is set, nothing is requested or shown. */
+  refusal: Error | undefined;
+  /** The last watcher has left. */
+  isIdle = false;
   #wanted: WantedKeys;
+  /** Aborts all attempts, when the keys are refused or stopped. */
+  #run = new AbortController();
   /** Aborts the current attempt to follow the keys. */
   #attempt = new AbortController();
   /** No record has changed since the current window was fetched. */
@@ -92,18 +95,36 @@ export class FollowedKeys {
   #older = false;
   #isPolling = false;
 
-  constructor(host: FollowHost, wanted: WantedKeys, stopped: () => void) {
+  constructor(host: FollowHost, wanted: WantedKeys, refusal: Error | undefined, stopped: () => void) {
     this.#host = host;
     this.#wanted = wanted;
     this.prefix = wanted.prefix;
     this.isOneKey = wanted.isOneKey;
     this.#stop.signal.addEventListener("abort", stopped);
-    if (host.closed.aborted) this.state = "offline";
+    this.refusal = refusal;
+    if (host.closed.aborted || refusal !== undefined) this.state = "offline";
     else void this.#follow();
   }
 
   has(key: string): boolean {
-    return contains(this.#wanted, key) && !isBeyond(this.#wanted, key, this.until);
+    return this.refusal === undefined && contains(this.#wanted, key) && !isBeyond(this.#wanted, key, this.until);
+  }
+
+  /** Suspends following and hides all keys or, with undefined, starts over. */
+  setRefusal(refusal: Error | undefined): void {
+    if (refusal?.message === this.refusal?.message || this.#stop.signal.aborted) return;
+    this.#run.abort();
+    this.#attempt.abort();
+    for (const name of ["loading", "cut-off", "widening"]) this.#timers.get(name)?.();
+    for (const { cancel } of this.#own.values()) cancel?.();
+    this.#own.clear();
+    this.#records.clear();
+    this.until = this.#liveSince = undefined;
+    this.isWidening = this.isStuck = this.isLimited = this.hasAnswers = this.#older = false;
+    this.refusal = refusal;
+    this.state = refusal === undefined ? "loading" : "offline";
+    if (refusal === undefined) void this.#follow();
+    this.#show([...this.shown.keys()]);
   }
 
   /** Fetches keys beyond `until`, for a page that is short because too many keys are deleted, expired or unreadable. */
@@ -131,9 +152,11 @@ export class FollowedKeys {
     const watcher = (keys: readonly Key[]): void => changed(keys);
     this.#watchers.add(watcher);
     this.#timers.get("linger")?.();
+    this.isIdle = false;
     return () => {
-      if (this.#watchers.delete(watcher) && this.#watchers.size === 0)
-        this.#arm("linger", LINGER_MS, () => this.stop());
+      if (!this.#watchers.delete(watcher) || this.#watchers.size > 0) return;
+      this.isIdle = true;
+      this.#arm("linger", LINGER_MS, () => this.stop());
     };
   }
 
@@ -168,6 +191,7 @@ export class FollowedKeys {
 
   stop(): void {
     this.#stop.abort();
+    this.#run.abort();
     this.#attempt.abort();
     this.isWidening = false;
     for (const cancel of this.#timers.values()) cancel();
@@ -177,7 +201,7 @@ export class FollowedKeys {
   }
 
   async #follow(): Promise<void> {
-    const { signal } = this.#stop;
+    const { signal } = (this.#run = new AbortController());
     this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
     const { device } = this.#host;
     this.showAgain(this.isOneKey ? [this.prefix as Key] : device.keys(this.prefix));
@@ -322,81 +346,5 @@ export class FollowedKeys {
     this.#timers.get(name)?.();
     if (!this.#stop.signal.aborted && !this.#host.closed.aborted)
       this.#timers.set(name, this.#host.after(ms, callback));
-  }
-}
-
-/** Returns a function that reports a `FollowLimitError` once. A live value has no caller to throw it to. */
-export function limitReporter(windows: readonly FollowedKeys[]): () => void {
-  let isReported = false;
-  return () => {
-    const limited = isReported ? undefined : windows.find(({ isLimited }) => isLimited);
-    if (limited !== undefined) reportAside(new FollowLimitError(limited.prefix));
-    isReported ||= limited !== undefined;
-  };
-}
-
-export interface WatchedKey {
-  shown(): Shown | undefined;
-  state(): State;
-  readonly stop: () => void;
-}
-
-/** All windows of keys that a store follows. */
-export class FollowedPrefixes {
-  readonly #host: FollowHost;
-  /** Keyed by the name of the window (`nameOf`). */
-  readonly #all = new Map<string, FollowedKeys>();
-  /** The windows that cover more than one key. A whole prefix (mapped to true) can also serve any key under it. */
-  readonly #lists = new Map<FollowedKeys, boolean>();
-
-  constructor(host: FollowHost) {
-    this.#host = host;
-    host.device.watch((changed) => this.#all.forEach((keys) => keys.showAgain(changed)));
-    host.closed.addEventListener("abort", () => {
-      for (const keys of [...this.#all.values()]) keys.stop();
-    });
-  }
-
-  /**
-   * Returns a window that covers at least these keys. Watch it immediately, because a window is released only after its
-   * last watcher leaves.
-   */
-  of(wanted: WantedKeys): FollowedKeys {
-    const name = nameOf(wanted);
-    const same = this.#all.get(name);
-    if (same !== undefined) return same;
-    for (const [keys, isWhole] of this.#lists) if (isWhole && keys.has(wanted.prefix)) return keys;
-    const keys: FollowedKeys = new FollowedKeys(this.#host, wanted, () => {
-      this.#all.delete(name);
-      this.#lists.delete(keys);
-    });
-    this.#all.set(name, keys);
-    if (!wanted.isOneKey) this.#lists.set(keys, wanted.after === undefined && wanted.limit === undefined);
-    return keys;
-  }
-
-  /** Calls `changed` when the key's versions or its state have changed, and when the store closes. */
-  watchKey({ all }: KeyForms, changed: () => void): WatchedKey {
-    const forms = all.map((form) => ({ form, keys: this.of({ prefix: form, isOneKey: true }) }));
-    const shown = () => forms.map(({ form, keys }) => keys.shown.get(form)).find((one) => one !== undefined);
-    const state = () => forms.find(({ keys }) => keys.state !== "live")?.keys.state ?? "live";
-    let before = [shown(), state()];
-    const reportLimit = limitReporter(forms.map(({ keys }) => keys));
-    const look = (): void => {
-      reportLimit();
-      if (before[0] === shown() && before[1] === state() && !this.#host.closed.aborted) return;
-      before = [shown(), state()];
-      changed();
-    };
-    const stops = forms.map(({ keys }) => keys.watch(look));
-    return { shown, state, stop: () => stops.forEach((stop) => stop()) };
-  }
-
-  /** See `FollowedKeys.writes`. Returns undefined if no window contains the key. */
-  writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
-    if (this.#all.size === 0) return undefined;
-    const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];
-    const ends = candidates.flatMap((keys) => (keys?.has(key) === true ? [keys.writes(key, write)] : []));
-    return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
   }
 }

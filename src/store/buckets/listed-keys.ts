@@ -5,15 +5,21 @@
 
 import type { BucketOptions, ListOptions, Live } from "../../api.ts";
 import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import type { FollowedKeys, FollowedPrefixes, Shown } from "./followed-keys.ts";
+import type { FollowedKeys, Shown } from "./followed-keys.ts";
+import type { FollowedPrefixes, Watched } from "./followed-prefixes.ts";
 import { formsOf, isKey } from "./key-forms.ts";
 
 export class ListedKeys {
-  /** In the order of the list. */
-  readonly windows: readonly FollowedKeys[];
+  readonly watched: Watched;
 
-  /** The caller must call `watch` immediately; see `FollowedPrefixes.of`. */
-  constructor(followed: FollowedPrefixes, bucket: string, keys: BucketOptions<unknown>["keys"], options: ListOptions) {
+  /** Calls `changed` with the keys of each change, until `watched.stop` is called. */
+  constructor(
+    followed: FollowedPrefixes,
+    bucket: string,
+    keys: BucketOptions<unknown>["keys"],
+    options: ListOptions,
+    changed: (keys: readonly Key[]) => void,
+  ) {
     const { all } = formsOf(bucket, options.prefix ?? "", keys);
     const prefixes = all.filter((form) => !all.some((other) => other !== form && form.startsWith(other))).sort();
     const { reverse = false } = options;
@@ -24,7 +30,15 @@ export class ListedKeys {
     const limit = options.limit && options.limit + Math.max(4, options.limit >> 2);
     const order = after === undefined && limit === undefined ? {} : { after, reverse, limit };
     const ordered = reverse ? prefixes.reverse() : prefixes;
-    this.windows = ordered.map((prefix) => followed.of({ prefix, isOneKey: false, ...order }));
+    this.watched = followed.watch(
+      ordered.map((prefix) => ({ prefix, isOneKey: false, ...order })),
+      changed,
+    );
+  }
+
+  /** In the order of the list. */
+  get windows(): readonly FollowedKeys[] {
+    return this.watched.windows;
   }
 
   get state(): Live<unknown>["state"] {
@@ -56,10 +70,5 @@ export class ListedKeys {
 
   shown(address: Key): Shown | undefined {
     return this.windows.find(({ shown }) => shown.has(address))?.shown.get(address);
-  }
-
-  watch(changed: (keys: readonly Key[]) => void): () => void {
-    const stops = this.windows.map((window) => window.watch(changed));
-    return () => stops.forEach((stop) => stop());
   }
 }

@@ -20,7 +20,7 @@ import type { Clock, DvvSet, Sibling } from "../../core/replica/dvvset.ts";
 import { CLOCKS_DIFFER_MS } from "../../core/replica/write-clock.ts";
 import { timeLeft, within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
-import { COMMON, halfId } from "./versions.ts";
+import type { OperationIds } from "./operation-ids.ts";
 
 const USES_MAX = 10_000;
 const UPDATES_MAX = 64;
@@ -60,27 +60,19 @@ export interface UpdateAttempt {
 export interface OperationHost {
   now(): Millis;
   after(ms: Millis, callback: () => void): () => void;
+  ids(): OperationIds;
   firstOwner(key: Key): NodeId;
   read(key: Key, timeoutMs: Millis, signal: AbortSignal | undefined): Promise<{ set: DvvSet; report: RequestReport }>;
 }
 
-/** `create` stores a caller's id in this form, which marks the write as an initial value. */
-export function creationId(operation: string): string {
-  return COMMON + halfId(operation);
-}
-
-/** The common prefix of the ids under which `update` stores the attempts of a caller's operation. */
-export function updateFamily(operation: string): string {
-  return halfId(operation);
-}
-
 /** Throws if any of these versions was written under the caller's id by a kind of call other than `call`. */
 export function refuseOtherCalls(
+  ids: OperationIds,
   call: "put" | "create" | "update",
   operation: string,
   versions: readonly Pick<Sibling, "operation">[],
 ): void {
-  const starts = Object.entries({ put: operation, create: creationId(operation), update: updateFamily(operation) });
+  const starts = Object.entries({ put: operation, create: ids.common(operation), update: ids.family(operation) });
   if (starts.some(([kind, start]) => kind !== call && versions.some((one) => one.operation.startsWith(start))))
     throw new OperationReusedError(operation);
 }
@@ -181,7 +173,7 @@ export class OperationUses {
     const { key, write, signal, timeoutMs = defaultConfig.requestTimeoutMs } = put;
     const got = await this.#host.read(key, Math.ceil(Math.min(READ_MS, timeoutMs / 4)), signal).catch(() => undefined);
     if (got === undefined) return put;
-    refuseOtherCalls("put", write.operation, got.set.siblings);
+    refuseOtherCalls(this.#host.ids(), "put", write.operation, got.set.siblings);
     const first = got.set.siblings.find(({ operation }) => operation === write.operation);
     if (first !== undefined && !isRetry(useOf(first), use, CLOCKS_DIFFER_MS))
       throw new OperationReusedError(write.operation);

@@ -11,23 +11,14 @@ import { expiring } from "../expiry.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { type Kept, pause } from "./kept-requests.ts";
-import {
-  type UpdateAttempt,
-  type Use,
-  creationId,
-  fingerprintOf,
-  refuseOtherCalls,
-  updateFamily,
-} from "./operation-uses.ts";
+import { type UpdateAttempt, type Use, fingerprintOf, refuseOtherCalls } from "./operation-uses.ts";
 import type { ReadOptions, Timed, WriteOptions } from "./request-host.ts";
-import { type VersionReader, commonOperation, halfId, isExpiry } from "./versions.ts";
+import { type VersionReader, halfId, isExpiry } from "./versions.ts";
 
 /** The maximum number of attempts while other devices keep writing. The last attempt may leave a conflict. */
 const CHANGES_MAX = 30;
 /** The random backoff before a retry is at most this long, multiplied by the number of attempts so far. */
 const CHANGE_AGAIN_MS: Millis = 25;
-/** In an update's id, this marker precedes six digits that identify the change function. Older builds omit both. */
-const INTENT_MARK = "c4a9";
 
 type RequestOptions = CallOptions & Timed;
 export type Write = WriteOptions & { readonly operation: string };
@@ -37,7 +28,8 @@ type Change<Value> = ((value: Value | undefined) => Value) & { readonly [CHANGE_
 export interface BucketSteps<Value> {
   readonly host: BucketHost;
   readonly versions: VersionReader<Value>;
-  readonly encode: (value: Value) => Uint8Array;
+  /** Returns the bytes to store, which are sealed if the bucket is. */
+  readonly encode: (address: Key, value: Value) => Uint8Array;
   /** The read options and write deadline for one attempt. Without `timeoutMs`, each attempt gets the default. */
   readonly timesOfTry: (given: RequestOptions) => Timed & { readonly read: ReadOptions };
   readonly look: (address: Key, asked: ReadOptions) => Promise<Kept<GetResult>>;
@@ -67,7 +59,7 @@ export async function update<Value>(
     const earlier = await named?.earlierOutcome(got, endsAt);
     if (earlier !== undefined) return earlier;
     const value = change(got.value);
-    const bytes = steps.encode(value);
+    const bytes = steps.encode(address, value);
     const operation = named?.idOf(got, bytes) ?? host.newOperation();
     // The value keeps its deadline unless the caller gives `expiresMs`.
     const asked = { ...given, endsAt, operation, context: got.context, deadline: got.expiresAt };
@@ -105,15 +97,18 @@ class NamedUpdate<Value> {
   /** Throws if this store has used the id for a different write. */
   constructor(steps: BucketSteps<Value>, address: Key, change: Change<Value>, given: RequestOptions) {
     const { operations } = steps.host;
-    const operation = parseOperation(given.operation);
+    const ids = steps.host.ids();
+    const operation = ids.own(parseOperation(given.operation));
     // Across tabs, a function can only be identified by its source code.
-    const intent = halfId(change[CHANGE_INTENT] ?? String(change).replace(/\s/g, ""));
+    const source = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
+    // The intent can contain plaintext, such as the items added to a set.
+    const intent = steps.versions.seal?.cipher!.digest(address, operation, source) ?? halfId(source);
     this.#steps = steps;
     this.#address = address;
     this.#change = change;
     this.#given = given;
     this.#operation = operation;
-    this.#start = updateFamily(operation) + INTENT_MARK + intent.slice(0, 6);
+    this.#start = ids.family(operation) + ids.intentMark + intent.slice(0, ids.hashDigits);
     this.#use = useOf(steps.host, `update ${intent}`, given);
     const isRetry = operations.check(address, operation, this.#use);
     this.#before = isRetry ? operations.updateOf(address, operation) : undefined;
@@ -125,10 +120,11 @@ class NamedUpdate<Value> {
     got: BucketGetResult<Value>,
     endsAt: Millis | undefined,
   ): Promise<{ value: Value; result: BucketPutResult } | undefined> {
-    const family = updateFamily(this.#operation);
+    const ids = this.#steps.host.ids();
+    const family = ids.family(this.#operation);
     const attempts = got.siblings.filter(({ operation }) => operation.startsWith(family));
     const made = attempts.find(
-      ({ operation }) => operation.startsWith(this.#start) || !operation.startsWith(family + INTENT_MARK),
+      ({ operation }) => operation.startsWith(this.#start) || !operation.startsWith(family + ids.intentMark),
     );
     const valueOf = (value: Uint8Array | null) =>
       this.#steps.versions.read(this.#address, [{ value, at: 0, operation: "" }]).value!;
@@ -138,13 +134,13 @@ class NamedUpdate<Value> {
         result: await repeat(this.#steps, this.#address, made, got, { ...this.#given, endsAt }),
       };
     if (attempts.length > 0) throw new OperationReusedError(this.#operation);
-    refuseOtherCalls("update", this.#operation, got.siblings);
+    refuseOtherCalls(ids, "update", this.#operation, got.siblings);
     // If the key no longer has an acknowledged attempt, a later write has built on that attempt and replaced it.
     return this.#before?.result && { value: valueOf(this.#before.bytes), result: this.#before.result };
   }
 
   idOf(got: GetResult | BucketGetResult<Value>, bytes: Uint8Array): string {
-    return this.#start + halfId(got.clock, toHex(md5Of(bytes))).slice(0, 6);
+    return this.#start + halfId(got.clock, toHex(md5Of(bytes))).slice(0, this.#steps.host.ids().hashDigits);
   }
 
   async record(got: BucketGetResult<Value>, bytes: Uint8Array, writing: Promise<BucketPutResult | undefined>) {
@@ -152,7 +148,7 @@ class NamedUpdate<Value> {
     const [address, first] = [this.#address, this.#change];
     const gives = (change: Change<Value>): boolean => {
       try {
-        return bytesEqual(bytes, encode(change(versions.read(address, got.siblings).value)));
+        return bytesEqual(bytes, encode(address, change(versions.read(address, got.siblings).value)));
       } catch {
         return false;
       }
@@ -177,7 +173,7 @@ export async function create<Value>(
 ): Promise<BucketPutResult & { readonly created: boolean }> {
   if (given.operation === undefined) return createAs(steps, address, value, given, undefined);
   const { operations } = steps.host;
-  const operation = parseOperation(given.operation);
+  const operation = steps.host.ids().own(parseOperation(given.operation));
   const use = useOf(steps.host, `create ${fingerprintOf(value)}`, given);
   operations.check(address, operation, use);
   return createAs(steps, address, value, given, { operation, use }).catch((error: unknown) => {
@@ -194,13 +190,13 @@ async function createAs<Value>(
   named: { readonly operation: string; readonly use: Use } | undefined,
 ): Promise<BucketPutResult & { readonly created: boolean }> {
   const { host, versions } = steps;
-  const ownId = named && creationId(named.operation);
+  const ownId = named && host.ids().common(named.operation);
   for (let tries = 1; ; tries++) {
     const { read, endsAt } = steps.timesOfTry(given);
     const got = await steps.look(address, read);
     const { siblings, clock, context } = got;
     const made = siblings.find(({ operation }) => operation === ownId);
-    if (named !== undefined) refuseOtherCalls("create", named.operation, siblings);
+    if (named !== undefined) refuseOtherCalls(host.ids(), "create", named.operation, siblings);
     if (made?.value && !bytesEqual(made.value, value)) throw new OperationReusedError(made.operation);
     if (made !== undefined)
       return { ...(await repeat(steps, address, made, got, { ...given, endsAt })), created: true };
@@ -208,7 +204,7 @@ async function createAs<Value>(
     if (!isVacant) return { ...unwritten(got), created: false };
     // After an expiry, the id must include the clock. Otherwise an equal value would count as a retry of the expired
     // one.
-    const operation = ownId ?? commonOperation(address, toHex(md5Of(value)), ...clock);
+    const operation = ownId ?? host.ids().common(address, toHex(md5Of(value)), ...clock);
     // Force the "siblings" policy: last-write-wins would replace whatever was written since the read.
     const asked = { ...given, endsAt, context, operation, policy: "siblings" } as const;
     const make = tries < CHANGES_MAX ? steps.writeFirst : steps.write;

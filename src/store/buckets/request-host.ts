@@ -3,6 +3,8 @@
 import type { GetOptions, GetResult, PutOptions, PutResult } from "../../api.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
+import type { GuestSupport } from "./guest-support.ts";
+import type { OperationIds } from "./operation-ids.ts";
 
 export type Got = Omit<Extract<ClientResult, { outcome: "got" }>, "outcome">;
 export type Acknowledged = Omit<Extract<ClientResult, { outcome: "put" }>, "outcome">;
@@ -51,6 +53,9 @@ export interface RequestHost {
     terms: WriteTerms,
   ): { readonly write: ClientWrite; readonly prefer: NodeId | undefined };
   send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged>;
+  /** Undefined unless the store is a guest. */
+  guest(): GuestSupport | undefined;
+  ids(): OperationIds;
   self(): NodeId;
   now(): Millis;
   /** The wall clock, which timestamps writes. */

@@ -1,15 +1,16 @@
 /** Resolves the versions of a key into the single value that a bucket returns. */
 
-import type { BucketOptions, Codec, Merge, ReadSibling } from "../../api.ts";
-import { toHex, utf8Encode } from "../../base/bytes.ts";
+import type { BucketOptions, Codec, Merge, ReadSibling, Siblings } from "../../api.ts";
+import { bytesEqual, toHex, utf8Encode } from "../../base/bytes.ts";
 import { UnknownMergeError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
 import { CODEC } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../core/membership/buckets.ts";
 import { FUNCTION, parseArgument } from "../../driver/arguments.ts";
 import { expiryOf } from "../expiry.ts";
+import type { BucketSeal } from "./bucket-seal.ts";
 
-export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt"> &
+export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt" | "author"> &
   Partial<Pick<ReadSibling, "dots">> & { readonly operation: string };
 
 /**
@@ -20,11 +21,19 @@ export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt"> &
  * const union = mergeOf(json<string[]>(), (lists) => [...new Set(lists.flat())].sort());
  * ```
  */
-export function mergeOf<Value>(codec: Codec<Value>, reconcile: (siblings: readonly Value[]) => Value): Merge {
+export function mergeOf<Value>(codec: Codec<Value>, reconcile: (siblings: Siblings<Value>) => Value): Merge {
   const nothing = "No merge function was created.";
   parseArgument("The first argument of mergeOf", codec, CODEC, nothing);
   parseArgument("The second argument of mergeOf", reconcile, FUNCTION, nothing);
-  return (siblings) => codec.encode(reconcile(siblings.map((bytes) => codec.decode(bytes))));
+  return (siblings) =>
+    codec.encode(
+      reconcile(
+        withAuthors(
+          siblings.map((bytes) => codec.decode(bytes)),
+          siblings.authors,
+        ),
+      ),
+    );
 }
 
 /** Derives half of an operation id (16 hexadecimal digits) from a hash of the arguments. */
@@ -32,24 +41,42 @@ export function halfId(...facts: readonly unknown[]): string {
   return toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(16);
 }
 
+/** The start of a common operation id; see `OperationIds.common`. */
 export const COMMON = "c0aa0a1d00000000";
+/** A guest's ids must start with its person, so its common ids have this marker in their second half. */
+export const GUEST_COMMON = "c0aa0a1d";
 
-/**
- * The operation id for a write that many tabs may make independently: an initial value, or the delete of an expired
- * value. Identical writes count once, and any other write takes precedence over them, regardless of timestamps.
- */
-export function commonOperation(...facts: readonly unknown[]): string {
-  return COMMON + halfId(...facts);
+export function isCommon({ operation }: Pick<Version, "operation">): boolean {
+  return operation.startsWith(COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
+}
+
+export function hasGuestValue(versions: readonly Version[]): boolean {
+  return versions.some(({ author, value }) => author !== undefined && value !== null);
+}
+
+/** Omits tombstones. Replicas cannot merge a guest's initial value with an equal one, so readers count the two once. */
+function distinctValues<One extends Version>(versions: readonly One[]): One[] {
+  const live = versions.filter(({ value }) => value !== null);
+  if (live.length < 2) return live;
+  const initial = live.filter(isCommon);
+  const repeats = (one: One, newer: One) =>
+    one.author !== newer.author && compareAge(one, newer) < 0 && bytesEqual(one.value!, newer.value!);
+  return live.filter((one) => !isCommon(one) || !initial.some((other) => repeats(one, other)));
+}
+
+/** The property is not enumerable, and not a second argument, which an existing merge function might misread. */
+function withAuthors<Value>(values: Value[], authors: Siblings<Value>["authors"]): Siblings<Value> {
+  return Object.defineProperty(values, "authors", { value: authors });
 }
 
 /** Whether this is an expired value, or the tombstone that a reader has put in its place. */
 export function isExpiry({ value, expiresAt, operation }: Version): boolean {
-  return value === null && (expiresAt !== undefined || operation.startsWith(COMMON));
+  return value === null && (expiresAt !== undefined || isCommon({ operation }));
 }
 
 /** Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then the rest. */
 export function compareAge(a: Version, b: Version): number {
-  const rank = ({ operation, value }: Version) => (!operation.startsWith(COMMON) ? 2 : value === null ? 0 : 1);
+  const rank = (one: Version) => (!isCommon(one) ? 2 : one.value === null ? 0 : 1);
   return rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
 }
 
@@ -67,8 +94,10 @@ export class VersionReader<Value> {
   readonly #rules: MergeRules;
   readonly #name: string;
   readonly #options: BucketOptions<Value>;
+  readonly seal: BucketSeal | undefined;
 
-  constructor(rules: MergeRules, name: string, options: BucketOptions<Value>) {
+  constructor(rules: MergeRules, name: string, options: BucketOptions<Value>, seal: BucketSeal | undefined) {
+    this.seal = seal;
     this.#rules = rules;
     this.#name = name;
     this.#options = options;
@@ -85,7 +114,7 @@ export class VersionReader<Value> {
 
   /** The versions that make up the key's value; empty if the key has no value. */
   shown<One extends Version>(versions: readonly One[]): One[] {
-    const live = versions.filter(({ value }) => value !== null);
+    const live = distinctValues(versions);
     if (versions.length < 2 || live.length === 0) return live;
     const merging = this.#merging("");
     if (typeof merging === "function") return live;
@@ -101,30 +130,40 @@ export class VersionReader<Value> {
   read(
     address: string,
     versions: readonly Version[],
-  ): { values: readonly Value[]; value: Value | undefined; expiresAt?: number } {
-    const live = versions.filter(({ value }) => value !== null);
-    const values = this.#decoded(live);
+  ): { values: readonly Value[]; value: Value | undefined; expiresAt?: number; author?: string } {
+    const live = distinctValues(versions);
+    const values = this.#decoded(address, live);
     const shown = this.shown(versions);
     const merge = shown.length > 1 ? this.#merging(address) : undefined;
     const value = typeof merge === "function" ? merge(shown) : values[live.indexOf(shown[0]!)];
-    return { values, value, ...expiryOf(shown) };
+    // No single writer has written a value that is merged from the versions of several.
+    const author = shown.every((one) => one.author === shown[0]!.author) ? shown[0]?.author : undefined;
+    return { values, value, ...expiryOf(shown), ...(author !== undefined && { author }) };
   }
 
-  /** Decodes from copies, because codecs may keep or modify the bytes, and reconcilers may modify the values. */
-  #decoded(live: readonly Version[]): Value[] {
-    return live.map(({ value }) => this.#options.codec.decode(new Uint8Array(value!)));
+  /** Returns copies of the values, because codecs may keep or modify the bytes. May throw a `SealError`. */
+  unsealed(address: string, versions: readonly Version[]): Uint8Array[] {
+    const live = versions.filter(({ value }) => value !== null);
+    return live.map(({ value }) => this.seal?.cipher!.open(address, value!) ?? new Uint8Array(value!));
+  }
+
+  /** Decodes anew for each use, because reconcilers may modify the values. */
+  #decoded(address: string, live: readonly Version[]): Value[] {
+    return this.unsealed(address, live).map((bytes) => this.#options.codec.decode(bytes));
   }
 
   /** The bucket's own options take precedence over the policy from `setBucket`. */
   #merging(address: string): ((live: readonly Version[]) => Value) | "newest" | "last-write-wins" {
     const { codec, policy, reconcile, conflicts } = this.#options;
     if (policy === "last-write-wins") return policy;
-    if (reconcile !== undefined) return (live) => reconcile(this.#decoded(live));
+    const authorsOf = (live: readonly Version[]) => live.map(({ author }) => author);
+    if (reconcile !== undefined) return (live) => reconcile(withAuthors(this.#decoded(address, live), authorsOf(live)));
     const set = policy ?? this.#rules.policyOf(this.#name) ?? "siblings";
     if (set === "last-write-wins") return set;
     const name = mergeNameOf(set);
     const merge = name === undefined ? undefined : this.#rules.mergeNamed(name);
-    if (merge !== undefined) return (live) => codec.decode(merge(live.map(({ value }) => new Uint8Array(value!))));
+    if (merge !== undefined)
+      return (live) => codec.decode(merge(withAuthors(this.unsealed(address, live), authorsOf(live))));
     // Other stores rely on the named merge. Writing on top of the newest value alone would undo their changes.
     if (conflicts === "newest" && name === undefined) return "newest";
     return (live) => {

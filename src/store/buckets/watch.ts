@@ -8,18 +8,22 @@ import { NotReadyError, OverloadedError, QuorumError, StorageError, TabringError
 import type { RequestOptions } from "../call-options.ts";
 import { descends } from "../../core/replica/dvvset.ts";
 import { MILLIS_MAX } from "../../driver/arguments.ts";
-import { reportAside } from "../live.ts";
+import { reportAside, warnAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { pause } from "./kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
+import { type Version, hasGuestValue } from "./versions.ts";
 
 const PASSING_ERRORS = [QuorumError, NotReadyError, OverloadedError, StorageError];
+
+/** Receives the versions that a read has found, before they are decoded. */
+export type OnFound = (versions: readonly Version[]) => void;
 
 export async function* watchKey<Value>(
   host: BucketHost,
   forms: KeyForms,
   { intervalMs = 1_000, signal }: RequestOptions,
-  get: () => Promise<BucketGetResult<Value>>,
+  get: (onFound: OnFound) => Promise<BucketGetResult<Value>>,
 ): AsyncGenerator<BucketGetResult<Value>> {
   const isOver = () => signal?.aborted === true || host.closed.aborted;
   let changed = new AbortController();
@@ -35,11 +39,16 @@ export async function* watchKey<Value>(
   try {
     while (!isOver()) {
       changed = new AbortController();
-      const got = await get().catch((error: unknown) => {
+      const refusal = key.refusal();
+      if (refusal !== undefined) throw refusal;
+      let isByGuest = false;
+      const got = await get((versions) => (isByGuest = hasGuestValue(versions))).catch((error: unknown) => {
         if (isOver() || PASSING_ERRORS.some((kind) => error instanceof kind)) return undefined;
         if (error instanceof TabringError) throw error;
         // The codec or the reconciler threw. Keep watching, because the next write may fix the value.
-        if (String(error) !== reported) reportAside(error);
+        if (String(error) === reported) return undefined;
+        if (isByGuest) warnAside(forms.fresh, error);
+        else reportAside(error);
         reported = String(error);
         return undefined;
       });

@@ -1,0 +1,108 @@
+/**
+ * Decides which outbox entries a guest's tab sends, and when a denial is final.
+ *
+ * The tabs of one person share an outbox, but may have different grants. Any tab whose role allows an entry sends it.
+ * Only a tab with the writer's role and scopes may mark the entry as refused, so that opening a read-only link does not
+ * discard the edits made through another link. That tab sends the entry even if its own copy of the role forbids it,
+ * because the copy may be out of date.
+ */
+
+import { AccessError, OverloadedError } from "../base/errors.ts";
+import type { Millis } from "../core/protocol/identifiers.ts";
+import { counterOf } from "../core/replica/dvvset.ts";
+import type { GuestDelivery } from "../store/buckets/guest-support.ts";
+import type { RequestHost } from "../store/buckets/request-host.ts";
+import type { StoreHost } from "../store/parts.ts";
+import type { Device } from "./device.ts";
+import type { Origin, Row } from "./outbox.ts";
+
+/** Delivery pauses this long when the guest exceeds its rates, which members measure per second. */
+const THROTTLED_MS: Millis = 1_000;
+/** How often a member may deny a write that this tab's role allows. The member's copy of the role may be older. */
+const DISPUTED_DENIALS_MAX = 5;
+/**
+ * A login may never issue its former role again. Entries written under that role are left to other tabs only until the
+ * outbox has made no progress for this long.
+ */
+const ORPHANED_MS: Millis = 30_000;
+
+export class GuestOutbox implements GuestDelivery {
+  resumesAt: Millis = 0;
+  readonly #store: StoreHost;
+  readonly #requests: RequestHost;
+  readonly #device: Device;
+  readonly #disputed = new WeakMap<Row, number>();
+  #progressAt: Millis = 0;
+
+  constructor(store: StoreHost, requests: RequestHost, device: Device) {
+    this.#store = store;
+    this.#requests = requests;
+    this.#device = device;
+    const { count, refused } = device.outbox;
+    let before = 0;
+    count.subscribe((waiting) => {
+      const size = waiting + refused.size;
+      if (size < before) this.#progressAt = requests.now();
+      before = size;
+    });
+  }
+
+  get origin(): Origin {
+    const { grant, login } = this.#store.parts().guest!.credentials;
+    return { terms: JSON.stringify([grant.role, [...grant.scopes].sort()]), grant: login ? undefined : grant.id };
+  }
+
+  get hasEnded(): boolean {
+    return this.#store.guest()!.ended !== undefined;
+  }
+
+  deferralOf(row: Row): Millis {
+    const [own, { origin = own }] = [this.origin, row];
+    const isOwn = origin.terms === own.terms && (!this.hasEnded || origin.grant === own.grant);
+    if (isOwn || this.refusalOf(row) === undefined) return 0;
+    if (origin.grant !== undefined || own.grant !== undefined) return Infinity;
+    const quietSince = Math.max(this.#progressAt, this.#device.contact.changedAt);
+    return Math.max(0, quietSince + ORPHANED_MS - this.#requests.now());
+  }
+
+  refusalOf({ key, write }: Row): AccessError | undefined {
+    return this.#store.guest()!.refusal("write", key, write?.value?.length);
+  }
+
+  async onFailure(row: Row, error: unknown): Promise<boolean> {
+    if (error instanceof OverloadedError) return this.#throttle();
+    if (!(error instanceof AccessError) || !this.#isFinal(row, error)) return false;
+    const hasArrived = row.isStored || (await this.#hasArrived(row));
+    if (hasArrived === undefined) return this.#throttle();
+    const { outbox } = this.#device;
+    if (!outbox.rowsOf(row.key).includes(row)) return true;
+    const { message, reason, role, action, target, allowed } = error;
+    if (hasArrived) outbox.remove(row);
+    else outbox.refuse(row, { message, reason, role, action, target, allowed });
+    return true;
+  }
+
+  #throttle(): true {
+    this.resumesAt = this.#requests.now() + THROTTLED_MS;
+    return true;
+  }
+
+  #isFinal(row: Row, { reason }: AccessError): boolean {
+    if (this.deferralOf(row) > 0) return false;
+    if (reason === "limit" || this.refusalOf(row) !== undefined) return true;
+    if (reason !== "rights") return false;
+    const denials = (this.#disputed.get(row) ?? 0) + 1;
+    this.#disputed.set(row, denials);
+    return denials >= DISPUTED_DENIALS_MAX;
+  }
+
+  /** An earlier attempt may have been stored without its acknowledgement arriving. Undefined if over the rate. */
+  async #hasArrived({ key, clock, write }: Row): Promise<boolean | undefined> {
+    try {
+      const { set } = await this.#requests.read(key, {});
+      return counterOf(set.clock, write!.actor!) >= counterOf(clock, write!.actor!);
+    } catch (error) {
+      return error instanceof OverloadedError ? undefined : false;
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/** `Store.refusedWrites`: presents the outbox's refused entries to the application, which retries or discards them. */
+
+import type { RefusedWrite } from "../api.ts";
+import { AccessError } from "../base/errors.ts";
+import type { Actor } from "../core/protocol/identifiers.ts";
+import { withoutDeadline } from "../core/replica/deadline.ts";
+import { joinClocks } from "../core/replica/dvvset.ts";
+import { sealOf } from "../store/buckets/bucket-seal.ts";
+import { halfId } from "../store/buckets/versions.ts";
+import { bucketOptions } from "../store/call-options.ts";
+import { json } from "../store/json.ts";
+import type { LiveSource } from "../store/live.ts";
+import type { StoreHost } from "../store/parts.ts";
+import type { Device } from "./device.ts";
+import type { GuestOutbox } from "./guest-outbox.ts";
+import type { Row } from "./outbox.ts";
+
+export function showRefusedWrites(
+  store: StoreHost,
+  device: Device,
+  guest: GuestOutbox,
+  list: LiveSource<readonly RefusedWrite[]>,
+): void {
+  const writes = new WeakMap<Row, RefusedWrite>();
+  const writeOf = (row: Row) => writes.get(row) ?? writes.set(row, refusedWrite(store, device, guest, row)).get(row)!;
+  let before: readonly Row[] = [];
+  const show = (): void => {
+    const rows = [...device.outbox.refused];
+    if (rows.length === before.length && rows.every((row, i) => row === before[i])) return;
+    before = rows;
+    list.set(rows.map(writeOf).sort((a, b) => a.at - b.at));
+  };
+  device.watch(() => list.refresh(show));
+  show();
+}
+
+function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox, row: Row): RefusedWrite {
+  const { outbox } = device;
+  const { key, at, write, refusal } = row;
+  const bytes = write!.value && withoutDeadline(write!.value);
+  return {
+    key,
+    value: bytes === null ? undefined : parsed(bytes),
+    deleted: bytes === null,
+    at,
+    error: new AccessError(refusal!.message, refusal!),
+    async decode(given) {
+      const options = bucketOptions(given);
+      if (bytes === null) return undefined;
+      const seal = sealOf(store.parts().cluster, options);
+      await seal?.load();
+      return options.codec.decode(seal?.cipher!.open(key, bytes) ?? new Uint8Array(bytes));
+    },
+    async retry() {
+      store.assertOpen();
+      if (!outbox.refused.has(row)) return;
+      const error = guest.refusalOf(row);
+      if (error !== undefined) throw error;
+      await outbox.queue({ ...withNewDot(row), refusal: undefined, origin: guest.origin }, false);
+    },
+    async discard() {
+      store.assertOpen();
+      if (outbox.refused.has(row)) outbox.remove(row);
+      await device.flush();
+    },
+  };
+}
+
+/**
+ * A later write by the same actor covers the refused dot, so replicas would acknowledge that dot without storing it.
+ * The new actor is derived rather than random, so that retries from two tabs create one version.
+ */
+function withNewDot(row: Row): Row {
+  const write = row.write!;
+  const suffix = halfId(write.actor, row.operation);
+  const actor = (write.actor!.slice(0, -suffix.length) + suffix) as Actor;
+  return { ...row, write: { ...write, actor }, clock: joinClocks(write.context, [{ actor, counter: 1 }]) };
+}
+
+function parsed(bytes: Uint8Array): unknown {
+  try {
+    return json().decode(bytes);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,148 @@
+/** Shares the windows of keys that a store follows (`followed-keys.ts`) among its lists and live values. */
+
+import { type AccessError, FollowLimitError } from "../../base/errors.ts";
+import { type WantedKeys, nameOf } from "../../core/follow/followed.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import { reportAside } from "../live.ts";
+import { type FollowHost, FollowedKeys, type Shown, type State, type Stored } from "./followed-keys.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { Version } from "./versions.ts";
+
+/** Returns a function that reports a `FollowLimitError` once. A live value has no caller to throw it to. */
+export function limitReporter(watched: Pick<Watched, "windows">): () => void {
+  let isReported = false;
+  return () => {
+    const limited = isReported ? undefined : watched.windows.find(({ isLimited }) => isLimited);
+    if (limited !== undefined) reportAside(new FollowLimitError(limited.prefix));
+    isReported ||= limited !== undefined;
+  };
+}
+
+/** The windows for the Unicode forms of one key or prefix. */
+export interface Watched {
+  /** Omits the forms that a guest's role does not match, unless it matches none. */
+  readonly windows: readonly FollowedKeys[];
+  readonly refusal: Error | undefined;
+  readonly stop: () => void;
+}
+
+export interface WatchedKey {
+  refusal(): Error | undefined;
+  shown(): Shown | undefined;
+  state(): State;
+  readonly stop: () => void;
+}
+
+/** All windows of keys that a store follows. */
+export class FollowedPrefixes {
+  readonly #host: FollowHost;
+  /** Keyed by the name of the window (`nameOf`). */
+  readonly #all = new Map<string, FollowedKeys>();
+  /** The windows that cover more than one key. A whole prefix (mapped to true) can also serve any key under it. */
+  readonly #lists = new Map<FollowedKeys, boolean>();
+
+  constructor(host: FollowHost) {
+    this.#host = host;
+    host.device.watch((changed) => this.#all.forEach((keys) => keys.showAgain(changed)));
+    host.closed.addEventListener("abort", () => {
+      for (const keys of [...this.#all.values()]) keys.stop();
+    });
+  }
+
+  /**
+   * Returns a window that covers at least these keys. Watch it immediately, because a window is released only after its
+   * last watcher leaves.
+   */
+  #of(wanted: WantedKeys): FollowedKeys {
+    const name = nameOf(wanted);
+    const same = this.#all.get(name);
+    if (same !== undefined && same.refusal === undefined) return same;
+    for (const [keys, isWhole] of this.#lists) if (isWhole && keys.has(wanted.prefix)) return keys;
+    if (same !== undefined) return same;
+    const guest = this.#host.guest();
+    const refusal = guest?.followRefusal(wanted) ?? guest?.makeRoom(wanted.prefix, this.#all.values());
+    const keys: FollowedKeys = new FollowedKeys(this.#host, wanted, refusal, () => {
+      this.#all.delete(name);
+      this.#lists.delete(keys);
+    });
+    this.#all.set(name, keys);
+    if (!wanted.isOneKey) this.#lists.set(keys, wanted.after === undefined && wanted.limit === undefined);
+    return keys;
+  }
+
+  /** Applies a guest's current rights and limit to all windows. */
+  review(): void {
+    const guest = this.#host.guest();
+    if (guest === undefined) return;
+    for (const keys of this.#all.values())
+      if (keys.refusal === undefined) keys.setRefusal(guest.followRefusal(keys));
+      else if (keys.isIdle) keys.stop();
+      else keys.setRefusal(guest.followRefusal(keys) ?? guest.makeRoom(keys.prefix, this.#all.values()));
+  }
+
+  /** Calls `changed` with the keys of each change in the windows that cover these forms. */
+  watch(forms: readonly WantedKeys[], changed: (keys: readonly Key[]) => void): Watched {
+    const bind = (wanted: WantedKeys, at: number) => {
+      const keys = this.#of(wanted);
+      const stop = keys.watch((addresses) => {
+        // A guest that may no longer list a shared window may still have the right to these keys within it.
+        if (keys.refusal !== undefined && keys !== this.#all.get(nameOf(wanted)) && !this.#host.closed.aborted) {
+          stop();
+          bound[at] = bind(wanted, at);
+          changed([...bound[at].keys.shown.keys()]);
+        }
+        changed(addresses);
+      });
+      return { keys, stop };
+    };
+    const bound: { readonly keys: FollowedKeys; readonly stop: () => void }[] = forms.map(bind);
+    const watched: Watched = {
+      get windows() {
+        const all = bound.map(({ keys }) => keys);
+        const matched = all.filter(({ refusal }) => (refusal as AccessError | undefined)?.reason !== "rights");
+        return matched.length > 0 ? matched : all;
+      },
+      get refusal() {
+        return watched.windows.find(({ refusal }) => refusal)?.refusal;
+      },
+      stop: () => {
+        for (const { stop } of bound) stop();
+        this.review();
+      },
+    };
+    return watched;
+  }
+
+  /** Calls `changed` when the key's versions, state or refusal have changed, and when the store closes. */
+  watchKey({ all }: KeyForms, changed: () => void): WatchedKey {
+    const shown = () => {
+      const { windows, refusal } = watched;
+      if (refusal !== undefined) return undefined;
+      for (const form of all) for (const keys of windows) if (keys.shown.has(form)) return keys.shown.get(form);
+      return undefined;
+    };
+    const state = () => watched.windows.find((keys) => keys.state !== "live")?.state ?? "live";
+    const snapshot = () => [shown(), state(), watched.refusal];
+    const watched = this.watch(
+      all.map((prefix) => ({ prefix, isOneKey: true })),
+      () => {
+        reportLimit();
+        const now = snapshot();
+        if (now.every((part, i) => part === before[i]) && !this.#host.closed.aborted) return;
+        before = now;
+        changed();
+      },
+    );
+    const reportLimit = limitReporter(watched);
+    let before = snapshot();
+    return { shown, state, refusal: () => watched.refusal, stop: watched.stop };
+  }
+
+  /** See `FollowedKeys.writes`. Returns undefined if no window contains the key. */
+  writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
+    if (this.#all.size === 0) return undefined;
+    const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];
+    const ends = candidates.flatMap((keys) => (keys?.has(key) === true ? [keys.writes(key, write)] : []));
+    return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
+  }
+}

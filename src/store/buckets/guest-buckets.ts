@@ -1,0 +1,115 @@
+/** Adapts a store's bucket requests, followed keys and outbox to a guest. This code is in the guests' lazy chunk. */
+
+import type { PutResult, RefusedWrite } from "../../api.ts";
+import { AccessError, OverloadedError, TooManySiblingsError } from "../../base/errors.ts";
+import type { WantedKeys } from "../../core/follow/followed.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../../core/protocol/message.ts";
+import type { Device } from "../../offline/device.ts";
+import { GuestOutbox } from "../../offline/guest-outbox.ts";
+import { showRefusedWrites } from "../../offline/refused-writes.ts";
+import { encodeContext } from "../../wire/context.ts";
+import type { GuestHost } from "../access/guest-host.ts";
+import type { LiveSource } from "../live.ts";
+import type { StoreHost } from "../parts.ts";
+import { guestOperationIds } from "./guest-operation-ids.ts";
+import type { CountedWindow, GuestSupport } from "./guest-support.ts";
+import { isAbsence } from "./kept-requests.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { OperationIds } from "./operation-ids.ts";
+import { RejectedDots } from "./rejected-dots.ts";
+import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
+
+export class GuestBuckets implements GuestSupport {
+  readonly ids: OperationIds;
+  readonly outbox: GuestOutbox;
+  readonly rejected = new RejectedDots();
+  readonly #store: StoreHost;
+  readonly #guest: GuestHost;
+  readonly #requests: RequestHost;
+  readonly #device: Device;
+
+  constructor(store: StoreHost, requests: RequestHost, device: Device, refused: LiveSource<readonly RefusedWrite[]>) {
+    this.#store = store;
+    this.#guest = store.guest()!;
+    this.#requests = requests;
+    this.#device = device;
+    this.ids = guestOperationIds(this.#guest);
+    this.outbox = new GuestOutbox(store, requests, device);
+    showRefusedWrites(store, device, this.outbox, refused);
+  }
+
+  assertAllowed(action: "read" | "write", key: Key): void {
+    const refusal = this.#guest.refusal(action, key);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  allowedForms(action: "read" | "write", forms: KeyForms): KeyForms {
+    const all = forms.all.filter((form) => this.#guest.refusal(action, form) === undefined);
+    if (all.length === 0) this.assertAllowed(action, forms.fresh);
+    return { all, fresh: all.includes(forms.fresh) ? forms.fresh : all[0]! };
+  }
+
+  readonly get: RequestHost["get"] = (key, options) => this.#requests.get(key, options).catch(this.#explain);
+
+  read(key: Key, options: ReadOptions): Promise<Got> {
+    return this.#requests.read(key, options).catch(this.#explain);
+  }
+
+  readonly put: RequestHost["put"] = async (address, value, options, terms): Promise<PutResult> => {
+    const key = address as Key;
+    const { write, prefer } = this.#requests.prepare(key, value, options, terms);
+    const { clock, siblings, report } = await this.send(key, write, { ...options, prefer });
+    return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
+  };
+
+  async send(key: Key, given: ClientWrite, options: SendOptions): Promise<Acknowledged> {
+    const { ended } = this.#guest;
+    if (ended !== undefined) throw ended;
+    const write = given.actor === undefined ? this.#withDot(key, given) : given;
+    try {
+      return await this.#requests.send(key, write, options);
+    } catch (error) {
+      const hasLostRace = error instanceof TooManySiblingsError && write.siblingsMax === 1;
+      // After an overload, a caller that has chosen the dot sends the same write again.
+      if (hasLostRace || (error instanceof OverloadedError && write !== given)) this.rejected.add(key, write);
+      return this.#explain(error);
+    }
+  }
+
+  followRefusal({ prefix, isOneKey }: Pick<WantedKeys, "prefix" | "isOneKey">): Error | undefined {
+    return this.#guest.refusal(isOneKey ? "read" : "list", prefix) ?? this.#lockout;
+  }
+
+  makeRoom(target: string, windows: Iterable<CountedWindow>): AccessError | undefined {
+    const { rights } = this.#guest;
+    if (rights === undefined) return undefined;
+    const [{ follows }, { role }] = [rights.limits, rights.terms];
+    const open = [...windows].filter(({ refusal }) => refusal === undefined);
+    const idle = open.filter(({ isIdle }) => isIdle).slice(0, Math.max(0, open.length + 1 - follows));
+    for (const keys of idle) keys.stop();
+    if (open.length - idle.length < follows) return undefined;
+    return new AccessError(
+      `The role "${role}" allows ${follows} live values and lists at once, so ${JSON.stringify(target)} cannot be ` +
+        "followed. Nothing was changed. Unsubscribe from some, replace many live values with one live list, or raise " +
+        "the role's `limits.follows`.",
+      { reason: "limit", role, target },
+    );
+  }
+
+  #withDot(key: Key, write: ClientWrite): ClientWrite {
+    const { contact } = this.#device;
+    const context = this.rejected.cover(key, write.context);
+    return contact.dots().assign(key, { ...write, context }, contact.lastWinsPolicy(key, write));
+  }
+
+  /** A refusal that may pass, such as an expired grant with a login, counts as being offline if there is a cache. */
+  get #lockout(): Error | undefined {
+    return this.#guest.ended ?? (this.#device.isUsable ? undefined : this.#store.parts().guest!.verdict);
+  }
+
+  /** Members disconnect a guest that they refuse, so its requests fail as if the members were unreachable. */
+  readonly #explain = (error: unknown): never => {
+    throw (isAbsence(error) ? this.#lockout : undefined) ?? error;
+  };
+}

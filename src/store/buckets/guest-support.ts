@@ -1,0 +1,39 @@
+/** What buckets, followed keys and the outbox need in a guest's store. `guest-buckets.ts` implements it. */
+
+import type { WantedKeys } from "../../core/follow/followed.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import type { Origin, Row } from "../../offline/outbox.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { RejectedDots } from "./rejected-dots.ts";
+
+export interface GuestSupport {
+  readonly outbox: GuestDelivery;
+  readonly rejected: RejectedDots;
+  assertAllowed(action: "read" | "write", key: Key): void;
+  /** Returns the Unicode forms that the role allows, because a pattern matches only one form. Throws if there is none. */
+  allowedForms(action: "read" | "write", forms: KeyForms): KeyForms;
+  /** Why these keys may not be followed, apart from the limit on their number. */
+  followRefusal(wanted: Pick<WantedKeys, "prefix" | "isOneKey">): Error | undefined;
+  /** Stops unwatched windows to make room for another. Returns the error if the role's limit is still reached. */
+  makeRoom(target: string, windows: Iterable<CountedWindow>): Error | undefined;
+}
+
+/** The part of `FollowedKeys` that matters for a role's `limits.follows`. */
+export interface CountedWindow {
+  readonly refusal: Error | undefined;
+  readonly isIdle: boolean;
+  stop(): void;
+}
+
+export interface GuestDelivery {
+  /** No entry is sent before this time. */
+  readonly resumesAt: Millis;
+  /** The origin of the entries that this tab writes now. */
+  readonly origin: Origin;
+  /** True if entries can be refused without asking a member. */
+  readonly hasEnded: boolean;
+  /** How much longer this tab leaves the entry to tabs with another grant; 0 if this tab handles it. */
+  deferralOf(row: Row): Millis;
+  /** Handles a failed delivery. Resolves with true if the entry needs no backoff of its own. Never rejects. */
+  onFailure(row: Row, error: unknown): Promise<boolean>;
+}
