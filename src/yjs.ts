@@ -4,21 +4,26 @@
  * and the message is not lost.
  *
  * A change goes through four states: unsaved, being saved, saved below quorum, and saved on a quorum.
+ *
+ * A guest's change can also be refused. Yjs cannot take a change back, and later changes depend on it, so it stays in
+ * the page's document as unsaved. If the guest gains the right to edit, the provider saves the whole document.
  */
 
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Channel, Live, Store } from "./api.ts";
-import { NotReadyError } from "./base/errors.ts";
+import type { Channel, Live, Person, Store } from "./api.ts";
+import { AccessError, NotReadyError } from "./base/errors.ts";
 import type { Millis } from "./core/protocol/identifiers.ts";
-import { kind, parseArgument, parseOptions } from "./driver/arguments.ts";
+import { FUNCTION, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { callAside } from "./driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
-import { LiveSource } from "./store/live.ts";
+import { LiveSource, warnAside } from "./store/live.ts";
+import { intervalMs, trySend } from "./bindings/guest-traffic.ts";
 import { throttle } from "./bindings/throttle.ts";
 import { fromBase64, toBase64 } from "./bindings/yjs/base64.ts";
-import { shareAwareness } from "./bindings/yjs/shared-awareness.ts";
+import { SharedAwareness } from "./bindings/yjs/shared-awareness.ts";
 import { StoredDocument, mergeAll, reportUnexpected } from "./bindings/yjs/stored-document.ts";
+import { assertValidUpdate } from "./bindings/yjs/valid-update.ts";
 
 const SEND_MS: Millis = 25;
 const SAVE_MS: Millis = 200;
@@ -30,13 +35,28 @@ const SENT_BYTES_MAX = 12_000;
 const NOTHING = "No provider was created.";
 const NAME = kind("a string of 1 to 128 characters", (name) => typeof name === "string" && /^.{1,128}$/s.test(name));
 const DOC = kind("a Y.Doc from the same copy of Yjs that Tabring imports", (doc) => doc instanceof Y.Doc);
-const OPTIONS = { awareness: kind("an Awareness from y-protocols", (given) => given instanceof Awareness) };
+const OPTIONS = {
+  awareness: kind("an Awareness from y-protocols", (given) => given instanceof Awareness),
+  onError: FUNCTION,
+};
+
+/** The options of {@link TabringProvider}. */
+export interface ProviderOptions {
+  /** The awareness to share. By default the provider creates one. */
+  readonly awareness?: Awareness;
+  /**
+   * Called when a guest's changes start being refused, and when the guest loses its right to read the document. By
+   * default the error is logged. The provider resumes by itself if the right returns.
+   */
+  readonly onError?: ((error: AccessError) => void) | undefined;
+}
 
 /**
  * Persists a Yjs document under a name in a store, and syncs its changes and awareness with other pages. Existing
  * content of the document is merged with the stored content.
  *
- * Throws an `InvalidArgumentError` if an argument is invalid, and a `NotReadyError` if the store is closed.
+ * Throws an `InvalidArgumentError` if an argument is invalid, and a `NotReadyError` if the store is closed. A guest
+ * gets an `AccessError` if its role may not read the document.
  *
  * ```ts
  * import * as Y from "yjs";
@@ -54,7 +74,7 @@ export class TabringProvider {
   readonly awareness: Awareness;
   /**
    * Resolves when the document has loaded everything that the reachable nodes have. Rejects with a `NotReadyError` if
-   * the provider is destroyed or its store closes first.
+   * the provider is destroyed or its store closes first, and with an `AccessError` if a guest is refused.
    */
   readonly synced: Promise<void>;
   /** The number of this page's changes that have not reached a quorum of nodes yet. */
@@ -62,6 +82,9 @@ export class TabringProvider {
   readonly #count = new LiveSource(0, "live");
   readonly #store: Store;
   readonly #host: ExtensionHost;
+  readonly #name: string;
+  readonly #onError: (error: AccessError) => void;
+  readonly #shared: SharedAwareness;
   readonly #stored: StoredDocument;
   readonly #channel: Channel<string>;
   readonly #ended = new AbortController();
@@ -73,25 +96,41 @@ export class TabringProvider {
   readonly #foreign = new Set<Uint8Array>();
   readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
   #saving: Promise<void> = Promise.resolve();
+  /** Whether the document has content that was refused, and has not been saved since. */
+  #hasRefused = false;
+  #hasReported = false;
 
-  constructor(store: Store, name: string, doc: Y.Doc, options?: { readonly awareness?: Awareness }) {
+  constructor(store: Store, name: string, doc: Y.Doc, options?: ProviderOptions) {
     const host = extensionHost(store, "TabringProvider");
     parseArgument("The document's name", name, NAME, NOTHING);
     this.doc = parseArgument("The document", doc, DOC, NOTHING);
-    const { awareness } = parseOptions<{ awareness?: Awareness }>("TabringProvider", options, OPTIONS, NOTHING);
+    const { awareness, onError } = parseOptions<ProviderOptions>("TabringProvider", options, OPTIONS, NOTHING);
+    const guest = host.guest();
+    const refusal = guest?.refusal("read-document", name);
+    if (refusal !== undefined) throw refusal;
     const { signal: ended } = this.#ended;
     this.#store = store;
     this.#host = host;
+    this.#name = name;
+    this.#onError = onError ?? logRefusal;
     this.#channel = store.channel(`$yjs/${name}`);
     this.unspread = this.#count;
     this.awareness = awareness ?? new Awareness(doc);
-    const unshare = shareAwareness(store, `$yjs/${name}`, this.awareness, this);
-    this.#sendSoon = throttle(host, SEND_MS, () => this.#send());
-    this.#saveSoon = throttle(host, SAVE_MS, () => void this.flush().catch(reportUnexpected));
+    this.#shared = new SharedAwareness(store, `$yjs/${name}`, this.awareness, this);
+    this.#sendSoon = throttle(
+      host,
+      () => intervalMs(host, SEND_MS),
+      () => this.#send(),
+    );
+    this.#saveSoon = throttle(
+      host,
+      () => intervalMs(host, SAVE_MS),
+      () => void this.flush().catch(reportUnexpected),
+    );
     const before = doc.store.clients.size > 0 ? Y.encodeStateAsUpdate(doc) : undefined;
     doc.on("update", this.#onUpdate);
     doc.on("destroy", this.destroy);
-    this.#channel.on((text) => this.#onReceived(fromBase64(text)));
+    this.#channel.on((text) => this.#onReceived(text), { onError: this.#onError });
     this.#stored = new StoredDocument(store, host, { name, gc: doc.gc, ended }, (update) => this.#apply(update));
     this.synced = this.#stored.load();
     const loaded = this.synced.catch(reportUnexpected);
@@ -100,18 +139,27 @@ export class TabringProvider {
       this.#saving = loaded;
       this.#onChange(before, false);
     }
+    const unwatch = guest?.onChange(() => this.#saveSoon());
+    this.#stored.watchRefusals(() => {
+      this.#hasRefused = true;
+      this.#changes.unsaved ||= 1;
+      this.#show();
+      this.#saveSoon();
+    });
     const uncount = store.unspread.subscribe(() => this.#show());
     host.over.addEventListener("abort", this.destroy, { signal: ended });
     ended.addEventListener("abort", () => {
       uncount();
-      unshare();
+      unwatch?.();
+      this.#shared.stop();
       if (awareness === undefined) this.awareness.destroy();
     });
   }
 
   /**
    * Resolves when all changes so far are stored on at least one node, so that they survive a reload. Changes are also
-   * saved automatically, at most five times per second. Rejects with a `NotReadyError` if the store closes first.
+   * saved automatically, at most five times per second. Rejects with a `NotReadyError` if the store closes first,
+   * and with an `AccessError` while the document has changes that this guest may not save.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -122,7 +170,26 @@ export class TabringProvider {
    * ```
    */
   flush(): Promise<void> {
-    return (this.#saving = this.#saving.then(() => this.#save()));
+    const retry = (error: unknown): Promise<void> => {
+      if (error instanceof AccessError) return this.#save();
+      throw error;
+    };
+    return (this.#saving = this.#saving.then(() => this.#save(), retry));
+  }
+
+  /**
+   * The guest behind a client id in `awareness`, as verified by members. Undefined for a page that has the secret. Any
+   * name within an awareness state is only that page's claim.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * const provider = new TabringProvider(store, "meeting", new Y.Doc());
+   * for (const client of provider.awareness.getStates().keys()) console.log(provider.authorOf(client));
+   * ```
+   */
+  authorOf(client: number): Person | undefined {
+    return client === this.awareness.clientID ? this.#host.guest()?.person : this.#shared.authorOf(client);
   }
 
   /**
@@ -163,9 +230,14 @@ export class TabringProvider {
     this.#saveSoon();
   }
 
-  #onReceived(update: Uint8Array): void {
-    // Throws if the bytes are not a valid update, which keeps them out of the updates to be saved.
-    Y.decodeUpdate(update);
+  #onReceived(text: string): void {
+    let update: Uint8Array;
+    try {
+      update = fromBase64(text);
+      assertValidUpdate(update);
+    } catch (error) {
+      return warnAside(`$yjs/${this.#name}: one message`, error);
+    }
     if (this.#foreign.size === 0) this.#adoptLater([update]);
     this.#foreign.add(update);
     this.#apply(update);
@@ -189,7 +261,9 @@ export class TabringProvider {
 
   #send(): void {
     const update = mergeAll(this.#unsent.splice(0));
-    if (update.length <= SENT_BYTES_MAX && !this.#ended.signal.aborted) this.#channel.send(toBase64(update));
+    if (update.length > SENT_BYTES_MAX || this.#ended.signal.aborted) return;
+    // A change that exceeds a guest's limits arrives through the store, and saving reports a missing right.
+    trySend(() => this.#channel.send(toBase64(update)));
   }
 
   async #save(): Promise<void> {
@@ -199,10 +273,36 @@ export class TabringProvider {
     this.#foreign.clear();
     changes.saving = changes.unsaved;
     changes.unsaved = 0;
-    const reached = updates.length === 0 || (await this.#stored.add(mergeAll(updates)));
+    const reached = await this.#add(updates).catch((error: unknown) => {
+      if (error instanceof AccessError) this.#onRefused(error);
+      throw error;
+    });
     if (!reached) changes.belowQuorum += changes.saving;
     changes.saving = 0;
     this.#show();
+  }
+
+  /** Returns whether a quorum has the updates. */
+  async #add(updates: readonly Uint8Array[]): Promise<boolean> {
+    const isWhole = this.#hasRefused;
+    if (updates.length === 0 && !isWhole) return true;
+    const refusal = this.#host.guest()?.refusal("write-document", this.#name);
+    // A reader leaves the changes that it has only received to the pages that may save them.
+    if (refusal !== undefined && !isWhole && this.#changes.saving === 0) return true;
+    if (refusal !== undefined) throw refusal;
+    this.#hasRefused = false;
+    const stored = this.#stored;
+    const reached = await (isWhole ? stored.addWhole(Y.encodeStateAsUpdate(this.doc)) : stored.add(mergeAll(updates)));
+    this.#hasReported = false;
+    return reached;
+  }
+
+  #onRefused(error: AccessError): void {
+    this.#changes.unsaved += this.#changes.saving;
+    this.#changes.saving = 0;
+    this.#hasRefused = true;
+    if (!this.#hasReported) callAside(() => this.#onError(error));
+    this.#hasReported = true;
   }
 
   #show(): void {
@@ -210,4 +310,9 @@ export class TabringProvider {
     if (this.#store.unspread.current === 0) changes.belowQuorum = 0;
     this.#count.set(changes.unsaved + changes.saving + changes.belowQuorum);
   }
+}
+
+function logRefusal(error: AccessError): void {
+  // oxlint-disable-next-line no-console -- Without `onError`, a document would stop syncing for no visible reason.
+  console.warn(`Tabring: a document is not being synced. ${String(error)}`);
 }

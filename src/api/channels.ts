@@ -1,5 +1,8 @@
 /** Types for channels, which carry ephemeral messages that no node stores. */
 
+import type { AccessError } from "../base/errors.ts";
+import type { Person } from "../core/access/person.ts";
+
 /**
  * Exchanges messages with the other nodes that currently have a channel of the same name open. Delivery is at most
  * once: a message may be lost, but is never duplicated. Messages from one sender arrive in order.
@@ -16,6 +19,9 @@ export interface Channel<Message> {
    * second after a burst of 120. Throws an `InvalidArgumentError` if the message would not survive a JSON round trip,
    * and a `NotReadyError` if the channel or its store is closed.
    *
+   * A guest gets an `AccessError` if its role does not allow the channel or the message's size, and a
+   * `ChannelLimitError` if its channels together exceed the role's rates.
+   *
    * ```ts
    * store.channel<string>("chat").send("hello");
    * ```
@@ -25,6 +31,11 @@ export interface Channel<Message> {
    * Adds a listener, which receives each message and the sender's node id. Returns a function that removes the
    * listener. Throws an `InvalidArgumentError` if the listener is not a function.
    *
+   * If the sender is a guest, `author` is its person. Members verify both `from` and `author` of a guest's message.
+   *
+   * A guest that may not listen gets an `AccessError`. `onError` receives it, also whenever the right is lost later, and
+   * the listener resumes if the right returns. Without `onError`, this call throws it, and a later loss is logged.
+   *
    * ```ts
    * const chat = store.channel<string>("chat");
    * chat.on((text, from) => {
@@ -32,7 +43,10 @@ export interface Channel<Message> {
    * });
    * ```
    */
-  on(listener: (message: Message, from: string) => void): () => void;
+  on(
+    listener: (message: Message, from: string, author?: Person) => void,
+    options?: { readonly onError?: ((error: AccessError) => void) | undefined },
+  ): () => void;
   /**
    * Closes this channel object and removes its listeners. Other objects for the same channel name stay open. Calling
    * `close` again has no effect.

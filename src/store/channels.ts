@@ -5,23 +5,31 @@
  */
 
 import type { Channel } from "../api.ts";
-import { toHex } from "../base/bytes.ts";
-import { NotReadyError, TabringError } from "../base/errors.ts";
+import { toHex, utf8Length } from "../base/bytes.ts";
+import { type AccessError, NotReadyError, TabringError } from "../base/errors.ts";
 import { CHANNEL_BYTES_MAX } from "../base/limits.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
+import { personIn } from "../core/access/person.ts";
+import type { RoleLimits } from "../core/access/role.ts";
 import type { Note } from "../core/protocol/effect.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
-import { FUNCTION, kind, parseArgument, rejectOptions } from "../driver/arguments.ts";
+import { FUNCTION, isPlain, kind, parseArgument, parseOptions } from "../driver/arguments.ts";
 import type { ExtensionHost } from "./extension-host.ts";
 import { exactJson } from "./json.ts";
 import { Listeners } from "./listeners.ts";
+import { warnAside } from "./live.ts";
 import type { StoreHost } from "./parts.ts";
 
 const PER_SECOND = 60;
 const BURST = 120;
+/** Members allow a guest bursts of 4 seconds. The margin covers messages that the network delivers in a bunch. */
+const GUEST_BURST_SECONDS = 3;
 /** An internal channel on which a member announces that it has lost its link to a sender. Callers cannot open it. */
 const LOST_LINKS = "";
 const NOTHING = "Nothing was sent.";
+const NO_LISTENER = "No listener was added.";
+
+type OnError = (error: AccessError) => void;
 
 const NAME = kind(
   "a string of 1 to 256 characters",
@@ -53,6 +61,7 @@ export class StoreChannels {
   readonly #senders = new Set<NodeId>();
   /** In a large ring: the members that are running, linked or not. */
   readonly #live = new Set<NodeId>();
+  #guestRates: { readonly limits: RoleLimits; readonly count: TokenBucket; readonly bytes: TokenBucket } | undefined;
 
   constructor(host: StoreHost, over: AbortSignal) {
     this.#host = host;
@@ -60,6 +69,7 @@ export class StoreChannels {
       now: () => host.parts().clock.now(),
       after: (ms, callback) => host.parts().clock.after(ms, callback),
       randomHex: (bytes) => toHex(host.parts().random(bytes)),
+      guest: () => host.guest(),
       over,
       on: (event, listener, signal) => void this.#links.add(event, listener, signal),
     };
@@ -77,6 +87,7 @@ export class StoreChannels {
         const text = textOf(message);
         if (host.over.aborted) this.#host.assertOpen();
         if (closed.signal.aborted) throw new NotReadyError(`This channel is closed. ${NOTHING} Open it again.`);
+        this.#assertGuestMaySend(channel, text);
         if (!allowed.tryTake(1, host.now()))
           throw new ChannelLimitError(
             "rate",
@@ -86,19 +97,82 @@ export class StoreChannels {
         this.#host.driver().post({ channel, text, to });
       },
       on: (listener, options?: unknown) => {
-        rejectOptions("the `on` of a channel", options);
-        parseArgument("The listener of a channel", listener, FUNCTION, "No listener was added.");
-        return this.#messages.add(
+        // Callers such as `listeners.forEach(channel.on)` pass a second argument that is not meant as options.
+        const given = isPlain(options) ? options : undefined;
+        const { onError } = parseOptions<{ onError?: OnError }>(
+          "the `on` of a channel",
+          given,
+          { onError: FUNCTION },
+          NO_LISTENER,
+        );
+        parseArgument("The listener of a channel", listener, FUNCTION, NO_LISTENER);
+        const unwatch = this.#watchRight(channel, onError, closed.signal);
+        const off = this.#messages.add(
           channel,
           ({ text, author }) => {
             const message = parse(text);
-            if (message !== undefined) listener(message as Message, author);
+            if (message === undefined) return;
+            const person = personIn(author);
+            if (person === undefined) listener(message as Message, author);
+            else listener(message as Message, author, person);
           },
           closed.signal,
         );
+        return () => {
+          unwatch?.();
+          off();
+        };
       },
       close: () => closed.abort(),
     };
+  }
+
+  /** Members drop what a guest may not send without replying, so the guest's own store has to report it. */
+  #assertGuestMaySend(channel: string, text: string): void {
+    const guest = this.#host.guest();
+    if (guest === undefined) return;
+    const size = utf8Length(text);
+    const refusal = guest.refusal("send", channel, size);
+    if (refusal !== undefined) throw refusal;
+    const limits = guest.rights?.limits;
+    if (limits === undefined) return;
+    const { requestsPerSecond, bytesPerSecond, valueBytes } = limits;
+    const now = this.extensionHost.now();
+    const bucket = (rate: number, least = 1) => new TokenBucket(rate, Math.max(least, GUEST_BURST_SECONDS * rate), now);
+    if (this.#guestRates?.limits !== limits)
+      this.#guestRates = { limits, count: bucket(requestsPerSecond), bytes: bucket(bytesPerSecond, valueBytes) };
+    if (this.#guestRates.count.tryTake(1, now) && this.#guestRates.bytes.tryTake(size, now)) return;
+    throw new ChannelLimitError(
+      "rate",
+      `The role "${guest.grant.role}" allows ${requestsPerSecond} messages and ${bytesPerSecond} bytes per second. ` +
+        `${NOTHING} Send less, or raise the role's \`limits\`.`,
+    );
+  }
+
+  /** Reports each time that a guest's listener loses its right. Returns a function that stops watching. */
+  #watchRight(channel: string, onError: OnError | undefined, closed: AbortSignal): (() => void) | undefined {
+    const guest = this.#host.guest();
+    if (guest === undefined || closed.aborted) return undefined;
+    const known = guest.refusal("listen", channel);
+    if (known !== undefined && onError === undefined) throw known;
+    let state: "allowed" | "refused" | "stopped" = "allowed";
+    const check = (): void => {
+      if (state === "stopped") return;
+      const [before, refusal] = [state, guest.refusal("listen", channel)];
+      state = refusal === undefined ? "allowed" : "refused";
+      if (refusal === undefined || before === "refused") return;
+      if (onError === undefined) warnAside(channel, refusal);
+      else onError(refusal);
+    };
+    const off = guest.onChange(check);
+    const stop = (): void => {
+      state = "stopped";
+      off();
+      closed.removeEventListener("abort", stop);
+    };
+    closed.addEventListener("abort", stop);
+    queueMicrotask(check);
+    return stop;
   }
 
   onHeard(channel: string, author: NodeId, text: string): void {

@@ -5,6 +5,7 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { InvalidArgumentError, describeValue } from "../driver/invalid-argument.ts";
+import type { GuestHost } from "./access/guest-host.ts";
 
 /** A registered symbol, because the store and the entry point may come from different bundles. */
 export const EXTENSION_HOST = Symbol.for("tabring.extension-host");
@@ -16,6 +17,8 @@ export interface ExtensionHost {
   now(): Millis;
   after(ms: Millis, callback: () => void): () => void;
   randomHex(bytes: number): string;
+  /** Undefined unless the store is a guest. */
+  guest(): GuestHost | undefined;
   /** Aborts when the store is closed permanently. */
   readonly over: AbortSignal;
   /** "linked": a peer has become reachable. "doubted": this node or a member has lost its link to the given node. */

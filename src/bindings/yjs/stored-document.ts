@@ -1,8 +1,8 @@
 /**
  * Stores a Yjs document as pieces. A piece is one update with a random id and a single writer, so saving needs no read
  * and never conflicts. The writer appends to its piece until the piece reaches PIECE_BYTES, and then starts another. An
- * update larger than PART_BYTES is split into parts, and is applied only when all parts are present. Keys have the form
- * `$yjs/"name"/id/part/parts`.
+ * update larger than PART_BYTES, or than a guest's `valueBytes`, is split into parts, and is applied only when all
+ * parts are present. Keys have the form `$yjs/"name"/id/part/parts`.
  *
  * Compaction rewrites many pieces as one, without deleted content. It deletes the old pieces only after a quorum has
  * the new piece. Each delete uses the context of compaction's read, so anything appended to a piece since then
@@ -10,20 +10,32 @@
  */
 
 import * as Y from "yjs";
-import type { Bucket, BucketPutResult, Context, Entry, Store } from "../../api.ts";
+import type { Bucket, BucketOptions, BucketPutResult, Context, Entry, Store } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import { TabringError } from "../../base/errors.ts";
+import { AccessError, TabringError } from "../../base/errors.ts";
 import { pause } from "../../store/buckets/kept-requests.ts";
 import { type Millis, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
-import { reportAside } from "../../store/live.ts";
+import { reportAside, warnAside } from "../../store/live.ts";
+import { assertValidUpdate } from "./valid-update.ts";
 
 const PIECE_BYTES = 8_192;
 const PART_BYTES = 262_144;
+/** For a guest that has not learned its role yet. */
+const CAUTIOUS_PART_BYTES = 8_192;
+/** Readers, including released builds, accept part counts of up to four digits. */
+const PARTS_MAX = 9_999;
 const COMPACT_FROM_PIECES = 32;
 const RETRY_MS: Millis = 1_000;
 
-type Part = Pick<Entry<Uint8Array>, "key" | "value">;
+type Part = Pick<Entry<Uint8Array>, "key" | "value" | "author" | "local"> & { readonly conflict?: boolean };
+
+const PIECES: BucketOptions<Uint8Array> = {
+  codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
+  // Restoring an archive can leave an earlier version of a piece as a sibling of the current version.
+  reconcile: (all) => (all.every((one) => bytesEqual(one, all[0]!)) ? all[0]! : Y.mergeUpdates([...all])),
+  policy: "siblings",
+};
 
 export class StoredDocument {
   readonly #store: Store;
@@ -35,6 +47,10 @@ export class StoredDocument {
   /** The content that the store is known to have. */
   readonly #stored: Y.Doc;
   readonly #applied = new WeakSet<Part>();
+  /** The full keys of a guest's parts that the document contains, and that were last seen only on this device. */
+  readonly #unconfirmed = new Map<string, "own" | "loaded">();
+  /** The full keys of this page's parts that members have refused. */
+  readonly #refused = new Set<string>();
   #pieces: readonly (readonly Part[])[] = [];
   #open: { readonly id: string; readonly update: Uint8Array; readonly context: Context } | undefined;
   #isCompacting = false;
@@ -52,13 +68,7 @@ export class StoredDocument {
     this.#ended = ended;
     this.#onUpdate = onUpdate;
     this.#stored = new Y.Doc({ gc });
-    this.#bucket = store.bucket<Uint8Array>("$yjs", {
-      codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
-      // Restoring an archive can leave an earlier version of a piece as a sibling of the current version.
-      reconcile: (all) => (all.every((one) => bytesEqual(one, all[0]!)) ? all[0]! : Y.mergeUpdates([...all])),
-      policy: "siblings",
-      offline: "keep",
-    });
+    this.#bucket = store.bucket<Uint8Array>("$yjs", { ...PIECES, offline: "keep" });
   }
 
   /** Resolves when everything that the reachable nodes have has been passed to `onUpdate`. */
@@ -66,6 +76,31 @@ export class StoredDocument {
     const stop = this.#bucket.live({ prefix: this.#prefix }).subscribe((parts) => this.#take(parts));
     this.#ended.addEventListener("abort", stop);
     await this.#retry(() => this.#takeAll(), this.#ended);
+  }
+
+  /** Calls the listener when members refuse content that had been saved in a guest's outbox. */
+  watchRefusals(listener: () => void): void {
+    const stop = this.#store.refusedWrites.subscribe((writes) => {
+      const keys = writes.map(({ key }) => key).filter((key) => this.#unconfirmed.has(key));
+      for (const key of keys) {
+        if (this.#unconfirmed.get(key) === "own") this.#refused.add(key);
+        this.#unconfirmed.delete(key);
+      }
+      if (keys.length > 0) listener();
+    });
+    this.#ended.addEventListener("abort", stop);
+  }
+
+  /** Like `add`, for the whole document. It makes this page's refused writes redundant, so they are discarded. */
+  async addWhole(state: Uint8Array): Promise<boolean> {
+    const redundant = this.#store.refusedWrites.current.filter(({ key }) => this.#refused.has(key));
+    this.#open = undefined;
+    const reached = await this.add(state);
+    for (const write of redundant) {
+      this.#refused.delete(write.key);
+      await write.discard();
+    }
+    return reached;
   }
 
   /** Returns the parts of the updates that the store is not known to have. */
@@ -78,11 +113,16 @@ export class StoredDocument {
 
   /** Stores an update, retrying as long as necessary. Returns whether a quorum has it. Calls must not overlap. */
   async add(added: Uint8Array): Promise<boolean> {
-    const open = added.length < PIECE_BYTES ? this.#open : undefined;
+    const last = added.length < PIECE_BYTES ? this.#open : undefined;
+    const merged = last === undefined ? added : Y.mergeUpdates([last.update, added]);
+    // Only a piece of one part can grow, because the number of parts is in its keys.
+    const isOnePart = merged.length <= this.#partBytes;
+    const open = isOnePart ? last : undefined;
     const id = open?.id ?? this.#host.randomHex(12);
-    const update = open === undefined ? added : Y.mergeUpdates([open.update, added]);
-    const { context, siblings, reached } = await this.#write(id, update, open?.context);
-    this.#open = siblings === 1 && update.length < PIECE_BYTES ? { id, update, context } : undefined;
+    const update = open === undefined ? added : merged;
+    const canGrow = update.length < Math.min(PIECE_BYTES, this.#partBytes);
+    const { context, siblings, reached } = await this.#write(this.#bucket, id, update, open?.context);
+    this.#open = siblings === 1 && canGrow ? { id, update, context } : undefined;
     if (!this.#isCompacting && this.#isWorthCompacting() && this.#isSafe(reached)) {
       this.#isCompacting = true;
       void this.#compact()
@@ -90,6 +130,16 @@ export class StoredDocument {
         .finally(() => (this.#isCompacting = false));
     }
     return reached;
+  }
+
+  get #partBytes(): number {
+    const guest = this.#host.guest();
+    return guest ? Math.min(PART_BYTES, guest.rights?.limits.valueBytes ?? CAUTIOUS_PART_BYTES) : PART_BYTES;
+  }
+
+  #noteUnconfirmed(key: string, source: "own" | "loaded"): void {
+    if (this.#host.guest() !== undefined && this.#unconfirmed.get(`$yjs/${key}`) !== "own")
+      this.#unconfirmed.set(`$yjs/${key}`, source);
   }
 
   async #takeAll(): Promise<void> {
@@ -100,6 +150,7 @@ export class StoredDocument {
     this.#pieces = wholePieces(parts);
     const fresh = this.#pieces.filter((piece) => !piece.every((part) => this.#applied.has(part)));
     for (const part of fresh.flat()) this.#applied.add(part);
+    for (const { key, local } of fresh.flat()) if (local) this.#noteUnconfirmed(key, "loaded");
     this.#apply(fresh);
   }
 
@@ -109,11 +160,12 @@ export class StoredDocument {
     const valid = pieces.filter((piece) => {
       const update = joined(piece);
       try {
-        Y.decodeUpdate(update);
+        assertValidUpdate(update);
       } catch (cause) {
-        reportAside(
-          new SyntaxError(`$yjs/${piece[0]!.key} is not a Yjs update. It was skipped, not deleted.`, { cause }),
-        );
+        const key = `$yjs/${piece[0]!.key}`;
+        const error = new SyntaxError(`${key} is not a Yjs update. It was skipped, not deleted.`, { cause });
+        if (piece.some(({ author, conflict }) => author !== undefined || conflict)) warnAside(key, error);
+        else reportAside(error);
         return false;
       }
       updates.push(update);
@@ -126,13 +178,24 @@ export class StoredDocument {
     return valid;
   }
 
-  async #write(id: string, update: Uint8Array, context?: Context): Promise<BucketPutResult> {
-    const parts = Math.ceil(update.length / PART_BYTES);
+  async #write(
+    bucket: Bucket<Uint8Array>,
+    id: string,
+    update: Uint8Array,
+    context?: Context,
+  ): Promise<BucketPutResult> {
+    // An update that needs too many parts gets larger ones, which the bucket then refuses with the role's limit.
+    const partBytes = Math.max(this.#partBytes, Math.ceil(update.length / PARTS_MAX));
+    const parts = Math.ceil(update.length / partBytes);
     const results: BucketPutResult[] = [];
     for (let part = 0; part < parts; part++) {
-      const bytes = update.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
+      const bytes = update.subarray(part * partBytes, (part + 1) * partBytes);
       const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
-      results.push(await this.#retry(() => this.#bucket.put(`${this.#prefix}${id}/${part}/${parts}`, bytes, options)));
+      const key = `${this.#prefix}${id}/${part}/${parts}`;
+      this.#noteUnconfirmed(key, "own");
+      const result = await this.#retry(() => bucket.put(key, bytes, options));
+      if (result.reached) this.#unconfirmed.delete(`$yjs/${key}`);
+      results.push(result);
     }
     return { ...results[0]!, reached: results.every(({ reached }) => reached) };
   }
@@ -154,16 +217,27 @@ export class StoredDocument {
     // Each writer waits a random time of up to five seconds, so that usually only one of them compacts.
     await pause(this.#host, 20 * Number.parseInt(this.#host.randomHex(1), 16), this.#ended);
     if (this.#ended.aborted || !this.#isWorthCompacting()) return;
+    // A guest often exceeds its rates here. It must retry rather than use its outbox, or the new piece would never count
+    // as safe, and each attempt would add another copy of the document.
+    const isGuest = this.#host.guest() !== undefined;
+    const bucket = isGuest ? this.#strictBucket() : this.#bucket;
     const read: (Part & { readonly context: Context })[] = [];
-    for (const { key } of this.#pieces.flat()) {
-      const { value, context } = await this.#bucket.get(key);
-      if (value !== undefined) read.push({ key, value, context });
+    for (const part of this.#pieces.flat()) {
+      const { key } = part;
+      const get = () => bucket.get(key);
+      const { value, context } = await (isGuest ? this.#retry(get, this.#ended) : get());
+      if (value !== undefined) read.push({ ...part, value, context });
     }
     const replaced = this.#apply(wholePieces(read));
     if (replaced.length < 2) return;
-    const { reached } = await this.#write(this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
+    const { reached } = await this.#write(bucket, this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
     if (!this.#isSafe(reached)) return;
-    for (const { key, context } of replaced.flat()) await this.#retry(() => this.#bucket.delete(key, { context }));
+    for (const { key, context } of replaced.flat()) await this.#retry(() => bucket.delete(key, { context }));
+  }
+
+  #strictBucket(): Bucket<Uint8Array> {
+    const isAlone = this.#isSafe(false);
+    return this.#store.bucket("$yjs", { ...PIECES, offline: "fail", ...(isAlone && { r: 1, w: 1 }) });
   }
 
   /** Retries a request while no node accepts it: a light client is offline, the page is away, or the disk is full. */
@@ -172,7 +246,7 @@ export class StoredDocument {
       try {
         return await request();
       } catch (error) {
-        if (until.aborted || !(error instanceof TabringError)) throw error;
+        if (until.aborted || error instanceof AccessError || !(error instanceof TabringError)) throw error;
         await pause(this.#host, RETRY_MS, until);
       }
   }
