@@ -8,6 +8,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { TabringError } from "../src/base/errors.ts";
+import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
@@ -44,6 +45,7 @@ function sayWhere(server: TabringServer, pages: string | undefined, { keep, http
   if (https !== undefined && network.length === 0) say(`HTTPS is at ${address.href.replace(/^http:/, "https:")}`);
   if (https === true) say(CERTIFICATE_NOTE);
   if (pages !== undefined && isDemo(pages)) say(`Teach a class: ${linkAt(address, "#/shop?teach", invite)}`);
+  say("These links contain the secret and give full access. Do not project them; give others a guest link.");
   say(
     keep
       ? "The server keeps the data, even when all tabs are closed."
@@ -67,6 +69,8 @@ async function main(): Promise<void> {
     capacity: keep ? 1 : 0,
     ...settings.node,
     invite,
+    newSecret: settings.newSecret,
+    ownClusterOnly: settings.ownClusterOnly,
     https,
     iceServers,
     spa: settings.spa === true,
@@ -79,7 +83,10 @@ async function main(): Promise<void> {
   process.once("SIGTERM", stop);
   sayWhere(server, pages, settings);
   const { store } = server;
-  if (pages !== undefined && isDemo(pages)) emitHintUpdates(store, "carts/");
+  if (pages !== undefined && isDemo(pages)) {
+    emitHintUpdates(store, "carts/");
+    serveAccessCalls(store);
+  }
   if (invite === undefined && store.status.parameters !== undefined) return;
   await store.ready().then(
     () => say("The server is a member of the cluster."),

@@ -96,7 +96,16 @@ export interface ServerOptions {
    * folder. With `found: true` and no seeds, the server bootstraps the cluster.
    */
   readonly invite?: Invite | undefined;
-  /** Sent to every tab that has proved that it knows the secret. A function is called at startup, then every minute. */
+  /**
+   * Replaces the cluster's secret with a generated one, or with the secret of `invite`. Data and roles are kept, and all
+   * earlier links and grants stop working. A string is a label, such as "2027-spring", and not the secret: each label
+   * takes effect once, so it can stay in the configuration. Without `invite`, `true` is rejected at the second start
+   * in a row.
+   */
+  readonly newSecret?: boolean | string | undefined;
+  /** Refuses the tabs of all clusters except the server's own. By default, the server introduces those too. */
+  readonly ownClusterOnly?: boolean | undefined;
+  /** Sent to members, light clients and admitted guests. A function is called at startup, then every minute. */
   readonly iceServers?: IceServers;
   /** Receives messages for the operator, such as what the server repaired and which peers it refused. */
   readonly onNotice?: (text: string) => void;
@@ -104,6 +113,8 @@ export interface ServerOptions {
 
 export const NOTHING_STARTED = "Nothing was started.";
 export const DEFAULT_DATA_FOLDER = ".tabring";
+/** Excludes words such as "false", with which a user means not to replace the secret. */
+export const SECRET_LABEL = /^(?!(true|false|no|off|0)$)[\w.-]{1,32}$/i;
 
 const upTo = (most: number): Kind =>
   kind(
@@ -131,6 +142,12 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   tableVotes: oneOf("servers", "shared"),
   ...memberOptions(NOTHING_STARTED),
   invite: INVITE,
+  // A label is shorter than a secret, so a secret that is passed here by mistake is rejected.
+  newSecret: kind(
+    'true, or a label of 1 to 32 letters, digits, ".", "_" and "-" (to choose the secret, also pass `invite`)',
+    (given) => typeof given === "boolean" || (typeof given === "string" && SECRET_LABEL.test(given)),
+  ),
+  ownClusterOnly: FLAG,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
 };

@@ -6,9 +6,10 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
-import { decodeRelay, encodeRelay, parseServerMessage, type ServerMessage } from "../src/wire/signaling.ts";
+import { encodeRelay, type ServerMessage } from "../src/wire/signaling.ts";
 import { PortTakenError } from "./http/listening.ts";
 import { type RunningServer, type ServerOptions, startServer } from "./server.ts";
+import { Client } from "./testing/room-client.ts";
 
 const [ada, bob, eve, seed] = ["a", "b", "e", "5"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId, NodeId];
 
@@ -23,61 +24,6 @@ async function start(options: Partial<ServerOptions> = {}): Promise<RunningServe
   const server = await startServer({ port: 0, ...options });
   running.push(server);
   return server;
-}
-
-/** A client that returns messages in order, and waits if none has arrived. */
-class Client {
-  readonly socket: WebSocket;
-  readonly #came: (
-    | ServerMessage
-    | { type: "relay"; from: NodeId; bytes: number[] }
-    | { type: "closed"; code: number }
-  )[] = [];
-  #wake: () => void = () => {};
-
-  private constructor(socket: WebSocket) {
-    this.socket = socket;
-    socket.binaryType = "nodebuffer";
-    socket.on("message", (data: Buffer, isBinary) => {
-      if (!isBinary) this.#came.push(parseServerMessage(data.toString()));
-      else {
-        const { node, bytes } = decodeRelay(data);
-        this.#came.push({ type: "relay", from: node, bytes: [...bytes] });
-      }
-      this.#wake();
-    });
-    socket.on("close", (code) => {
-      this.#came.push({ type: "closed", code });
-      this.#wake();
-    });
-    socket.on("error", () => {});
-  }
-
-  static async open(server: RunningServer): Promise<Client> {
-    const client = new Client(new WebSocket(server.signalAddress));
-    await new Promise((resolve, reject) => client.socket.once("open", resolve).once("error", reject));
-    return client;
-  }
-
-  static async joined(server: RunningServer, node: NodeId, cluster = "shop"): Promise<Client> {
-    const client = await Client.open(server);
-    client.join(node, cluster);
-    expect(await client.next()).toMatchObject({ type: "joined", node });
-    return client;
-  }
-
-  join(node: NodeId, cluster = "shop", protocol = 1): void {
-    this.say({ type: "join", protocol, cluster, node });
-  }
-
-  say(message: unknown): void {
-    this.socket.send(JSON.stringify(message));
-  }
-
-  async next(): Promise<unknown> {
-    while (this.#came.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
-    return this.#came.shift();
-  }
 }
 
 const error = (code: string): unknown => expect.objectContaining({ type: "error", code });
@@ -143,20 +89,6 @@ describe("signaling", () => {
       two.socket.send(encodeRelay(eve, new Uint8Array([1])));
       expect(await two.next()).toEqual({ type: "undeliverable", to: eve, session: "relay" });
     }
-  });
-
-  test("a second socket of the same node replaces the first", async () => {
-    const server = await start();
-    const watcher = await Client.joined(server, bob);
-    const first = await Client.joined(server, ada);
-    await watcher.next();
-    const second = await Client.joined(server, ada);
-    expect(await first.next()).toEqual(error("duplicate-node"));
-    expect(await first.next()).toEqual(closed);
-    expect(await watcher.next()).toEqual({ type: "present", node: ada });
-    // When the first socket closes, the second stays in the room.
-    watcher.say({ type: "signal", to: ada, session: "1", payload: "hello" });
-    expect(await second.next()).toMatchObject({ type: "signal", from: bob });
   });
 
   test("tabs learn the seed's id and exchange envelopes with it, and no tab can join under that id", async () => {
@@ -242,7 +174,7 @@ describe("bad input", () => {
 
   test("a node that finds the room full, or too many rooms, is refused with a specific error", async () => {
     const server = await start({ limits: { membersMax: 2, roomsMax: 2 } });
-    await Client.joined(server, ada);
+    await Client.joined(server, ada, "shop", { key: ada });
     await Client.joined(server, bob);
     const third = await Client.open(server);
     third.join(eve);
@@ -253,7 +185,7 @@ describe("bad input", () => {
     fourth.join(eve, "third");
     expect(await fourth.next()).toEqual(error("too-many-rooms"));
     // A node that is already in the full room may join again.
-    await Client.joined(server, ada);
+    await Client.joined(server, ada, "shop", { key: ada });
   });
 
   test("a socket that does not join in time is closed", async () => {

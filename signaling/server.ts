@@ -1,8 +1,9 @@
 /**
  * The signaling server. One process and one port serve static files, signaling (a WebSocket at `/signal`) and the seed.
  *
- * A socket goes through the states open (it has 5 s to join), joined and closed. This module only introduces nodes to
- * each other and relays between them. It stores nothing on disk and neither reads nor logs payloads.
+ * A socket goes through the states open (it has 5 s to join), waiting (up to 2 s, if its id is in use), joined and
+ * closed. This module only introduces nodes to each other and relays between them. It stores nothing on disk, and
+ * neither reads nor logs what nodes send to each other.
  *
  * A socket that exceeds its rate limit is paused, so that TCP slows the sender down and no message is lost. If the
  * pause would be too long, the socket is closed. A socket is also closed if its send buffer exceeds 4 MiB, if it
@@ -10,7 +11,7 @@
  */
 
 import { type IncomingMessage, type Server, createServer } from "node:http";
-import type { AddressInfo, Socket } from "node:net";
+import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { type WebSocket, WebSocketServer } from "ws";
@@ -25,21 +26,32 @@ import {
   parseClientMessage,
   type SignalingErrorCode,
 } from "../src/wire/signaling.ts";
+import { TICKET_SESSION, parseTicket } from "../src/wire/join-ticket.ts";
 import { isLoopback } from "../src/wire/signaling-news.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import { type Certificate, namesOf } from "./http/certificate.ts";
+import { ConnectionLimit } from "./http/connection-limit.ts";
 import type { Health } from "./http/health.ts";
 import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./http/listening.ts";
-import { defaultRoomLimits, type RoomLimits, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
+import {
+  Admission,
+  type AdmissionOptions,
+  type JoinRequest,
+  type RoomLimits,
+  defaultRoomLimits,
+} from "./rooms/admission.ts";
+import { Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
 import { type Routes, answer } from "./http/routes.ts";
 import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
 import { acceptTls } from "./http/tls-port.ts";
 
 export interface ServerLimits extends RoomLimits {
-  /** The maximum number of connections of any kind. Further connections are closed immediately. */
+  /** The maximum number of connections of any kind; see `http/connection-limit.ts`. */
   readonly connectionsMax: number;
-  /** The maximum number of WebSockets among those connections. */
-  readonly socketsMax: number;
+  /** The maximum number of WebSockets that are in no room. A further one evicts the oldest. */
+  readonly outsideMax: number;
+  /** How long a join waits for its ticket, and for the holder of its id to answer a ping. */
+  readonly claimWithinMs: number;
   /** How long a request may take to arrive. */
   readonly requestWithinMs: number;
   /** A connection whose client reads nothing of the response for this long is closed. */
@@ -63,7 +75,8 @@ export interface ServerLimits extends RoomLimits {
 export const defaultLimits: ServerLimits = {
   ...defaultRoomLimits,
   connectionsMax: 4_096,
-  socketsMax: 2_048,
+  outsideMax: 1_024,
+  claimWithinMs: 2_000,
   requestWithinMs: 10_000,
   stalledMsMax: 30_000,
   closeWithinMs: 5_000,
@@ -81,6 +94,7 @@ export const defaultLimits: ServerLimits = {
 };
 
 export const FRAME_BYTES_MAX = 131_072;
+const FULL_NOTICE_MS = 600_000;
 
 export interface ServerOptions {
   /** Use 0 for any free port. */
@@ -103,6 +117,10 @@ export interface ServerOptions {
   readonly relay?: boolean;
   /** What `/health` reports; "ok" by default. */
   readonly health?: () => Health;
+  /** If true, only clusters with a seed on this server get a room. */
+  readonly ownClusterOnly?: boolean | undefined;
+  /** Called when a limit is reached, at most every ten minutes for each limit. */
+  readonly onNotice?: (text: string) => void;
   readonly limits?: Partial<ServerLimits>;
 }
 
@@ -112,18 +130,22 @@ export interface SeedListeners {
   readonly drained: (node: NodeId) => void;
   /** A node in another server's room is waiting to be dialled. */
   readonly dial?: (node: NodeId) => void;
+  /** Whether a guest that was reported as proved is still linked and admitted. */
+  readonly isAdmitted?: (guest: NodeId) => boolean;
 }
 
 /** The interface through which the server's own node uses its cluster's room. */
 export interface SeedRoom {
   /** At most one listener of each kind. */
   listen(listeners: SeedListeners): void;
-  /** Whether this node is currently a guest in the room of the server whose node is `seed`. */
+  /** Whether this node is currently a visitor in the room of the server whose node is `seed`. */
   isVisited?(seed: NodeId): boolean;
   readonly otherServers?: "none" | "connecting" | "connected";
   /** Returns false if the target node is not in the room. */
   send(to: NodeId, payload: Uint8Array): boolean;
   bufferedBytes(to: NodeId): number;
+  /** Reserves the place of a node that has completed the members' handshake, or that the gate has admitted. */
+  proved?(node: NodeId): void;
   detach(): void;
 }
 
@@ -136,7 +158,7 @@ export interface RunningServer {
   /** For a tab's list of seeds: `ws://localhost:port/signal`. */
   readonly signalAddress: string;
   /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
-  attachSeed(cluster: string, seed: NodeId): SeedRoom;
+  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array): SeedRoom;
   /** Closes every connection immediately, then resolves. Idempotent. */
   close(): Promise<void>;
 }
@@ -148,6 +170,10 @@ interface Connection {
   readonly relayed: TokenBucket;
   strikes: number;
   pingsUnanswered: number;
+  /** When the last message or pong arrived. */
+  heardAt: number;
+  /** The join that is waiting for a decision. */
+  request: JoinRequest | undefined;
   joinTimer: NodeJS.Timeout;
   pauseTimer: NodeJS.Timeout | undefined;
 }
@@ -156,7 +182,8 @@ interface Connection {
 async function startHttp(
   options: ServerOptions,
   limits: ServerLimits,
-): Promise<{ http: Server; close(): Promise<void> }> {
+  onFull: (notice: string) => void,
+): Promise<{ http: Server; connections: ConnectionLimit; close(): Promise<void> }> {
   const { requestWithinMs } = limits;
   const { staticFolder: folder, dataFolder, spa = false } = options;
   const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder), spa };
@@ -176,12 +203,9 @@ async function startHttp(
     },
   );
   if (options.certificate !== undefined) acceptTls(http, options.certificate, requestWithinMs);
-  http.maxConnections = limits.connectionsMax;
   http.timeout = limits.stalledMsMax;
-  const connections = new Set<Socket>();
+  const connections = new ConnectionLimit(http, limits.connectionsMax, onFull);
   http.on("connection", (connection) => {
-    connections.add(connection);
-    connection.once("close", () => connections.delete(connection));
     // Node removes its own listeners when it hands a connection over for an upgrade. These two listeners stay attached,
     // because an unhandled error would crash the process. After an error, Node closes the connection itself.
     connection.on("error", () => {});
@@ -193,9 +217,9 @@ async function startHttp(
   const close = (): Promise<void> =>
     new Promise((resolve) => {
       http.close(() => resolve());
-      for (const connection of connections) connection.destroy();
+      connections.closeAll();
     });
-  return { http, close };
+  return { http, connections, close };
 }
 
 function addressesOf(http: Server, options: ServerOptions): Pick<RunningServer, "address" | "network"> {
@@ -216,16 +240,27 @@ function baseOf({ address }: ServerOptions): string {
   return (address === undefined ? undefined : requestedPath(new URL(address).pathname)) ?? "/";
 }
 
+/** Drops repeats of a notice. There is one text for each limit, so the map stays small. */
+function throttled(notice: ServerOptions["onNotice"]): (text: string) => void {
+  const reportedAt = new Map<string, number>();
+  return (text) => {
+    if (performance.now() - (reportedAt.get(text) ?? -Infinity) < FULL_NOTICE_MS) return;
+    reportedAt.set(text, performance.now());
+    notice?.(text);
+  };
+}
+
 /** HTTP servers on which Tabring already handles `/signal`. */
 const taken = new WeakSet<Server>();
 
 /** @throws ListenError */
 export async function startServer(options: ServerOptions): Promise<RunningServer> {
   const limits = { ...defaultLimits, ...options.limits };
+  const onFull = throttled(options.onNotice);
   const host =
     options.http === undefined
-      ? await startHttp(options, limits)
-      : { http: options.http, close: () => Promise.resolve() };
+      ? await startHttp(options, limits, onFull)
+      : { http: options.http, connections: undefined, close: () => Promise.resolve() };
   const { http } = host;
   if (taken.has(http))
     throw new InvalidArgumentError(
@@ -233,7 +268,8 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
     );
   const addresses = addressesOf(http, options);
   taken.add(http);
-  const signaling = new Signaling(limits, options.relay ?? true);
+  const { ownClusterOnly = false, relay = true } = options;
+  const signaling = new Signaling({ limits, ownClusterOnly, onFull }, relay);
   const socketOptions = {
     noServer: true,
     maxPayload: FRAME_BYTES_MAX,
@@ -252,14 +288,16 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
       options.http === undefined ? path.endsWith("/signal") : ["/signal", `${baseOf(options)}signal`].includes(path);
     // The application has its own upgrade handler, so leave the request to it.
     if (!isOurs && http.listenerCount("upgrade") > 1) return;
-    if (!isOurs || signaling.isFull) {
+    if (!isOurs) {
       stream.on("error", () => {});
-      const status = signaling.isFull ? "503 Service Unavailable" : "404 Not Found";
       // Destroy the stream, because the client may never close its half of the connection.
-      stream.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => stream.destroy());
+      stream.end("HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n", () => stream.destroy());
       return;
     }
-    sockets.handleUpgrade(request, stream, head, (socket) => signaling.accept(socket));
+    sockets.handleUpgrade(request, stream, head, (socket) => {
+      host.connections?.onUpgraded(request);
+      signaling.accept(socket);
+    });
   };
   http.on("upgrade", onUpgrade);
   const close = async (): Promise<void> => {
@@ -273,7 +311,7 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
     ...addresses,
     port: (http.address() as AddressInfo).port,
     signalAddress: signalAddressOf(addresses.address),
-    attachSeed: (cluster, seed) => signaling.attachSeed(cluster, seed),
+    attachSeed: (cluster, seed, secret) => signaling.attachSeed(cluster, seed, secret),
     close: () => (closed ??= close()),
   };
 }
@@ -283,22 +321,23 @@ const SILENT_SEED: SeedListeners = { absent: () => {}, relay: () => {}, drained:
 class Signaling {
   readonly #limits: ServerLimits;
   readonly #relay: boolean;
-  readonly #rooms: Rooms;
+  readonly #onFull: (notice: string) => void;
+  readonly #rooms = new Rooms();
+  readonly #admission: Admission;
   readonly #connections = new Map<SocketId, Connection>();
+  /** The connections that are not in a room yet, or not any more. Oldest first. */
+  readonly #outside = new Set<Connection>();
   /** At most one seed per cluster. Only the hosting process adds seeds, never a client. */
   readonly #seeds = new Map<string, SeedListeners>();
   readonly #pingTimer: NodeJS.Timeout;
   #lastId = 0;
 
-  constructor(limits: ServerLimits, relay: boolean) {
-    this.#limits = limits;
+  constructor(options: AdmissionOptions & { readonly limits: ServerLimits }, relay: boolean) {
+    this.#limits = options.limits;
     this.#relay = relay;
-    this.#rooms = new Rooms(limits);
-    this.#pingTimer = setInterval(() => this.#ping(), limits.pingMs);
-  }
-
-  get isFull(): boolean {
-    return this.#connections.size >= this.#limits.socketsMax;
+    this.#onFull = options.onFull;
+    this.#admission = new Admission(this.#rooms, options);
+    this.#pingTimer = setInterval(() => this.#ping(), options.limits.pingMs);
   }
 
   accept(socket: WebSocket): void {
@@ -311,6 +350,8 @@ class Signaling {
       relayed: new TokenBucket(relayedBytesPerSecond, relayedBytesBurst, now),
       strikes: 0,
       pingsUnanswered: 0,
+      heardAt: now,
+      request: undefined,
       joinTimer: setTimeout(
         () => this.#refuse(connection, "not-joined", "Timed out waiting for a join message."),
         joinWithinMs,
@@ -318,17 +359,24 @@ class Signaling {
       pauseTimer: undefined,
     };
     this.#connections.set(connection.id, connection);
+    this.#putOutside(connection);
     socket.on("message", (data: Buffer, isBinary) => this.#onMessage(connection, data, isBinary));
-    socket.on("pong", () => (connection.pingsUnanswered = 0));
+    socket.on("pong", () => {
+      connection.pingsUnanswered = 0;
+      connection.heardAt = performance.now();
+    });
     // The close code already tells the client what was wrong with its frame, so just end the connection.
     socket.on("error", () => socket.terminate());
     socket.on("close", () => this.#onClose(connection));
   }
 
-  attachSeed(cluster: string, seed: NodeId): SeedRoom {
+  attachSeed(cluster: string, seed: NodeId, secret: Uint8Array | undefined): SeedRoom {
     assert(!this.#seeds.has(cluster), `cluster ${cluster} has a seed already`);
     this.#seeds.set(cluster, SILENT_SEED);
     this.#perform(this.#rooms.attachSeed(cluster, seed));
+    const isAdmitted = (guest: NodeId): boolean => this.#seeds.get(cluster)?.isAdmitted?.(guest) === true;
+    this.#perform(this.#admission.addOwn(cluster, { secret, isAdmitted }));
+    for (const connection of [...this.#outside]) this.#tryJoin(connection);
     const connectionOf = (node: NodeId): Connection | undefined => {
       const id = this.#rooms.socketOf(cluster, node);
       return id === undefined ? undefined : this.#connections.get(id);
@@ -342,6 +390,14 @@ class Signaling {
         return true;
       },
       bufferedBytes: (to) => connectionOf(to)?.socket.bufferedAmount ?? 0,
+      proved: (node) => {
+        const place = this.#rooms.holderOf(cluster, node);
+        // An eviction calls the seed back, and the seed may be in the middle of a step.
+        queueMicrotask(() => {
+          if (place !== undefined && this.#rooms.places.has(place.socket))
+            this.#perform(this.#admission.onProved(place));
+        });
+      },
       detach: () => {
         if (this.#seeds.delete(cluster)) this.#perform(this.#rooms.detachSeed(cluster));
       },
@@ -355,9 +411,10 @@ class Signaling {
 
   #onMessage(connection: Connection, bytes: Uint8Array, isBinary: boolean): void {
     if (!this.#connections.has(connection.id) || connection.socket.readyState !== connection.socket.OPEN) return;
+    connection.heardAt = performance.now();
     const pauseMs = isBinary
-      ? connection.relayed.take(bytes.length, performance.now())
-      : connection.texts.take(1, performance.now());
+      ? connection.relayed.take(bytes.length, connection.heardAt)
+      : connection.texts.take(1, connection.heardAt);
     if (pauseMs > this.#limits.pauseMsMax)
       return this.#refuse(connection, "rate-limited", "The rate limit was exceeded. Send more slowly.");
     if (pauseMs > 0) this.#pause(connection, pauseMs);
@@ -376,22 +433,101 @@ class Signaling {
     const message = parseClientMessage(new TextDecoder().decode(bytes));
     switch (message.type) {
       case "join":
-        if (this.#rooms.isIn(connection.id))
-          return this.#strike(connection, "malformed", "This socket has joined a room already.");
-        clearTimeout(connection.joinTimer);
-        return this.#perform(this.#rooms.join(connection.id, message.cluster, message.node));
+        return this.#onJoin(connection, { socket: connection.id, cluster: message.cluster, node: message.node });
       case "signal":
+        if (message.session === TICKET_SESSION) return this.#onTicket(connection, message.payload);
+        if (this.#isBacklogged(connection, message.to)) return;
         return this.#perform(this.#rooms.signal(connection.id, message.to, message.session, message.payload));
       case "leave":
-        this.#perform(this.#rooms.left(connection.id));
+        this.#leave(connection);
+        this.#putOutside(connection);
         return connection.socket.close(1000);
       default:
         return unreachable(message);
     }
   }
 
+  #onJoin(connection: Connection, request: JoinRequest): void {
+    if (connection.request !== undefined || this.#rooms.places.has(connection.id))
+      return this.#strike(connection, "malformed", "This socket has joined a room already.");
+    connection.request = request;
+    if (this.#tryJoin(connection)) return;
+    // An older build has no ticket. After a change of networks, only its old socket's silence shows that it has moved.
+    const holder = this.#rooms.holderOf(request.cluster, request.node);
+    const probed = holder === undefined || holder.ticket ? undefined : this.#connections.get(holder.socket);
+    const probedAt = performance.now();
+    probed?.socket.ping();
+    const decide = (): void => {
+      if (connection.request === undefined) return;
+      if (probed !== undefined && probed.heardAt < probedAt && probed.pauseTimer === undefined) {
+        probed.socket.terminate();
+        this.#perform(this.#rooms.left(probed.id));
+      }
+      if (!this.#tryJoin(connection)) this.#perform(this.#admission.refuse(request));
+    };
+    clearTimeout(connection.joinTimer);
+    // If the server itself was stalled, `setImmediate` lets it read a pong that has already arrived.
+    connection.joinTimer = setTimeout(() => setImmediate(decide), this.#limits.claimWithinMs);
+  }
+
+  /** Returns whether the connection's join was decided now. */
+  #tryJoin(connection: Connection): boolean {
+    const { request, socket } = connection;
+    if (request === undefined || socket.readyState !== socket.OPEN) return false;
+    const sends = this.#admission.join(request, performance.now());
+    if (sends === undefined) return false;
+    clearTimeout(connection.joinTimer);
+    connection.request = undefined;
+    this.#outside.delete(connection);
+    this.#perform(sends);
+    return true;
+  }
+
+  #onTicket(connection: Connection, payload: string): void {
+    const ticket = parseTicket(payload);
+    if (ticket === undefined) return this.#strike(connection, "malformed", "The ticket is malformed and was ignored.");
+    const place = this.#rooms.places.get(connection.id);
+    if (place !== undefined) return this.#perform(this.#admission.onTicket(place, ticket));
+    if (connection.request === undefined)
+      return this.#strike(connection, "not-joined", "A ticket must follow a join message. It was ignored.");
+    connection.request.ticket ??= ticket;
+    this.#tryJoin(connection);
+  }
+
+  /** Frees the connection's id, for which the same node may already be waiting after a reload. */
+  #leave(connection: Connection): void {
+    const place = this.#rooms.places.get(connection.id);
+    connection.request = undefined;
+    if (place === undefined) return;
+    this.#perform(this.#rooms.left(connection.id));
+    for (const waiting of [...this.#outside]) if (waiting.request?.node === place.node) this.#tryJoin(waiting);
+  }
+
+  #putOutside(connection: Connection): void {
+    const { outsideMax } = this.#limits;
+    if (this.#outside.add(connection).size <= outsideMax) return;
+    const oldest = this.#outside.values().next().value!;
+    this.#outside.delete(oldest);
+    oldest.socket.terminate();
+    this.#onFull(`The server is full of connections in no room (limit: ${outsideMax}). The oldest are closed.`);
+  }
+
+  /**
+   * Whether a message to a proved node must be dropped. A socket is closed when its send buffer overflows, so strangers
+   * and guests may fill only a part of that buffer.
+   */
+  #isBacklogged(sender: Connection, to: NodeId): boolean {
+    const from = this.#rooms.places.get(sender.id);
+    if (from === undefined || from.rank === "member") return false;
+    const target = this.#rooms.holderOf(from.cluster, to);
+    if (target === undefined || target.rank === "stranger") return false;
+    const bytesMax = this.#limits.bufferedBytesMax / (from.rank === "guest" ? 2 : 16);
+    return (this.#connections.get(target.socket)?.socket.bufferedAmount ?? 0) > bytesMax;
+  }
+
   #onRelay(connection: Connection, envelope: Uint8Array): void {
     const { node, bytes } = decodeRelay(envelope);
+    if (this.#isBacklogged(connection, node)) return;
     const sends = this.#rooms.relay(connection.id, node, bytes);
     this.#perform(this.#relay ? sends : sends.filter((send) => send.kind !== "relay"));
   }
@@ -412,9 +548,12 @@ class Signaling {
         case "seed-absent":
           this.#seeds.get(send.cluster)?.absent(send.node);
           break;
-        case "close":
-          this.#connections.get(send.socket)?.socket.close(1008);
+        case "close": {
+          const connection = this.#connections.get(send.socket);
+          connection?.socket.close(1008);
+          if (connection !== undefined) this.#putOutside(connection);
           break;
+        }
         default:
           unreachable(send);
       }
@@ -476,7 +615,8 @@ class Signaling {
     clearTimeout(connection.joinTimer);
     clearTimeout(connection.pauseTimer);
     this.#connections.delete(connection.id);
-    this.#perform(this.#rooms.left(connection.id));
+    this.#outside.delete(connection);
+    this.#leave(connection);
   }
 }
 

@@ -17,7 +17,7 @@ import { type Health, healthOf } from "./http/health.ts";
 import { iceServersOf, refreshIceServers } from "./rooms/ice-refresh.ts";
 import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
-import { defaultRoomLimits } from "./rooms/room.ts";
+import { defaultRoomLimits } from "./rooms/admission.ts";
 import { SeedTransport } from "./node/seed-transport.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startServer as startSignaling } from "./server.ts";
@@ -85,20 +85,21 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   let closed: Promise<void> | undefined;
   const close = () => (closed ??= closeNode().finally(() => server.close()));
   try {
-    const { storage, node, cluster, secret, servers } = await openDataFolder(own);
+    const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
     if (made !== undefined)
       await keepCertificate(dataFolder, made).catch((error: unknown) =>
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
       );
-    const rooms = new ClusterRooms(server.attachSeed(cluster, node), cluster, node);
+    const secretBytes = Buffer.from(secret, "base64url");
+    const rooms = new ClusterRooms(server.attachSeed(cluster, node, secretBytes), cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const isOwn = (other: string) => other === address || other === server.signalAddress;
     const remember = () => rememberServers(storage, rooms.addresses).catch((error: unknown) => notice(String(error)));
     const transport = new SeedTransport({
       self: node,
       cluster,
-      secret: Buffer.from(secret, "base64url"),
+      secret: secretBytes,
       room: rooms,
       clock,
       random,
@@ -133,7 +134,8 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,
-      lightPeersMax: defaultRoomLimits.membersMax,
+      // Higher than the room's limit, because the room prefers members to guests and tells a page why it is refused.
+      lightPeersMax: 2 * defaultRoomLimits.membersMax,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
           () => "Start it again to join as a new member.",

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type InlineConfig, createLogger, createServer, preview } from "vite";
@@ -68,6 +68,9 @@ test("Vite keeps its own WebSocket, and does not serve the data folder", async (
   expect(String(await once(new WebSocket(new URL("/", link), "vite-hmr"), "message"))).toContain("connected");
   for (const path of ["/.tabring/tabring.log", "/.tabring/tabring%2Elog?raw", `/@fs/${root}/.tabring/tabring.log`])
     expect((await fetch(new URL(path, link))).status).toBe(404);
+  await symlink(join(root, ".tabring/tabring.identity"), join(root, "linked.txt"));
+  for (const path of ["/.tabring/tabring.identity?raw", "/linked.txt?raw"])
+    await expect(vite.transformRequest(path)).rejects.toThrow("cannot be imported");
 });
 
 test("wrong options and a data folder that would be published are refused", async () => {

@@ -47,6 +47,13 @@ export default function tabring(options?: PluginOptions): Plugin {
     name: "tabring",
     apply: "serve",
     config: ({ server }) => (server?.watch === null ? {} : { server: { watch: { ignored: [DATA_FILE] } } }),
+    // Vite can also load a file that no URL names, for example through a glob import or a symbolic link.
+    load: {
+      order: "pre",
+      handler(id) {
+        if (DATA_FILE.test(id)) this.error("Tabring's data folder holds the secret, so its files cannot be imported.");
+      },
+    },
     configureServer: (vite) => attach(vite, own),
     configurePreviewServer: (vite) => attach(vite, own),
   };

@@ -42,6 +42,23 @@ const broken = (name: string, code: string, when = "true") => `
   };
   syncBuiltinESMExports();`;
 
+test("--new-secret prints a new link once for each label, and no route serves a secret", async () => {
+  await writeFile(join(folder, "index.html"), "<h1>shop</h1>");
+  const secrets: string[] = [];
+  for (const flags of [[], ["--new-secret=a"], ["--new-secret=a"]]) {
+    const child = await start(["--static", folder, "--spa", ...flags]);
+    const link = await child.invite();
+    secrets.push(parseInvite(link)!.secret);
+    const files = (await readdir(data)).map((name) => `data/${name}`);
+    for (const path of ["", "health", "addresses", "signal", "data/", ...files]) {
+      const response = await fetch(new URL(path, link));
+      expect([...response.headers, await response.text()].join()).not.toContain(secrets.at(-1));
+    }
+    await child.ended("SIGKILL");
+  }
+  expect(secrets.map((secret) => secrets.indexOf(secret))).toEqual([0, 1, 1]);
+});
+
 describe("a start that fails prints one line and exits with code 1", () => {
   async function refusal(child: ChildServer): Promise<string> {
     expect(await child.ended()).toBe(1);

@@ -36,9 +36,21 @@ test("flags work in both forms, --port wins over PORT, and HOST is ignored", () 
   });
 });
 
+test("--new-secret takes an optional label", () => {
+  expect(settingsFrom(["--new-secret", "--own-cluster-only"], {})).toMatchObject({
+    newSecret: true,
+    ownClusterOnly: true,
+  });
+  expect(settingsFrom(["--new-secret=2027-spring"], {}).newSecret).toBe("2027-spring");
+});
+
 describe("an invalid setting is refused in two or three sentences", () => {
   test.each([
     [["--prot", "9000"], "Unknown flag --prot. Nothing was started. Use --port N, --host ADDRESS,"],
+    [["--new-secret="], "--new-secret has an invalid label."],
+    [["--new-secret=false"], "--new-secret has an invalid label."],
+    [[`--new-secret=${"s".repeat(43)}`], "--new-secret has an invalid label."],
+    [["--invite", `http://localhost/#cluster=shop&grant=1048${"A".repeat(68)}`], "--invite is a guest link"],
     [["-p", "9000"], "Unknown flag -p."],
     [["--toString"], "Unknown flag --toString."],
     [["9000"], '"9000" has no flag before it. Nothing was started. Use --port N'],

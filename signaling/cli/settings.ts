@@ -11,7 +11,7 @@ import { type Certificate, tidyPem } from "../http/certificate.ts";
 import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
 import { DEFAULT_HOST } from "../http/listening.ts";
 import { LIST_FLAGS, NODE_FLAGS, type NodeOptions, nodeOptionsOf } from "./node-flags.ts";
-import { DEFAULT_DATA_FOLDER, isFolder, publicAddressOf } from "../server-options.ts";
+import { DEFAULT_DATA_FOLDER, SECRET_LABEL, isFolder, publicAddressOf } from "../server-options.ts";
 import { readUserFile } from "./user-files.ts";
 
 /** A flag or its value is invalid. Nothing was started. */
@@ -33,6 +33,8 @@ export interface Settings {
   readonly keep: boolean;
   readonly node: NodeOptions;
   readonly invite: Invite | undefined;
+  readonly newSecret: string | true | undefined;
+  readonly ownClusterOnly: true | undefined;
   readonly address: string | undefined;
   /** If `true`, the server generates a self-signed certificate. */
   readonly https: Certificate | true | undefined;
@@ -48,6 +50,8 @@ const FLAGS = {
   spa: ["", "serve index.html for routes that match no file, for single-page applications"],
   keep: ["", "keep the data on this server's disk, so that it is available while no tab is open"],
   invite: ["LINK", "serve the cluster of this invite link, for example as a second server; quote the link"],
+  "new-secret": ["", "replace the secret and end all links, keeping the data; --new-secret=LABEL acts once per label"],
+  "own-cluster-only": ["", "refuse the tabs of all clusters except this server's own"],
   address: ["URL", "public URL of this server, such as https://example.org/shop/ behind a proxy"],
   https: ["", "also accept HTTPS, so that phones can be full members; self-signed unless --cert is given"],
   cert: ["FILE", "HTTPS certificate, in PEM format"],
@@ -83,6 +87,8 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
       "Pass the directory of your built pages, or omit the flag",
     );
   const invite = given.invite === undefined ? undefined : inviteOf(given.invite);
+  if (invite?.grant !== undefined)
+    throw new UsageError("--invite is a guest link, but a server is a member", 'Use a link that contains "secret="');
   if (given.address !== undefined && publicAddressOf(given.address) === undefined)
     throw new UsageError(
       `--address has the invalid value ${JSON.stringify(given.address)}`,
@@ -97,6 +103,8 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     keep: given.keep === "",
     node: nodeOptionsOf(given, (fault, advice) => new UsageError(fault, advice)),
     invite,
+    newSecret: given["new-secret"] === "" ? true : given["new-secret"],
+    ownClusterOnly: given["own-cluster-only"] === undefined ? undefined : true,
     address: given.address,
     https: certificateOf(given.cert, given.key) ?? (given.https === undefined ? undefined : true),
     iceServers: given.ice === undefined ? undefined : iceServersOf(given.ice),
@@ -157,7 +165,12 @@ function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, s
     const { name, rawName, value = "", inlineValue } = token;
     if (!isFlag(name)) throw new UsageError(`Unknown flag ${rawName}`, USE);
     const [wanted] = FLAGS[name];
-    if (wanted === "" && inlineValue === true)
+    if (name === "new-secret" && inlineValue === true && !SECRET_LABEL.test(value))
+      throw new UsageError(
+        "--new-secret has an invalid label",
+        "Use the flag alone, or with a label of up to 32 characters such as --new-secret=2027-spring",
+      );
+    if (wanted === "" && inlineValue === true && name !== "new-secret")
       throw new UsageError(`${rawName} takes no value`, `Use ${rawName} alone`);
     const isMissing = value === "" || (inlineValue === false && value.startsWith("--"));
     if (wanted !== "" && isMissing)

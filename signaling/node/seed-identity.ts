@@ -45,9 +45,12 @@ export function newIdentity(of?: Cluster): SeedIdentity {
 /**
  * As in a tab, the node id is the first 128 bits of the SHA-256 of the raw public key, which follows the SPKI header.
  */
-export function nodeOf({ publicKey }: SeedIdentity): NodeId {
-  const raw = Buffer.from(publicKey, "base64").subarray(-32);
-  return createHash("sha256").update(raw).digest("hex").slice(0, 32) as NodeId;
+export function nodeOf(identity: SeedIdentity): NodeId {
+  return createHash("sha256").update(nodeKeyOf(identity), "hex").digest("hex").slice(0, 32) as NodeId;
+}
+
+export function nodeKeyOf({ publicKey }: SeedIdentity): string {
+  return Buffer.from(publicKey, "base64").subarray(-32).toString("hex");
 }
 
 export function isSameCluster(a: Cluster, b: Cluster): boolean {
@@ -89,7 +92,8 @@ export async function readIdentityFile(folder: string): Promise<SeedIdentity | "
 export async function writeIdentityFile(folder: string, identity: SeedIdentity): Promise<string | undefined> {
   const path = join(folder, IDENTITY_FILE);
   const found = await readIdentityFile(folder);
-  if (typeof found === "object" && found.publicKey === identity.publicKey) return undefined;
+  if (typeof found === "object" && found.publicKey === identity.publicKey && isSameCluster(found, identity))
+    return undefined;
   const copy = found === "corrupt" ? await copyPathOf(path, "damaged") : undefined;
   if (copy !== undefined) await rename(path, copy);
   await writePrivate(path, Buffer.from(`${JSON.stringify({ identity, checksum: checksumOf(identity) }, null, 2)}\n`));

@@ -1,5 +1,5 @@
 /**
- * The rooms that a server's node is in: its own, and those of the cluster's other servers, which it visits as a guest.
+ * The rooms that a server's node is in: its own, and those of the cluster's other servers, which it visits.
  * This connects the servers to each other, and lets a tab that reaches one server reach the nodes of all servers.
  *
  * A visit is connecting, joined, or waiting to retry (exponential backoff from 250 ms to 10 s).
@@ -8,6 +8,7 @@
 import { WebSocket } from "ws";
 import { TabringError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { ticketMessage } from "../../src/wire/join-ticket.ts";
 import { SERVERS_MAX } from "../../src/wire/signaling-news.ts";
 import {
   SIGNALING_PROTOCOL,
@@ -37,14 +38,20 @@ interface Visit {
 
 export class ClusterRooms implements SeedRoom {
   readonly #own: SeedRoom;
+  readonly #node: NodeId;
   readonly #join: string;
+  readonly #ticket: string;
   readonly #visits = new Map<string, Visit>();
   /** The route to each node. A route stays fixed while the node is in that room, so that frames arrive in order. */
   readonly #routes = new Map<NodeId, Visit | "own">();
+  /** The nodes whose last frame came through this server's own room. */
+  readonly #heardInOwn = new Set<NodeId>();
   #listeners: SeedListeners | undefined;
 
-  constructor(own: SeedRoom, cluster: string, node: NodeId) {
+  constructor(own: SeedRoom, cluster: string, node: NodeId, nodeKey: string, secret: Uint8Array) {
     this.#own = own;
+    this.#node = node;
+    this.#ticket = formatMessage(ticketMessage(cluster, node, nodeKey, secret));
     this.#join = formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node });
   }
 
@@ -60,7 +67,22 @@ export class ClusterRooms implements SeedRoom {
 
   listen(listeners: SeedListeners): void {
     this.#listeners = listeners;
-    this.#own.listen({ ...listeners, absent: (node) => this.#onAbsent("own", node) });
+    this.#own.listen({
+      ...listeners,
+      relay: (from, payload) => {
+        this.#heardInOwn.add(from);
+        listeners.relay(from, payload);
+      },
+      absent: (node) => {
+        this.#heardInOwn.delete(node);
+        this.#onAbsent("own", node);
+      },
+    });
+  }
+
+  /** A link through another server proves nothing about a socket with the same id in this server's room. */
+  proved(node: NodeId): void {
+    if (this.#heardInOwn.has(node)) this.#own.proved?.(node);
   }
 
   /** Joins the room at `address` and stays connected. Returns false if the server is known or the limit is reached. */
@@ -119,7 +141,10 @@ export class ClusterRooms implements SeedRoom {
     const resetIdleTimer = (): void => this.#after(visit, SILENT_MS_MAX, () => socket.terminate());
     visit.socket = socket;
     this.#after(visit, JOIN_WITHIN_MS, () => socket.terminate());
-    socket.on("open", () => socket.send(this.#join));
+    socket.on("open", () => {
+      socket.send(this.#join);
+      socket.send(this.#ticket);
+    });
     socket.on("ping", resetIdleTimer);
     socket.on("message", (data: Buffer, isBinary) => {
       if (!isWanted()) return;
@@ -127,7 +152,9 @@ export class ClusterRooms implements SeedRoom {
       try {
         if (!isBinary) return this.#onText(visit, data.toString());
         const { node, bytes } = decodeRelay(data);
-        if (visit.nodes?.has(node) === true) this.#listeners?.relay(node, bytes);
+        if (visit.nodes?.has(node) !== true) return;
+        this.#heardInOwn.delete(node);
+        this.#listeners?.relay(node, bytes);
       } catch (error) {
         if (!(error instanceof TabringError)) throw error;
         socket.terminate();
@@ -157,7 +184,7 @@ export class ClusterRooms implements SeedRoom {
     else if (message.type === "absent") {
       visit.nodes?.delete(message.node);
       this.#onAbsent(visit, message.node);
-    } else if (message.type === "signal") this.#listeners?.dial?.(message.from);
+    } else if (message.type === "signal" && message.from !== this.#node) this.#listeners?.dial?.(message.from);
     else if (message.type === "error") visit.retryMs = RETRY_MS_MAX;
   }
 

@@ -2,12 +2,12 @@
  * Tracks which nodes are present in each cluster's room, and routes messages to their sockets. The class does no I/O:
  * each method takes an event and returns the messages for the server to send.
  *
- * A socket is in no room until it sends `join`, and stays in that room until it leaves or closes. A second socket that
- * joins as the same node replaces the first, because the old socket may still be open after a reload. A cluster may
- * have a seed, the server's own node, which needs no socket. An empty room is deleted unless it has a seed.
+ * `admission.ts` decides who enters a room. A socket stays there until it leaves, closes, or is evicted or replaced. A
+ * cluster may have a seed, the server's own node, which needs no socket. An empty room is deleted unless it has a seed.
  */
 
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { JoinTicket } from "../../src/wire/join-ticket.ts";
 import type { ServerMessage, SignalingErrorCode } from "../../src/wire/signaling.ts";
 import { ROOM_MEMBERS_MAX } from "../../src/wire/signaling.ts";
 
@@ -31,13 +31,16 @@ export type RoomSend =
   | { readonly kind: "seed-absent"; readonly cluster: string; readonly node: NodeId }
   | /** Closes after the preceding sends. */ { readonly kind: "close"; readonly socket: SocketId };
 
-export interface RoomLimits {
-  readonly membersMax: number;
-  readonly roomsMax: number;
+/** A socket in a room. */
+export interface Place {
+  readonly socket: SocketId;
+  readonly cluster: string;
+  readonly node: NodeId;
+  readonly joinedAt: Millis;
+  ticket?: JoinTicket;
+  /** What the socket has proved. A light client with the secret counts as a member. */
+  rank: "stranger" | "guest" | "member";
 }
-
-/** Enough for a lecture hall of 250 clients, each of which also has a dead socket that is not yet detected. */
-export const defaultRoomLimits: RoomLimits = { membersMax: 500, roomsMax: 1_000 };
 
 /** The session reported in `undeliverable` for a relay envelope, whose real session the server does not read. */
 export const RELAY_SESSION = "relay";
@@ -49,65 +52,53 @@ interface Room {
 }
 
 export class Rooms {
-  readonly #limits: RoomLimits;
   readonly #rooms = new Map<string, Room>();
-  readonly #places = new Map<SocketId, { readonly room: Room; readonly node: NodeId }>();
-
-  constructor(limits: RoomLimits = defaultRoomLimits) {
-    this.#limits = limits;
-  }
+  readonly #places = new Map<SocketId, Place>();
 
   get size(): number {
     return this.#rooms.size;
   }
 
-  isIn(socket: SocketId): boolean {
-    return this.#places.has(socket);
+  /** Oldest first. */
+  get places(): ReadonlyMap<SocketId, Place> {
+    return this.#places;
   }
 
-  join(socket: SocketId, cluster: string, node: NodeId): RoomSend[] {
-    const existing = this.#rooms.get(cluster);
-    const replaced = existing?.members.get(node);
-    if (existing === undefined && this.#rooms.size >= this.#limits.roomsMax)
-      return refusal(socket, "too-many-rooms", "This server has reached its limit of rooms. Try again later.");
-    if (existing?.seed === node)
-      return refusal(
-        socket,
-        "duplicate-node",
-        "This node id belongs to the server. Start this tab with a different identity.",
-      );
-    if (existing !== undefined && replaced === undefined && existing.members.size >= this.#limits.membersMax)
-      return refusal(
-        socket,
-        "room-full",
-        `This cluster's room has reached its limit of ${this.#limits.membersMax} nodes. Close a tab of this ` +
-          "cluster first.",
-      );
+  /** Oldest first. */
+  placesIn(cluster: string): Place[] {
+    return Array.from(this.#rooms.get(cluster)?.members.values() ?? [], (socket) => this.#places.get(socket)!);
+  }
 
-    const sends: RoomSend[] = [];
-    const room = existing ?? this.#make(cluster);
-    if (replaced !== undefined) {
-      this.#places.delete(replaced);
-      sends.push(
-        ...refusal(
-          replaced,
-          "duplicate-node",
-          "Another connection joined with the same node id and replaces this one.",
-        ),
-      );
-    }
+  holderOf(cluster: string, node: NodeId): Place | undefined {
+    const socket = this.socketOf(cluster, node);
+    return socket === undefined ? undefined : this.#places.get(socket);
+  }
+
+  seedOf(cluster: string): NodeId | undefined {
+    return this.#rooms.get(cluster)?.seed;
+  }
+
+  /** Replaces the socket that holds the same id, if there is one. */
+  enter(place: Place): RoomSend[] {
+    const { socket, cluster, node } = place;
+    const sends = this.#displace(cluster, node);
+    const room = this.#rooms.get(cluster) ?? this.#make(cluster);
     room.members.set(node, socket);
-    this.#places.set(socket, { room, node });
+    this.#places.set(socket, place);
     sends.push(...this.#joined(room, node, socket));
     for (const other of this.#others(room, node)) sends.push(messageTo(other, { type: "present", node }));
     return sends;
+  }
+
+  evict({ socket }: Place, code: SignalingErrorCode, message: string): RoomSend[] {
+    return [...refusal(socket, code, message), ...this.left(socket)];
   }
 
   /** The forwarded `from` is always the node id with which the socket joined, regardless of the message. */
   signal(socket: SocketId, to: NodeId, session: string, payload: string): RoomSend[] {
     const place = this.#places.get(socket);
     if (place === undefined) return [notJoined(socket)];
-    const target = place.room.members.get(to);
+    const target = this.socketOf(place.cluster, to);
     if (target === undefined) return [messageTo(socket, { type: "undeliverable", to, session })];
     return [messageTo(target, { type: "signal", from: place.node, session, payload })];
   }
@@ -115,8 +106,9 @@ export class Rooms {
   relay(socket: SocketId, to: NodeId, bytes: Uint8Array): RoomSend[] {
     const place = this.#places.get(socket);
     if (place === undefined) return [notJoined(socket)];
-    const { room, node: from } = place;
-    if (to === room.seed) return [{ kind: "relay-to-seed", cluster: room.cluster, from, bytes }];
+    const { cluster, node: from } = place;
+    const room = this.#rooms.get(cluster)!;
+    if (to === room.seed) return [{ kind: "relay-to-seed", cluster, from, bytes }];
     const target = room.members.get(to);
     if (target === undefined) return [messageTo(socket, { type: "undeliverable", to, session: RELAY_SESSION })];
     return [{ kind: "relay", socket: target, from, bytes }];
@@ -126,7 +118,8 @@ export class Rooms {
   left(socket: SocketId): RoomSend[] {
     const place = this.#places.get(socket);
     if (place === undefined) return [];
-    const { room, node } = place;
+    const { cluster, node } = place;
+    const room = this.#rooms.get(cluster)!;
     this.#places.delete(socket);
     room.members.delete(node);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
@@ -137,9 +130,10 @@ export class Rooms {
 
   /** Adds the server's own node to the room. Members that are already there get a new `joined`. */
   attachSeed(cluster: string, seed: NodeId): RoomSend[] {
+    const sends = this.#displace(cluster, seed);
     const room = this.#rooms.get(cluster) ?? this.#make(cluster);
     room.seed = seed;
-    return [...room.members].flatMap(([node, socket]) => this.#joined(room, node, socket));
+    return [...sends, ...[...room.members].flatMap(([node, socket]) => this.#joined(room, node, socket))];
   }
 
   detachSeed(cluster: string): RoomSend[] {
@@ -152,6 +146,13 @@ export class Rooms {
 
   socketOf(cluster: string, node: NodeId): SocketId | undefined {
     return this.#rooms.get(cluster)?.members.get(node);
+  }
+
+  /** The others are told that the node is absent, because their links through the old socket cannot continue. */
+  #displace(cluster: string, node: NodeId): RoomSend[] {
+    const holder = this.holderOf(cluster, node);
+    const message = "Another connection joined with the same node id and replaces this one.";
+    return holder === undefined ? [] : this.evict(holder, "duplicate-node", message);
   }
 
   #make(cluster: string): Room {
@@ -176,7 +177,7 @@ export class Rooms {
 
 const messageTo = (socket: SocketId, message: ServerMessage): RoomSend => ({ kind: "message", socket, message });
 
-function refusal(socket: SocketId, code: SignalingErrorCode, message: string): RoomSend[] {
+export function refusal(socket: SocketId, code: SignalingErrorCode, message: string): RoomSend[] {
   return [messageTo(socket, { type: "error", code, message }), { kind: "close", socket }];
 }
 

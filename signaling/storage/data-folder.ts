@@ -5,7 +5,6 @@
 
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Invite } from "../../src/api.ts";
 import { StorageError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
@@ -15,7 +14,7 @@ import { FileStorage } from "./file-storage.ts";
 import { SALVAGE_ADVICE } from "./log-opening.ts";
 import type { Replay } from "./log-replay.ts";
 import type { WriteCheck } from "./log-salvage.ts";
-import { checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
+import { ACCESS_KEY, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
 import { IDENTITY_FILE, LOG_FILE, causeOf } from "./private-files.ts";
 import {
   IDENTITY_KEY,
@@ -25,16 +24,26 @@ import {
   isSameCluster,
   metaWrite,
   newIdentity,
+  nodeKeyOf,
   nodeOf,
   parseIdentity,
   parseServers,
   readIdentityFile,
   writeIdentityFile,
 } from "../node/seed-identity.ts";
+import {
+  SECRETS_KEY,
+  type SecretHistory,
+  type SecretOptions,
+  firstHistory,
+  historyWrite,
+  isRetired,
+  parseHistory,
+  planSecret,
+} from "../node/secret-change.ts";
 
-export interface DataFolderOptions {
+export interface DataFolderOptions extends SecretOptions {
   readonly dataFolder: string;
-  readonly invite?: Invite | undefined;
   readonly salvage?: boolean | undefined;
   readonly dataBytesMax?: number | undefined;
   readonly onNotice?: (text: string) => void;
@@ -43,6 +52,7 @@ export interface DataFolderOptions {
 export interface DataFolder {
   readonly storage: FileStorage;
   readonly node: NodeId;
+  readonly nodeKey: string;
   readonly cluster: string;
   readonly secret: string;
   /** The addresses of the cluster's other servers. Undefined if this server may bootstrap the cluster. */
@@ -60,6 +70,12 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     prepare: (replay, isNew) => prepare(options, replay, isNew),
   });
   await storage.open();
+  try {
+    await changeSecret(storage, options);
+  } catch (error) {
+    await storage.close();
+    throw error;
+  }
   const [identityBytes, serverBytes] = await storage.read(
     [IDENTITY_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
   );
@@ -71,7 +87,47 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const isAlone = invite?.seeds.length === 0 || options.salvage === true;
   const bootstraps = invite?.found === true && isAlone && servers?.length === 0;
   const { cluster, secret } = identity;
-  return { storage, node: nodeOf(identity), cluster, secret, servers: bootstraps ? undefined : servers };
+  return {
+    storage,
+    node: nodeOf(identity),
+    nodeKey: nodeKeyOf(identity),
+    cluster,
+    secret,
+    servers: bootstraps ? undefined : servers,
+  };
+}
+
+/**
+ * The commit to the log decides. After a crash before the identity file is replaced, the next start finds a retired
+ * secret in that file and updates it.
+ */
+async function changeSecret(storage: FileStorage, options: DataFolderOptions): Promise<void> {
+  const { dataFolder: folder, onNotice } = options;
+  const [identityRow, historyRow, serversRow] = await storage.read(
+    [IDENTITY_KEY, SECRETS_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
+  );
+  const inLog = parseIdentity(identityRow)!;
+  const before = parseHistory(historyRow);
+  const current = currentSecret(inLog, await readIdentityFile(folder), before);
+  const { secret, history, notice } = planSecret(current, before, options);
+  const writes = history === before ? [] : [historyWrite(history)];
+  if (secret !== inLog.secret) {
+    writes.push(metaWrite(IDENTITY_KEY, { ...inLog, secret }));
+    // A known server may belong to the excluded member, so it must not be dialled or appear in the new link.
+    if (serversRow !== undefined) writes.push(metaWrite(SERVERS_KEY, []));
+    // Opening may have started a compaction, which would copy the old secret.
+    await storage.compact();
+  }
+  if (writes.length > 0) await storage.commit(writes, "strict");
+  // Remove the old secret from the log, so that a later salvage cannot bring it back.
+  if (secret !== inLog.secret) await storage.compact();
+  if (notice !== undefined) onNotice?.(notice);
+}
+
+/** The identity file has the newer secret if the log has lost the change, or was restored from an earlier backup. */
+function currentSecret(inLog: SeedIdentity, file: SeedIdentity | string, history: SecretHistory): string {
+  const isSameNode = typeof file === "object" && file.publicKey === inLog.publicKey;
+  return isSameNode && !isRetired(history, file.secret) ? file.secret : inLog.secret;
 }
 
 export function rememberServers(storage: Storage, addresses: readonly string[]): Promise<void> {
@@ -85,7 +141,8 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
     const writes: StorageWrite[] = [];
     for (const store of STORE_NAMES) {
       const all = await storage.scan(store, { after: "", before: "\uffff", countMax: Infinity, bytesMax: Infinity });
-      for (const [key] of all.entries) writes.push({ store, key, value: null });
+      for (const [key] of all.entries)
+        if (store !== "meta" || key !== SECRETS_KEY) writes.push({ store, key, value: null });
     }
     // Opening may have started a compaction, which would copy what is about to be removed.
     await storage.compact();
@@ -101,24 +158,31 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
 /** Checks the folder's identity. Returns the writes that initialize a new log or compensate for lost writes. */
 async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolean): Promise<StorageWrite[]> {
   const { dataFolder: folder, invite, salvage = false } = options;
-  if (isNew) return [metaWrite(IDENTITY_KEY, newIdentity(invite)), ...(invite ? [metaWrite(SERVERS_KEY, [])] : [])];
+  if (isNew)
+    return [
+      metaWrite(IDENTITY_KEY, newIdentity(invite)),
+      ...(invite ? [metaWrite(SERVERS_KEY, [])] : []),
+      ...firstHistory(options, folder),
+    ];
   const { contents, watermark } = replay;
   const file = await readIdentityFile(folder);
   const inFile = typeof file === "object" ? file : undefined;
   const inLog = parseIdentity(contents.stores.meta.get(IDENTITY_KEY));
-  if (inFile !== undefined && inLog !== undefined && !isSameCluster(inFile, inLog))
+  const history = parseHistory(contents.stores.meta.get(SECRETS_KEY));
+  // The identity in the log wins. The file names a different node only if a renewal did not get to update it.
+  const known = inLog === undefined ? inFile : { ...inLog, secret: currentSecret(inLog, file, history) };
+  if (
+    inFile !== undefined &&
+    known !== undefined &&
+    !isSameCluster(inFile, known) &&
+    !isRetired(history, inFile.secret)
+  )
     throw new StorageError(
       `${join(folder, IDENTITY_FILE)} belongs to the cluster ${inFile.cluster}, but ${LOG_FILE} has another id or ` +
-        `secret (cluster ${inLog.cluster}). Nothing was changed. Restore both files from the same backup, or move ` +
+        `secret (cluster ${known.cluster}). Nothing was changed. Restore both files from the same backup, or move ` +
         "the one that does not belong here out of the folder.",
     );
-  // The identity in the log wins. The file names a different node only if a renewal did not get to update it.
-  const known = inLog ?? inFile;
-  if (known !== undefined && invite !== undefined && !isSameCluster(known, invite))
-    throw new StorageError(
-      `The data folder belongs to the cluster ${known.cluster}, and the invite has another id or secret. Nothing was ` +
-        "changed. Choose another data folder, or omit the invite.",
-    );
+  if (known !== undefined) checkInvite(known, history, options);
   if (known === undefined && !(salvage && invite !== undefined))
     throw new StorageError(
       `The data folder ${folder} has been used, but the cluster's identity is neither in ${LOG_FILE} nor in ` +
@@ -132,6 +196,8 @@ async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolea
     if (!salvage) throw new StorageError(`${join(folder, LOG_FILE)} ${replay.fault}. ${SALVAGE_ADVICE}`);
   }
   if (!replay.hasLost) return [];
+  if (contents.stores.meta.get(ACCESS_KEY) !== undefined)
+    options.onNotice?.("Recent revocations and role changes may be lost. Repeat them, or open a member that has them.");
   const writes = writesAfterLoss(contents, contents.hasTables || watermark?.hasTables !== false);
   writes.push(metaWrite(IDENTITY_KEY, known ?? newIdentity(invite)));
   // A new node must not adopt the state of the node whose identity was lost.
@@ -140,6 +206,18 @@ async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolea
   if ((known === undefined || nodeStateOf(contents)?.view === undefined) && !contents.stores.meta.get(SERVERS_KEY))
     writes.push(metaWrite(SERVERS_KEY, []));
   return writes;
+}
+
+function checkInvite(known: SeedIdentity, history: SecretHistory, { invite, newSecret }: DataFolderOptions): void {
+  if (invite === undefined || isSameCluster(known, invite)) return;
+  const hasSameId = known.cluster === invite.cluster;
+  // `planSecret` decides these cases.
+  if (hasSameId && (newSecret || isRetired(history, invite.secret))) return;
+  throw new StorageError(
+    `The data folder belongs to the cluster ${known.cluster}, and the invite has another id or secret. Nothing was ` +
+      "changed. Choose another data folder, or omit the invite." +
+      (hasSameId ? " If the cluster has a new secret, add --new-secret (the option `newSecret`)." : ""),
+  );
 }
 
 /** The identity in the log has no checksum of its own, so it is taken from a corrupt entry only as a last resort. */

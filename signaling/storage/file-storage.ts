@@ -14,6 +14,7 @@
 import { mkdir, rename, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
+import { InvalidArgumentError } from "../../src/driver/arguments.ts";
 import type { KeyRange } from "../../src/core/ring/key-range.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageWrite, StoreName } from "../../src/driver/ports.ts";
 import { DataLimit } from "./data-limit.ts";
@@ -400,8 +401,8 @@ export class FileStorage implements Storage {
   }
 }
 
-function openingErrorOf(error: unknown, folder: string): StorageError {
-  if (error instanceof StorageError) return error;
+function openingErrorOf(error: unknown, folder: string): Error {
+  if (error instanceof StorageError || error instanceof InvalidArgumentError) return error;
   return new StorageError(
     `The data folder ${folder} cannot be used: ${causeOf(error)}. No data was lost. Fix the cause, or ` +
       "choose another folder.",

@@ -21,15 +21,17 @@ import { META_KEY } from "../../src/driver/node-disk.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { decodeMeta, decodeRecord, encodeMeta } from "../../src/wire/record.ts";
 import { decodeTableRow, encodeTableRow } from "../../src/wire/table-row.ts";
+import { SECRETS_KEY } from "../node/secret-change.ts";
 import type { WriteCheck } from "./log-salvage.ts";
 
+export const ACCESS_KEY = "access";
 const TABLE_STATE_KEY = `${DISK_PREFIX}state`;
 const TABLE_KEY = /^table\/\d+\/[a-z-]+(\/\d+)?$/;
 
 /** Each stored value has its own checksum (`src/wire/record.ts`), and each address begins with the hash of its key. */
 export const checkWrite: WriteCheck = ({ store, key, value }) => {
   const isAddressOf = (name: Key) => key.startsWith(recordAddress(name, positionOf(name)));
-  if (store === "meta" && key !== META_KEY && !TABLE_KEY.test(key)) return "unsound";
+  if (store === "meta" && ![META_KEY, ACCESS_KEY, SECRETS_KEY].includes(key) && !TABLE_KEY.test(key)) return "unsound";
   if (store === "leaves" && !/^(row|stretch) \d+$/.test(key)) return "unsound";
   if (store !== "meta" && store !== "leaves" && !(store === "history" && key === COVERED_ADDRESS)) {
     const parse = { records: keyOfRecord, hints: hintKey, history: historyKey }[store];

@@ -59,6 +59,8 @@ export interface Identity {
   /** The first 128 bits of the SHA-256 hash of the raw `keys.publicKey`. */
   readonly node: NodeId;
   readonly keys: StoredIdentity;
+  /** The raw key in hexadecimal. It is sent only to servers, as proof that this tab owns the id. */
+  readonly nodeKey?: string;
   readonly slot: number;
   readonly databaseName: string;
   /** Identifies the database that this identity was read from. The storage refuses to open any other. */
@@ -510,7 +512,7 @@ export async function readIdentity(
   host: Host,
   databaseName: string,
   version: number | undefined,
-): Promise<{ identity: Pick<Identity, "node" | "keys" | "storeId">; fresh: boolean; hasData: boolean }> {
+): Promise<{ identity: Pick<Identity, "node" | "keys" | "nodeKey" | "storeId">; fresh: boolean; hasData: boolean }> {
   const { database, storeId } = await openNodeDatabase(databaseName, { version });
   try {
     const stored = await database.get("identity", "node");
@@ -518,9 +520,10 @@ export async function readIdentity(
     const keys = fresh ? await makeKeys(host, database) : stored;
     if (typeof keys === "string")
       throw new StorageError(`The database ${databaseName} was not created by Tabring. It was left unchanged.`);
-    const hash = await host.subtle.digest("SHA-256", await host.subtle.exportKey("raw", keys.publicKey));
+    const raw = new Uint8Array(await host.subtle.exportKey("raw", keys.publicKey));
+    const hash = await host.subtle.digest("SHA-256", raw);
     const node = toHex(new Uint8Array(hash, 0, 16)) as NodeId;
-    return { identity: { node, keys, storeId }, fresh, hasData: await hasDataOf(database, node) };
+    return { identity: { node, keys, nodeKey: toHex(raw), storeId }, fresh, hasData: await hasDataOf(database, node) };
   } catch (error) {
     if (error instanceof TabringError) throw error;
     throw new StorageError(

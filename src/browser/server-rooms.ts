@@ -8,7 +8,7 @@
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { SERVERS_MAX, isLoopback } from "../wire/signaling-news.ts";
-import { SignalingClient, type SignalingClientOptions } from "./signaling-client.ts";
+import { SignalingClient, type SignalingClientOptions, nodeKeyOf } from "./signaling-client.ts";
 import type { Signaling, SignalingHandlers } from "./signaling.ts";
 
 /** How long a connection may take to join after it has replaced another one. */
@@ -39,7 +39,13 @@ export class ServerRooms implements Signaling {
   #stopTimer: () => void = () => {};
 
   constructor(options: ServerRoomsOptions) {
-    this.#options = options;
+    // Two addresses may lead to one server, which must recognize both connections as this node's.
+    this.#options = { ...options, nodeKey: nodeKeyOf(options) };
+  }
+
+  get refusal(): Signaling["refusal"] {
+    if (this.#joined().length > 0) return undefined;
+    return [...this.#rooms.values()].find(({ client, isTwin }) => !isTwin && client.refusal)?.client.refusal;
   }
 
   get bufferedBytes(): number {

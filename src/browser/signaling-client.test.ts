@@ -126,7 +126,10 @@ test("the client joins when the socket opens, and reports what the server says",
   const { client, latest, told } = world();
   expect(client.signal(bob, "1", "too early")).toBe(false);
   latest().happens("open");
-  expect(latest().sent).toEqual([{ type: "join", protocol: 1, cluster: "shop", node: ada }]);
+  expect(latest().sent).toEqual([
+    { type: "join", protocol: 1, cluster: "shop", node: ada },
+    { type: "signal", to: ada, session: "ticket", payload: `${"0".repeat(32)}.` },
+  ]);
   expect(client.relay(bob, new Uint8Array(1))).toBe(false);
   latest().says({ type: "joined", node: ada, members: [bob], seed });
   latest().says({ type: "present", node: bob });
@@ -199,6 +202,19 @@ test("a refusal is reported, and the retry uses the longest backoff", () => {
   expect(sockets).toHaveLength(2);
 });
 
+test("a refusal stays available until a later attempt joins or finds no server", () => {
+  const { client, latest, join, pass } = world();
+  for (const nextAttempt of [() => latest().happens("close"), join]) {
+    latest().says({ type: "error", code: "room-full", message: "The server is full." });
+    latest().happens("close");
+    pass(10_000);
+    expect(client.refusal?.code).toBe("room-full");
+    nextAttempt();
+    expect(client.refusal).toBeUndefined();
+    pass(10_000);
+  }
+});
+
 test("an invalid message ends the connection and is reported, and so is an invalid address", () => {
   const { latest, told, join } = world();
   join();
@@ -231,7 +247,7 @@ test("a suspended client leaves in every state, and stays away until it is resta
   join();
   client.suspend();
   expect(told.at(-1)).toEqual(["down"]);
-  expect([latest().closed, latest().sent.length]).toEqual([true, 1]);
+  expect([latest().closed, latest().sent.length]).toEqual([true, 2]);
   latest().happens("close");
   pass(60_000);
   expect(sockets).toHaveLength(1);

@@ -13,9 +13,11 @@
  */
 
 import { unreachable } from "../base/assert.ts";
+import { toHex } from "../base/bytes.ts";
 import { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
+import { ticketMessage } from "../wire/join-ticket.ts";
 import { LOW_WATER_BYTES } from "../wire/link.ts";
 import {
   decodeRelay,
@@ -42,6 +44,10 @@ export type SocketConstructor = new (address: string) => SocketLike;
 export interface SignalingClientOptions {
   readonly self: NodeId;
   readonly cluster: string;
+  /** Undefined for a guest. */
+  readonly secret?: Uint8Array | undefined;
+  /** The key of this node's ticket; see `join-ticket.ts`. A random key is generated if it is omitted. */
+  readonly nodeKey?: string | undefined;
   /** Returns unpredictable bytes, as `crypto.getRandomValues` does. */
   readonly random: (count: number) => Uint8Array;
   readonly clock: Clock;
@@ -60,10 +66,18 @@ const BUFFER_POLL_MS = 20;
 /** The client refuses to send while more than this is buffered. Links apply back-pressure long before. */
 const BUFFERED_BYTES_MAX = 16 * 1_048_576;
 
+export function nodeKeyOf({ nodeKey, random }: SignalingClientOptions): string {
+  return nodeKey ?? toHex(random(16));
+}
+
 export class SignalingClient implements Signaling {
   readonly place = "server";
   readonly #options: SignalingClientOptions;
   readonly #address: string;
+  readonly #nodeKey: string;
+  refusal: SignalingError | undefined;
+  /** The error that the current socket received last, unless another message followed. */
+  #lastError: SignalingError | undefined;
   #handlers: SignalingHandlers | undefined;
   #socket: SocketLike | undefined;
   #joined = false;
@@ -76,6 +90,7 @@ export class SignalingClient implements Signaling {
   constructor(address: string, options: SignalingClientOptions) {
     this.#address = address;
     this.#options = options;
+    this.#nodeKey = nodeKeyOf(options);
   }
 
   get bufferedBytes(): number {
@@ -137,8 +152,10 @@ export class SignalingClient implements Signaling {
     socket.binaryType = "arraybuffer";
     const isCurrent = (): boolean => this.#socket === socket;
     socket.addEventListener("open", () => {
-      const { self, cluster } = this.#options;
-      if (isCurrent()) this.#put(formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: self }));
+      if (!isCurrent()) return;
+      const { self, cluster, secret } = this.#options;
+      this.#put(formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: self }));
+      this.#put(formatMessage(ticketMessage(cluster, self, this.#nodeKey, secret)));
     });
     socket.addEventListener("message", ({ data }) => {
       if (isCurrent()) this.#onMessage(data);
@@ -182,6 +199,7 @@ export class SignalingClient implements Signaling {
 
   #onText(text: string): void {
     const message = parseServerMessage(text);
+    this.refusal = this.#lastError = undefined;
     switch (message.type) {
       case "joined":
         this.#listen();
@@ -200,7 +218,8 @@ export class SignalingClient implements Signaling {
       case "error":
         // Use the longest backoff if this node was refused, or was replaced by its own newer connection.
         this.#retryMs = RETRY_MS_MAX;
-        return this.#handlers?.refused(new SignalingError(message.code, message.message));
+        this.refusal = this.#lastError = new SignalingError(message.code, message.message);
+        return this.#handlers?.refused(this.refusal);
       default:
         return unreachable(message);
     }
@@ -232,6 +251,9 @@ export class SignalingClient implements Signaling {
     this.#stopTimer();
     const socket = this.#socket;
     const wasJoined = this.#joined;
+    // A refusal is reported until a later attempt ends differently.
+    if (socket !== undefined) this.refusal = this.#lastError;
+    this.#lastError = undefined;
     this.#socket = undefined;
     this.#joined = false;
     this.#isWaiting = false;

@@ -35,6 +35,8 @@ export interface Signaling {
   signal(to: NodeId, session: string, payload: string): boolean;
   relay(to: NodeId, payload: Uint8Array): boolean;
   readonly bufferedBytes: number;
+  /** Why a server that responds keeps this node out, for example because it is full. Undefined while in a room. */
+  readonly refusal?: TabringError | undefined;
   /** With several servers, the bytes buffered on the connection that leads to `node`. */
   bufferedBytesTo?(node: NodeId): number;
   /** Additionally connects to the server at `address`, whose own node is `node`. */

@@ -64,6 +64,9 @@ export const signalingErrorCodes = [
   "rate-limited",
   "duplicate-node",
   "not-joined",
+  // Older builds reject the following codes, so they are sent only to a node that has presented a ticket.
+  "id-in-use",
+  "other-cluster",
 ] as const;
 export type SignalingErrorCode = (typeof signalingErrorCodes)[number];
 

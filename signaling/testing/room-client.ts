@@ -1,0 +1,88 @@
+/** A bare signaling client for tests. */
+
+import { expect } from "vitest";
+import { WebSocket } from "ws";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { ticketMessage } from "../../src/wire/join-ticket.ts";
+import { decodeRelay, parseServerMessage, type ServerMessage } from "../../src/wire/signaling.ts";
+import type { RunningServer } from "../server.ts";
+
+type Server = Pick<RunningServer, "signalAddress">;
+
+interface Ticket {
+  readonly key: string;
+  readonly secret?: Uint8Array;
+}
+
+/** A client that returns messages in order, and waits if none has arrived. */
+export class Client {
+  readonly socket: WebSocket;
+  readonly #came: (
+    | ServerMessage
+    | { type: "relay"; from: NodeId; bytes: number[] }
+    | { type: "closed"; code: number }
+  )[] = [];
+  #wake: () => void = () => {};
+
+  private constructor(socket: WebSocket) {
+    this.socket = socket;
+    socket.binaryType = "nodebuffer";
+    socket.on("message", (data: Buffer, isBinary) => {
+      if (!isBinary) this.#came.push(parseServerMessage(data.toString()));
+      else {
+        const { node, bytes } = decodeRelay(data);
+        this.#came.push({ type: "relay", from: node, bytes: [...bytes] });
+      }
+      this.#wake();
+    });
+    socket.on("close", (code) => {
+      this.#came.push({ type: "closed", code });
+      this.#wake();
+    });
+    socket.on("error", () => {});
+  }
+
+  static async open(server: Server): Promise<Client> {
+    const client = new Client(new WebSocket(server.signalAddress));
+    await new Promise((resolve, reject) => client.socket.once("open", resolve).once("error", reject));
+    return client;
+  }
+
+  /** Without a ticket, the client behaves like a page of an older build. */
+  static async joining(server: Server, node: NodeId, cluster = "shop", ticket?: Ticket): Promise<Client> {
+    const client = await Client.open(server);
+    client.join(node, cluster);
+    if (ticket !== undefined) client.say(ticketMessage(cluster, node, ticket.key, ticket.secret));
+    return client;
+  }
+
+  static async joined(server: Server, node: NodeId, cluster = "shop", ticket?: Ticket): Promise<Client> {
+    const client = await Client.joining(server, node, cluster, ticket);
+    expect(await client.next()).toMatchObject({ type: "joined", node });
+    return client;
+  }
+
+  join(node: NodeId, cluster = "shop", protocol = 1): void {
+    this.say({ type: "join", protocol, cluster, node });
+  }
+
+  say(message: unknown): void {
+    this.socket.send(JSON.stringify(message));
+  }
+
+  /** Makes a round trip, and returns "present" or else why the server has ended the connection. */
+  async standing(): Promise<string> {
+    this.say({ type: "signal", to: "d".repeat(32), session: "standing", payload: "" });
+    for (;;) {
+      const message = (await this.next()) as ServerMessage | { type: "closed" };
+      if (message.type === "undeliverable" && message.session === "standing") return "present";
+      if (message.type === "error") return message.code;
+      if (message.type === "closed") return "closed";
+    }
+  }
+
+  async next(): Promise<unknown> {
+    while (this.#came.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+    return this.#came.shift();
+  }
+}
