@@ -33,7 +33,8 @@ export async function allEntries<Value>(bucket: Bucket<Value>, prefix: string, l
 }
 
 export async function deleteAll<Value>(bucket: Bucket<Value>, prefix: string): Promise<void> {
-  const entries = await allEntries(bucket, prefix);
+  const listing = await bucket.list({ prefix });
+  const entries = [...listing, ...listing.unreadable!];
   while (entries.length > 0)
     await Promise.all(entries.splice(0, DELETE_CONCURRENCY).map(({ key }) => bucket.delete(key)));
 }

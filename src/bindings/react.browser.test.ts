@@ -208,3 +208,23 @@ test("an unknown option of the store throws to the error boundary", async () => 
   const { errors } = mount({ options: { cluster: "app", colour: "red" } as never }, useStore);
   await eventually(() => String(errors[0])).toContain("has no option `colour`");
 });
+
+test("a guest's hooks render its author, a lost right and the return of that right", async () => {
+  const { cluster, store: member } = await open();
+  await member.setRole("pupil", { write: ["notes/"] });
+  const store = await cluster.add({ grant: await member.grant({ role: "pupil", expiresMs: 86_400_000 }) });
+  const { last } = mount({ store }, () => {
+    const live = useBucket("notes").live("today");
+    return { value: useLive(live), author: live.author, error: live.error?.name };
+  });
+  const form = mount({ store }, () => useValue<string>("notes", "today"));
+  await form.last()[1]("tea");
+  await eventually(last).toEqual({ value: "tea", author: store.status.person });
+  await member.bucket("notes").put("today", "tea");
+  await eventually(last).toEqual({ value: "tea" });
+  await member.setRole("pupil", {});
+  await eventually(last).toEqual({ error: "AccessError" });
+  await expect(form.last()[1]("milk")).rejects.toMatchObject({ code: "access" });
+  await member.setRole("pupil", { read: ["notes/"] });
+  await eventually(() => [last(), form.last()[0]]).toEqual([{ value: "tea" }, "tea"]);
+});

@@ -1,0 +1,156 @@
+/** Tests the cache and the outbox of guests: an offline write takes effect once, or stays on the device as refused. */
+
+import { expect, test } from "vitest";
+import type { Store } from "../api.ts";
+import { add, counter } from "../crdt.ts";
+import { READER, WRITER, denied, guestRoom, notes, subscribed } from "../store/buckets/testing/guest-room.ts";
+
+const backlog = ({ unspread, refusedWrites }: Store) => ({
+  waiting: unspread.current,
+  refused: refusedWrites.current.length,
+});
+const NONE = { waiting: 0, refused: 0 };
+const valuesAt = async (store: Store, key = "a") => (await notes(store).get(key)).values;
+
+test("100 offline writes from two tabs survive a reload and arrive once each, despite the rate limit", async () => {
+  const { ada, member, cluster, grant, disconnect, reconnect } = await guestRoom(
+    { ...WRITER, limits: { requestsPerSecond: 3 } },
+    3,
+  );
+  const tabs = [ada, await cluster.add({ grant, sameBrowserAs: 3 })];
+  const traced = new Set<string>();
+  member.on("trace", ({ note }) => void traced.add(note.what));
+  await disconnect();
+  const keys = Array.from({ length: 100 }, (_, i) => `${100 + i}`);
+  await Promise.all(keys.map((key, i) => notes(tabs[i % 2]!).put(key, key)));
+  tabs[0] = await cluster.restart(3);
+  expect(await notes(tabs[0]).list()).toMatchObject(keys.map((value) => ({ value, local: true })));
+  await reconnect(60_000);
+  expect(traced).toContain("peer-limited");
+  expect(tabs.map(backlog)).toEqual([NONE, NONE]);
+  for (const key of keys)
+    expect(await notes(member).get(key)).toMatchObject({
+      values: [key],
+      clock: [{ counter: 1 }],
+      author: ada.status.person,
+    });
+});
+
+test("refused writes are hidden, survive a reload, and wait until a tab retries or discards them", async () => {
+  const { ada, member, cluster, grant, setRole, disconnect, reconnect } = await guestRoom();
+  const other = await cluster.add({ grant, sameBrowserAs: 1 });
+  for (const key of "ab") await notes(member).put(key, "old");
+  const live = subscribed(notes(ada).live());
+  let heard = 0;
+  other.refusedWrites.subscribe(({ length }) => (heard = length));
+  await cluster.pass(500);
+  await disconnect();
+  await notes(ada).put("a", "mine", { expiresMs: 3_600_000 });
+  await setRole(READER);
+  await notes(ada).delete("b");
+  await reconnect();
+  expect([backlog(ada), heard]).toEqual([{ waiting: 0, refused: 2 }, 2]);
+  expect(live.current).toMatchObject([{ value: "old" }, { value: "old" }]);
+  await expect(ada.refusedWrites.current[0]!.retry()).rejects.toMatchObject(denied("rights"));
+
+  await setRole(WRITER);
+  const again = await cluster.restart(1);
+  await cluster.pass(40_000);
+  expect(again.refusedWrites.current).toMatchObject([
+    { key: "notes/a", value: "mine", deleted: false, error: denied("rights", { role: "pupil" }) },
+    { key: "notes/b", value: undefined, deleted: true },
+  ]);
+  expect(await valuesAt(again)).toEqual(["old"]);
+  const deletion = again.refusedWrites.current[1]!;
+  await deletion.discard();
+  await deletion.retry();
+  await Promise.all([again, other].map(({ refusedWrites }) => refusedWrites.current[0]!.retry()));
+  await cluster.pass(1_000);
+  expect([await valuesAt(member), await valuesAt(member, "b")]).toEqual([["mine"], ["old"]]);
+  expect([backlog(other), backlog(await cluster.restart(1))]).toEqual([NONE, NONE]);
+});
+
+test("a retried write takes effect although the same tab has written the key since", async () => {
+  const { ada, member, cluster, setRole, disconnect, reconnect } = await guestRoom();
+  const counts = ada.bucket("notes", counter());
+  await disconnect();
+  await notes(ada).put("a", "refused");
+  await counts.update("n", add(1));
+  await setRole(READER);
+  await reconnect();
+  await setRole(WRITER);
+  await notes(ada).put("a", "later");
+  await counts.update("n", add(10));
+  for (const write of ada.refusedWrites.current) await write.retry();
+  await cluster.pass(1_000);
+  expect([...(await valuesAt(member))].sort()).toEqual(["later", "refused"]);
+  expect((await counts.get("n")).value?.total).toBe(11);
+});
+
+test.each(["revoked", "expired", "limit"])("a write is kept when it is refused as %s", async (reason) => {
+  const { member, cluster, issue, setRole, disconnect, reconnect } = await guestRoom();
+  const guest = await cluster.add({ grant: await issue(reason === "expired" ? { expiresMs: 20_000 } : {}) });
+  await disconnect();
+  await notes(guest).put("a", "mine");
+  if (reason === "revoked") await member.revoke({ person: guest.status.person! });
+  if (reason === "limit") await setRole({ ...WRITER, limits: { valueBytes: 2 } });
+  await reconnect();
+  expect(guest.refusedWrites.current).toMatchObject([{ value: "mine", error: denied(reason) }]);
+  expect([guest.unspread.current, await valuesAt(member)]).toEqual([0, []]);
+  await expect(notes(guest).put("b", "more")).rejects.toMatchObject(denied(reason));
+});
+
+test("a write that was stored before the role changed is not refused, although its acknowledgement was lost", async () => {
+  const { ada, member, cluster, setRole, reconnect } = await guestRoom();
+  const stop = member.on("trace", ({ note }) => void (note.what === "minted" && cluster.cut([0], [1])));
+  expect(await notes(ada).put("a", "mine")).toMatchObject({ local: true });
+  stop();
+  await cluster.pass(20_000);
+  await setRole(READER);
+  await reconnect();
+  expect([backlog(ada), await valuesAt(member)]).toEqual([NONE, ["mine"]]);
+});
+
+test("writes wait while the grant has expired and the login is down, and arrive once it renews", async () => {
+  const { member, cluster, issue } = await guestRoom();
+  let isDown = false;
+  const login = () => (isDown ? Promise.reject(new Error("offline")) : issue({ user: "ada", expiresMs: 20_000 }));
+  const guest = await cluster.add({ grant: login });
+  isDown = true;
+  await cluster.pass(25_000);
+  expect(guest.status.guest?.access).toBe("expired");
+  await notes(guest).put("a", "mine");
+  await cluster.pass(40_000);
+  expect(backlog(guest)).toEqual({ waiting: 1, refused: 0 });
+  isDown = false;
+  await cluster.pass(70_000);
+  expect([backlog(guest), await valuesAt(member)]).toEqual([NONE, ["mine"]]);
+});
+
+test("tabs with a read-only or an expired link leave a write to the link that made it", async () => {
+  const { ada, member, cluster, issue, disconnect, reconnect } = await guestRoom();
+  await member.setRole("reader", READER);
+  const reader = await cluster.add({ grant: await issue({ role: "reader" }), sameBrowserAs: 1 });
+  const expired = await cluster.add({ grant: await issue({ expiresMs: 20_000 }), sameBrowserAs: 1 });
+  await disconnect();
+  await notes(ada).put("a", "mine");
+  await ada.close();
+  await reconnect(60_000);
+  expect([expired.status.guest?.access, backlog(reader)]).toEqual(["expired", { waiting: 1, refused: 0 }]);
+  await cluster.restart(1);
+  await cluster.pass(1_000);
+  expect([backlog(reader), await valuesAt(member)]).toEqual([NONE, ["mine"]]);
+});
+
+test("a write is refused if its login now issues a role that does not allow it", async () => {
+  const { member, cluster, issue, disconnect, reconnect } = await guestRoom();
+  await member.setRole("reader", READER);
+  let role = "pupil";
+  const guest = await cluster.add({ grant: () => issue({ user: "ada", role }) });
+  await disconnect();
+  await notes(guest).put("a", "mine");
+  role = "reader";
+  const again = await cluster.restart(2);
+  await reconnect(60_000);
+  expect(backlog(again)).toEqual({ waiting: 0, refused: 1 });
+});
