@@ -22,8 +22,8 @@ import { intervalMs, trySend } from "./bindings/guest-traffic.ts";
 import { throttle } from "./bindings/throttle.ts";
 import { fromBase64, toBase64 } from "./bindings/yjs/base64.ts";
 import { SharedAwareness } from "./bindings/yjs/shared-awareness.ts";
-import { StoredDocument, mergeAll, reportUnexpected } from "./bindings/yjs/stored-document.ts";
-import { assertValidUpdate } from "./bindings/yjs/valid-update.ts";
+import { StoredDocument, reportUnexpected } from "./bindings/yjs/stored-document.ts";
+import { applyUntrusted, assertValidUpdate, mergeAll } from "./bindings/yjs/updates.ts";
 
 const SEND_MS: Millis = 25;
 const SAVE_MS: Millis = 200;
@@ -130,8 +130,8 @@ export class TabringProvider {
     const before = doc.store.clients.size > 0 ? Y.encodeStateAsUpdate(doc) : undefined;
     doc.on("update", this.#onUpdate);
     doc.on("destroy", this.destroy);
-    this.#channel.on((text) => this.#onReceived(text), { onError: this.#onError });
-    this.#stored = new StoredDocument(store, host, { name, gc: doc.gc, ended }, (update) => this.#apply(update));
+    this.#channel.on((text, _, author) => this.#onReceived(text, author !== undefined), { onError: this.#onError });
+    this.#stored = new StoredDocument(store, host, { name, gc: doc.gc, ended }, (...given) => this.#apply(...given));
     this.synced = this.#stored.load();
     const loaded = this.synced.catch(reportUnexpected);
     if (before !== undefined) {
@@ -230,7 +230,7 @@ export class TabringProvider {
     this.#saveSoon();
   }
 
-  #onReceived(text: string): void {
+  #onReceived(text: string, isUntrusted: boolean): void {
     let update: Uint8Array;
     try {
       update = fromBase64(text);
@@ -238,9 +238,10 @@ export class TabringProvider {
     } catch (error) {
       return warnAside(`$yjs/${this.#name}: one message`, error);
     }
+    // Adopting an update that cannot be applied would make it part of this page's own piece.
+    if (!this.#apply([update], isUntrusted)) return;
     if (this.#foreign.size === 0) this.#adoptLater([update]);
     this.#foreign.add(update);
-    this.#apply(update);
   }
 
   /** Saves these updates later if the store still lacks them, because their author may close its page before saving. */
@@ -254,9 +255,13 @@ export class TabringProvider {
     });
   }
 
-  #apply(update: Uint8Array): void {
+  /** Returns false if applying a guest's update has failed. */
+  #apply(updates: readonly Uint8Array[], isUntrusted: boolean): boolean {
+    if (this.#ended.signal.aborted) return true;
+    if (isUntrusted) return applyUntrusted(this.doc, updates, `$yjs/${this.#name}`, this);
     // The document's observers run within this call, and may throw.
-    if (!this.#ended.signal.aborted) callAside(() => Y.applyUpdate(this.doc, update, this));
+    callAside(() => Y.applyUpdate(this.doc, mergeAll(updates), this));
+    return true;
   }
 
   #send(): void {

@@ -17,7 +17,7 @@ import { pause } from "../../store/buckets/kept-requests.ts";
 import { type Millis, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { reportAside, warnAside } from "../../store/live.ts";
-import { assertValidUpdate } from "./valid-update.ts";
+import { applyUntrusted, assertValidUpdate, mergeAll } from "./updates.ts";
 
 const PIECE_BYTES = 8_192;
 const PART_BYTES = 262_144;
@@ -29,6 +29,10 @@ const COMPACT_FROM_PIECES = 32;
 const RETRY_MS: Millis = 1_000;
 
 type Part = Pick<Entry<Uint8Array>, "key" | "value" | "author" | "local"> & { readonly conflict?: boolean };
+type OnUpdates = (updates: readonly Uint8Array[], isUntrusted: boolean) => void;
+
+/** A value that was merged from siblings has no single author. */
+const mayBeFromGuest = ({ author, conflict }: Part): boolean => author !== undefined || conflict === true;
 
 const PIECES: BucketOptions<Uint8Array> = {
   codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
@@ -43,7 +47,7 @@ export class StoredDocument {
   readonly #bucket: Bucket<Uint8Array>;
   readonly #prefix: string;
   readonly #ended: AbortSignal;
-  readonly #onUpdate: (update: Uint8Array) => void;
+  readonly #onUpdate: OnUpdates;
   /** The content that the store is known to have. */
   readonly #stored: Y.Doc;
   readonly #applied = new WeakSet<Part>();
@@ -54,13 +58,15 @@ export class StoredDocument {
   #pieces: readonly (readonly Part[])[] = [];
   #open: { readonly id: string; readonly update: Uint8Array; readonly context: Context } | undefined;
   #isCompacting = false;
+  /** Set if a piece could not be applied. `#stored` may then lack content, so compaction would lose it. */
+  #isIncomplete = false;
 
   /** `onUpdate` receives the stored content, and anything that others store later, until `ended` aborts. */
   constructor(
     store: Store,
     host: ExtensionHost,
     { name, gc, ended }: { readonly name: string; readonly gc: boolean; readonly ended: AbortSignal },
-    onUpdate: (update: Uint8Array) => void,
+    onUpdate: OnUpdates,
   ) {
     this.#store = store;
     this.#host = host;
@@ -164,7 +170,7 @@ export class StoredDocument {
       } catch (cause) {
         const key = `$yjs/${piece[0]!.key}`;
         const error = new SyntaxError(`${key} is not a Yjs update. It was skipped, not deleted.`, { cause });
-        if (piece.some(({ author, conflict }) => author !== undefined || conflict)) warnAside(key, error);
+        if (piece.some(mayBeFromGuest)) warnAside(key, error);
         else reportAside(error);
         return false;
       }
@@ -172,9 +178,11 @@ export class StoredDocument {
       return true;
     });
     if (updates.length === 0) return valid;
-    const update = mergeAll(updates);
-    Y.applyUpdate(this.#stored, update);
-    this.#onUpdate(update);
+    const isUntrusted = valid.some((piece) => piece.some(mayBeFromGuest));
+    const batch = isUntrusted ? updates : [mergeAll(updates)];
+    if (!isUntrusted) Y.applyUpdate(this.#stored, batch[0]!);
+    else if (!applyUntrusted(this.#stored, batch, `$yjs/${this.#prefix}`)) this.#isIncomplete = true;
+    this.#onUpdate(batch, isUntrusted);
     return valid;
   }
 
@@ -202,6 +210,7 @@ export class StoredDocument {
 
   /** A large document is rewritten only when enough has been added to justify the cost. */
   #isWorthCompacting(): boolean {
+    if (this.#isIncomplete) return false;
     const sizes = this.#pieces.map(bytesOf).sort((a, b) => b - a);
     const [largest = 0, ...others] = sizes;
     const rest = others.reduce((sum, size) => sum + size, 0);
@@ -222,14 +231,14 @@ export class StoredDocument {
     const isGuest = this.#host.guest() !== undefined;
     const bucket = isGuest ? this.#strictBucket() : this.#bucket;
     const read: (Part & { readonly context: Context })[] = [];
-    for (const part of this.#pieces.flat()) {
-      const { key } = part;
+    for (const { key } of this.#pieces.flat()) {
       const get = () => bucket.get(key);
-      const { value, context } = await (isGuest ? this.#retry(get, this.#ended) : get());
-      if (value !== undefined) read.push({ ...part, value, context });
+      const { value, context, siblings } = await (isGuest ? this.#retry(get, this.#ended) : get());
+      const author = siblings.find((sibling) => sibling.author !== undefined)?.author;
+      if (value !== undefined) read.push({ key, value, context, ...(author !== undefined && { author }) });
     }
     const replaced = this.#apply(wholePieces(read));
-    if (replaced.length < 2) return;
+    if (replaced.length < 2 || this.#isIncomplete) return;
     const { reached } = await this.#write(bucket, this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
     if (!this.#isSafe(reached)) return;
     for (const { key, context } of replaced.flat()) await this.#retry(() => bucket.delete(key, { context }));
@@ -280,11 +289,4 @@ function joined(piece: readonly Part[]): Uint8Array {
     at += value.length;
   }
   return update;
-}
-
-/** Merges by halves, because `mergeUpdates` takes quadratic time in the number of updates. */
-export function mergeAll(updates: readonly Uint8Array[]): Uint8Array {
-  if (updates.length <= 16) return Y.mergeUpdates([...updates]);
-  const half = updates.length >> 1;
-  return Y.mergeUpdates([mergeAll(updates.slice(0, half)), mergeAll(updates.slice(half))]);
 }
