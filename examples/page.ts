@@ -1,4 +1,4 @@
-/** Shared by the five example pages: styles, key generation, error display, and the footer with the invite. */
+/** Shared by the example pages: styles, key generation, error display, and the footer with the invite. */
 
 import { generate } from "lean-qr";
 import { inviteLink, type Store } from "tabring";

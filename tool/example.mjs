@@ -1,4 +1,4 @@
-/** `npm run example NAME`: serves an application from `examples/` with Vite. Arguments after `--` go to Vite. */
+/** `npm run example NAME`: serves an application from `examples/` with Vite or its own server, passing on flags. */
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -19,8 +19,13 @@ if (!names.includes(name)) {
 await installPackages();
 await import("./package/build-package.mjs");
 
-// Run Vite in this process, so that it receives Ctrl-C directly and only once.
-const vite = join(root, "node_modules", "vite", "bin", "vite.js");
+// Run the server in this process, so that it receives Ctrl-C directly and only once.
 process.chdir(join(examples, name));
-process.argv = [process.execPath, vite, "--config", "../vite.config.ts", ...flags];
-await import(pathToFileURL(vite).href);
+const hasOwnServer = existsSync("server.ts");
+const program = hasOwnServer ? join(examples, name, "server.ts") : join(root, "node_modules", "vite", "bin", "vite.js");
+if (hasOwnServer) {
+  await (await import("vite")).build({ configFile: "../vite.config.ts", logLevel: "error" });
+  (await import("tsx/esm/api")).register();
+}
+process.argv = [process.execPath, program, ...(hasOwnServer ? [] : ["--config", "../vite.config.ts"]), ...flags];
+await import(pathToFileURL(program).href);

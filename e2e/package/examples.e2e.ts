@@ -1,7 +1,10 @@
-/** Runs four of the examples, each on a laptop and on a phone that connects over plain HTTP. */
+/** Runs five of the examples, each on a laptop and on a phone that connects over plain HTTP. */
 
+import { cpSync, mkdtempSync } from "node:fs";
+import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { expectOnline, test } from "./fixtures.ts";
+import { outside } from "./folders.ts";
 
 const press = (page: Page, name: string) => page.getByRole("button", { name }).click();
 
@@ -75,4 +78,39 @@ test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ se
   await press(ada, "Three");
   await expect(teacher.getByRole("listitem")).toHaveText(["One: 0", "Two: 0", "Three: 1"]);
   await expectOnline([teacher], 2);
+});
+
+test("login: a user is one person on two devices, and writes only their own plan", async ({ npx, open }) => {
+  const folder = mkdtempSync(outside("tarball", "login-"));
+  cpSync(outside("tarball", "site/examples/login"), join(folder, "dist"), { recursive: true });
+  const { invite: address } = await npx(folder, process.execPath, outside("tarball", "login-server.js"), "--port", "0");
+  const signIn = async (device: string, name: string, password: string) => {
+    const page = await open(address, device);
+    await page.getByLabel("Name").fill(name);
+    await page.getByLabel("Password").fill(password);
+    await press(page, "Sign in");
+    return page;
+  };
+  const save = async (page: Page, plan: string) => {
+    await page.getByLabel("Your plan").fill(plan);
+    await press(page, "Save");
+  };
+  await expect((await signIn("tablet", "Ada", "bridge")).getByText("Wrong name or password")).toBeVisible();
+  const [ada, bob] = [await signIn("laptop", "Ada", "engine"), await signIn("tablet", "Bob", "bridge")];
+  await save(ada, "Write");
+  await expect(bob.getByRole("listitem")).toHaveText(["Ada: Write"]);
+  const phone = await signIn("phone", "Ada", "engine");
+  await expect(phone.getByRole("listitem")).toHaveText(["Ada: Write"]);
+  await save(phone, "Test");
+  await expect(bob.getByRole("listitem")).toHaveText(["Ada: Test"]);
+
+  const key = `red/${await ada.evaluate(() => window.store.status.person)}`;
+  await expect(bob.evaluate((at) => window.store.bucket("plans").put(at, "Nap"), key)).rejects.toThrow("may not write");
+  await press(bob, "Sign out");
+  await expect(bob.getByLabel("Password")).toBeVisible();
+  const cyd = await signIn("tablet", "Cyd", "circus");
+  await save(cyd, "Juggle");
+  await expect(cyd.getByRole("listitem")).toHaveText(["Cyd: Juggle"]);
+  await expectOnline([cyd], 1);
+  await expect(cyd.evaluate((at) => window.store.bucket("plans").get(at), key)).rejects.toThrow("may not read");
 });

@@ -19,13 +19,13 @@ declare global {
 const PLAIN_HOST = "laptop.test";
 
 export interface Program {
-  /** The first invite link that the program printed. */
+  /** The first invite link, or sign-in address, that the program printed. */
   readonly invite: string;
   stop(): Promise<void>;
 }
 
 interface Fixtures {
-  /** Runs an installed program until the test ends. */
+  /** Runs an installed program, or `process.execPath`, until the test ends. */
   npx: (folder: string, ...args: string[]) => Promise<Program>;
   /** Serves a built example with `npx tabring --keep`. All calls within a test share one data folder. */
   serve: (example: string) => Promise<Program>;
@@ -45,7 +45,8 @@ export const test = base.extend<Fixtures>({
     const stops: (() => Promise<void>)[] = [];
     await use(async (cwd, ...args) => {
       // npx starts the program through a shell, so the signal must go to the whole process group.
-      const child = spawn("npx", ["--no", "--", ...args], { cwd, env: USER_ENV, detached: true });
+      const [command, ...rest] = args[0] === process.execPath ? args : ["npx", "--no", "--", ...args];
+      const child = spawn(command!, rest, { cwd, env: USER_ENV, detached: true });
       let running = true;
       const interrupt = (): void => void (running && process.kill(-child.pid!, "SIGINT"));
       process.once("exit", interrupt);
@@ -59,7 +60,7 @@ export const test = base.extend<Fixtures>({
       return new Promise((resolve, reject) => {
         for (const stream of [child.stdout, child.stderr])
           stream.setEncoding("utf8").on("data", (text: string) => {
-            const invite = /(http\S+secret=\S+)\s/.exec((output += text))?.[1];
+            const invite = /(http\S+secret=\S+|(?<=Sign in at )\S+)\s/.exec((output += text))?.[1];
             if (invite !== undefined) resolve({ invite, stop });
           });
         closed.then(() => reject(new Error(`npx ${args.join(" ")} exited with this output:\n${output}`)), reject);
