@@ -52,7 +52,15 @@ test("a member loads the handshake at the first hello of a guest, and again only
   expect(load).toHaveBeenCalledTimes(2);
 });
 
-test("handshakes begin at the limited rate and in order, and those that would time out are refused", async () => {
+test("a handshake survives code that takes eight seconds to load", async () => {
+  const { clock, load, story, connect } = member();
+  load.mockReturnValueOnce(new Promise((resolve) => void clock.after(8_000, () => resolve(proofCode))));
+  connect("a");
+  await clock.pass(8_001);
+  expect(story).toEqual(["a"]);
+});
+
+test("handshakes begin at the limited rate and in order, and those beyond the queue are refused", async () => {
   const { clock, story, connect } = member();
   for (const name of "abcdefghijk") connect(name);
   await clock.pass(1);

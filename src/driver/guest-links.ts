@@ -41,7 +41,7 @@ export interface GuestLinkLimits {
 }
 
 const TAB_LIMITS: GuestLinkLimits = { handshakesPerSecond: 16, heldBytesMax: 32 * 1_048_576 };
-/** A handshake that waited longer would time out anyway. */
+/** Well below the handshake's timeout, so that a busy member does not begin handshakes that it cannot finish. */
 const QUEUE_SECONDS_MAX = 4;
 const EPHEMERAL_KEY_BYTES = 32;
 

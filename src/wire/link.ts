@@ -46,6 +46,8 @@ export const LOW_WATER_BYTES = 32_768;
 
 /** How long the handshake may take. */
 export const HANDSHAKE_MS_MAX = 5_000;
+/** A guest's handshake may first have to wait for its code to load, and for its turn among other guests. */
+const GUEST_HANDSHAKE_MS_MAX = 10_000;
 /**
  * If the peer has been quiet for this long, the next data frame also carries a ping. The pings of the node's failure
  * detector thus serve as the link's heartbeat, and a request on a dead link is noticed promptly.
@@ -124,7 +126,7 @@ export class Link {
     this.#ready = [this.#handshake.hello];
     this.#now = options.now;
     this.#heardAt = options.now;
-    this.#handshakeUntil = options.now + HANDSHAKE_MS_MAX;
+    this.#handshakeUntil = options.now + (options.guestProof === undefined ? HANDSHAKE_MS_MAX : GUEST_HANDSHAKE_MS_MAX);
   }
 
   get state(): LinkState {
