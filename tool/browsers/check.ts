@@ -10,6 +10,7 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   "Symbol.asyncDispose": "It only names a method, which nothing calls in a browser without `await using`.",
   "RegExp.escape": "Yjs's library lib0 has a fallback.",
   ".createPolicy()": "Svelte calls it only where the browser has Trusted Types.",
+  ".getPublicKey()": "This is a function of @noble/curves, not the Web Crypto method of the same name.",
   "CSS color-mix": "It tints backgrounds in the lab, whose borders carry the same information.",
   "CSS container": "It enlarges the labels of a narrow chart.",
   "CSS container-type": "It enlarges the labels of a narrow chart.",

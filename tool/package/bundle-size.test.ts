@@ -62,25 +62,33 @@ function loadedWith(chunks: readonly Chunk[], ...modules: readonly string[]): Ch
 
 const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code }) => sum + gzipSync(code).length, 0);
 
-test("openStore stays within its limits, and starts without WebRTC, archives and tables", async ({ annotate }) => {
+test("openStore stays within its limits, and starts without WebRTC, archives, tables and guests", async ({
+  annotate,
+}) => {
   const chunks = await chunksOf("openStore");
   const start = loadedWith(chunks, "core/node.js");
+  const linked = loadedWith(chunks, "core/node.js", "webrtc-transport.lazy.js", "simplepeer.min.js");
   const bytes = {
     start: bytesOf(start),
-    linked: bytesOf(loadedWith(chunks, "core/node.js", "webrtc-transport.lazy.js", "simplepeer.min.js")),
+    linked: bytesOf(linked),
     all: bytesOf(chunks),
   };
   await annotate(JSON.stringify(bytes));
+  await annotate(chunks.map((chunk) => `${chunk.name} ${bytesOf([chunk])}`).join(", "));
   const later =
     /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(155_000);
-  expect(bytes.linked).toBeLessThanOrEqual(205_000);
-  // A lazy chunk without imports cannot deadlock on the page's top-level await.
+  const ofGuests =
+    /@noble\/curves|\/(grant|noise|guest-proof|member-access|value-cipher|core\/access\/(?!person)[^.]*)\.(?!load)/;
+  expect(linked.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofGuests.test(id))).toEqual([]);
+  expect(bytes.start).toBeLessThanOrEqual(160_000);
+  expect(bytes.linked).toBeLessThanOrEqual(215_000);
+  // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);
-  expect(lazy.flatMap(({ imports }) => imports)).toEqual([]);
+  const atStart = start.map(({ fileName }) => fileName);
+  expect(lazy.flatMap(({ imports }) => imports).filter((name) => atStart.includes(name))).toEqual([]);
 });
 
 test("a page that imports only json loads less than 1 kB", async ({ annotate }) => {

@@ -36,7 +36,7 @@ export function redirectDynamicImports(sources: Sources, { path, nodes }: Source
   return calls.map((call, i) => {
     const entry = importOf(call, path)!;
     edits.update(call.start, call.end, `load$${i}()`);
-    edits.append(`import { load as load$${i} } from ${specifier(path, withSuffix(entry, "load"))};\n`);
+    edits.append(`import load$${i} from ${specifier(path, withSuffix(entry, "load"))};\n`);
     return entry;
   });
 }
@@ -82,7 +82,7 @@ export async function buildLazyChunk(
   edits.trim().prepend([...packageImports, `export default (${parameters}) => {\n`].join("\n"));
   edits.append(`\nreturn { ${returned.join(", ")} };\n};`);
   const imported = `import(${specifier(path, chunk)})`;
-  const load = `export const load = () => ${imported}.then((lazy$) => lazy$.default(${parameters}));`;
+  const load = `export default () => ${imported}.then((lazy$) => lazy$.default(${parameters}));`;
   return [
     [withSuffix(path, "load"), generated([...loaderImports, load].join("\n"))],
     [chunk, withEdits(bundled, edits)],
