@@ -51,6 +51,11 @@ export class AnswerChecker {
     }
   }
 
+  /** Records a request that was sent over the node's link without a step of the node. */
+  onForged(node: NodeId, request: RequestId): void {
+    this.#sent.get(node)?.requests.add(request);
+  }
+
   #checkReply(node: NodeId, request: RequestId): void {
     const id = `${node} ${request}`;
     if (this.#answered.has(id))

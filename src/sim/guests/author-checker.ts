@@ -106,8 +106,8 @@ export class AuthorChecker {
           throw new InvariantViolation("guest-claims", `${stores} a guest's version of ${key} with a future timestamp`);
       }
     for (const { actor, counter } of set.clock)
-      if (counter > (this.#minted.get(`${key} ${actor}`) ?? 0))
-        throw new InvariantViolation("guest-claims", `${stores} a clock of ${key} with a dot that no node minted`);
+      if (!Number.isSafeInteger(counter) || counter > (this.#minted.get(`${key} ${actor}`) ?? 0))
+        throw new InvariantViolation("guest-claims", `${stores} a clock of ${key} with an invalid or unminted dot`);
   }
 
   /** A guest must not hide a broadcast from some members, so its member may mark only real recipients as covered. */

@@ -15,7 +15,8 @@ export class RawLinks {
   readonly #world: Simulator;
   /** The epoch that each member last announced to each guest. */
   readonly #epochs = new Map<string, Epoch>();
-  #requests = 0;
+  /** Forged requests have ids far above those of the guest's own node. */
+  #requests = 2 ** 40;
 
   constructor(world: Simulator) {
     this.#world = world;

@@ -36,6 +36,8 @@ export interface Mutant extends Patch {
   readonly scenario?: string;
   /** It needs seeds with tables. This one catches it, and is tried first. */
   readonly tableSeed?: number;
+  /** It needs seeds with guests. This one catches it, and is tried first. */
+  readonly guestSeed?: number;
   /** Further patches, if the mistake affects several places. */
   readonly also?: readonly Patch[];
 }

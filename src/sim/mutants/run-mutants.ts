@@ -1,12 +1,12 @@
 /**
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
- * `[--tables]`
+ * `[--tables] [--guests]`
  *
  * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
  * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
- * `--tables` runs only the mutants of tables, each of which names its scenario or its seed.
+ * `--tables` and `--guests` run only the mutants of that topic, each of which names its scenario or its seed.
  *
  * The unchanged source runs first, with `control` seeds, and later with every seed that caught a mutant. If
  * such a seed fails anyway, it proves nothing: the search continues after it, and the exit code is 1.
@@ -14,6 +14,7 @@
 
 import { availableParallelism } from "node:os";
 import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
+import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import type { Mutant } from "./mutants.ts";
@@ -39,9 +40,9 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
 
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
-    "[--tables]",
+    "[--tables] [--guests]",
   process.argv.slice(2),
-  { flags: ["json", "tables"], values: ["first", "seeds-max", "jobs", "control", "only"] },
+  { flags: ["json", "tables", "guests"], values: ["first", "seeds-max", "jobs", "control", "only"] },
 );
 const isJson = line.has("json");
 const firstSeed = line.number("first", 1) ?? 1;
@@ -74,7 +75,7 @@ function passesAnyway(seed: number, flags: readonly string[]): Promise<boolean> 
   return passes;
 }
 
-async function hunt({ name, trap, theme, scenario, tableSeed }: Mutant): Promise<Finding> {
+async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed }: Mutant): Promise<Finding> {
   const { first, step } = theme === undefined ? { first: firstSeed, step: 1 } : seedsOfTheme(theme, firstSeed);
   const startedAt = performance.now();
   const finding = (seeds: number, failed: FailedSeed | undefined, message: string | undefined): Finding => ({
@@ -100,9 +101,14 @@ async function hunt({ name, trap, theme, scenario, tableSeed }: Mutant): Promise
         return finding(0, undefined, `the unchanged source fails it too: ${firstLine(unfit.message)}`);
       return finding(0, failed, failed && firstLine(failed.message));
     }
-    const flags = tableSeed === undefined ? [] : ["--tables"];
-    const usual = quickFirst(first, seedsMax, step);
-    const order = tableSeed === undefined ? usual : [tableSeed, ...usual].slice(0, seedsMax);
+    const flags = tableSeed !== undefined ? ["--tables"] : guestSeed !== undefined ? ["--guests"] : [];
+    const known = tableSeed ?? guestSeed;
+    // All seeds with guests are quick.
+    const usual =
+      guestSeed === undefined
+        ? quickFirst(first, seedsMax, step)
+        : Array.from({ length: seedsMax }, (_, i) => first + i);
+    const order = known === undefined ? usual : [known, ...usual].slice(0, seedsMax);
     while (seeds < seedsMax) {
       const report = await runSeeds(mutantNamed(name), [...order.slice(seeds).map(String), ...flags]);
       seeds += report.seeds;
@@ -138,12 +144,15 @@ function row({ name, scenario, caught, seeds, seed, invariant, message, seconds 
   );
 }
 
-const control = line.has("tables") ? [] : quickFirst(firstSeed, controlSeeds);
+const ofTopics = [
+  ...(line.has("tables") ? [...tableMutants, ...itemMutants, ...historyMutants] : []),
+  ...(line.has("guests") ? guestMutants : []),
+];
+const control = ofTopics.length > 0 ? [] : quickFirst(firstSeed, controlSeeds);
 const unfit = (await runSeeds(undefined, ["--each", ...control.map(String)])).failed;
 for (const { seed, message } of unfit) noteUnfit(seed, message);
 if (unfit.length > 0) process.exit(1);
-const hunted =
-  chosen.length > 0 ? chosen : line.has("tables") ? [...tableMutants, ...itemMutants, ...historyMutants] : mutants;
+const hunted = chosen.length > 0 ? chosen : ofTopics.length > 0 ? ofTopics : mutants;
 const findings: Finding[] = [];
 // All workers take the next mutant from one queue.
 const queue = hunted.entries();

@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
 import { dormancyMutants } from "./dormancy-mutants.ts";
+import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
@@ -33,6 +34,7 @@ export const mutants = [
   ...itemMutants,
   ...historyMutants,
   ...linkMutants,
+  ...guestMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

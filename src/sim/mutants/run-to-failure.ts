@@ -1,6 +1,6 @@
 /**
  * `tsx run-to-failure.ts SEED...`, `--each SEED...` or `--scenario NAME`; `run-mutants.ts` starts it
- * in mutated trees. `--tables` after the seeds runs them with tables.
+ * in mutated trees. `--tables` after the seeds runs them with tables, and `--guests` with guests.
  *
  * Runs seeds until one fails or, with `--each`, all of the given ones. Prints one line of JSON: the number of
  * seeds that ran, and those that failed. A scenario counts as seed 0 and fails if one of its checks or an
@@ -8,8 +8,9 @@
  */
 
 import { readFileSync } from "node:fs";
+import { type AnySeedOptions, runAnySeed } from "../any-seed.ts";
 import { runScenario } from "../scenarios/scenario.ts";
-import { HARNESS, runSeed } from "../swarm.ts";
+import { HARNESS } from "../swarm.ts";
 
 export interface FailedSeed {
   readonly seed: number;
@@ -23,9 +24,9 @@ export interface SeedsReport {
 }
 
 /** An exception of the harness also counts as a failure: its assertions check the contract between node and host. */
-function failureOf(seed: number, hasTables: boolean): FailedSeed | undefined {
+function failureOf(seed: number, options: AnySeedOptions): FailedSeed | undefined {
   try {
-    const { failure } = runSeed(seed, { tables: hasTables ? "sound-clocks" : undefined });
+    const { failure } = runAnySeed(seed, options);
     return failure === undefined ? undefined : { seed, ...failure };
   } catch (error) {
     return {
@@ -45,8 +46,11 @@ function failureOfScenario(name: string): FailedSeed | undefined {
   }
 }
 
-const hasTables = process.argv.includes("--tables");
-const words = process.argv.slice(2).filter((word) => word !== "--tables");
+const mode: AnySeedOptions = {
+  tables: process.argv.includes("--tables") ? "sound-clocks" : undefined,
+  guests: process.argv.includes("--guests"),
+};
+const words = process.argv.slice(2).filter((word) => word !== "--tables" && word !== "--guests");
 const [scenario] = words[0] === "--scenario" ? words.slice(1) : [];
 const each = words[0] === "--each";
 const seeds = scenario !== undefined ? [0] : words.slice(each ? 1 : 0).map(Number);
@@ -54,7 +58,7 @@ const failed: FailedSeed[] = [];
 let run = 0;
 for (const seed of seeds) {
   run++;
-  const failure = scenario === undefined ? failureOf(seed, hasTables) : failureOfScenario(scenario);
+  const failure = scenario === undefined ? failureOf(seed, mode) : failureOfScenario(scenario);
   if (failure === undefined) continue;
   failed.push(failure);
   if (!each) break;

@@ -76,6 +76,7 @@ export class ScenarioChecks {
     if (subject === "owners" || subject === "counted" || subject === "joining" || subject === "fallbacks")
       return this.#list(rest[0] as Key)[subject];
     if (subject === "verdicts") return this.#cluster.notes.get("dormant") ?? 0;
+    if (subject === "handed-on") return this.#cluster.notes.get(subject) ?? 0;
     if (subject === "load") return this.load[rest[0] ?? ""] ?? "nothing";
     if (subject === "copies") return this.#copies(rest[0] as Key, rest[1] ?? "");
     const node = this.#cluster.node(subject);
@@ -98,6 +99,10 @@ export class ScenarioChecks {
       }
       case "answer":
         return this.#clients.answerAt(node);
+      case "standing": {
+        const standing = this.#world.standingOf(node);
+        return standing?.type === "refused" ? standing.why : (standing?.type ?? "none");
+      }
       case "bucket": {
         const entry = bucketNamed(view?.buckets ?? [], word ?? "");
         return entry === undefined ? "nothing" : formatBucket(entry.properties);

@@ -5,6 +5,7 @@
 
 import { Prng } from "../../base/prng.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import { operationPrefix, personIn } from "../../core/access/person.ts";
 import { type BucketPolicy, bucketNameOf } from "../../core/membership/buckets.ts";
 import { isBeyond } from "../../core/follow/followed.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
@@ -75,7 +76,7 @@ export class ScenarioClients {
         continue;
       }
       const bytes = value === undefined ? null : utf8Encode(times === 1 ? value : value.replace("#", String(i)));
-      this.#sendRequest(node, rest.includes("later"), (done) => this.#write(node, key, bytes, rest, done));
+      this.sendRequest(node, rest.includes("later"), (done) => this.#write(node, key, bytes, rest, done));
     }
   }
 
@@ -110,7 +111,7 @@ export class ScenarioClients {
   get(node: NodeId, key: Key, words: readonly string[]): DvvSet | undefined {
     let set: DvvSet | undefined;
     const numbers = numbersOf(words);
-    this.#sendRequest(node, words.includes("later"), (done) =>
+    this.sendRequest(node, words.includes("later"), (done) =>
       this.#world.get(node, key, { r: numbers.get("r"), pr: numbers.get("pr") }, (result) => {
         done(result);
         if (result?.outcome !== "got") return;
@@ -127,7 +128,7 @@ export class ScenarioClients {
   }
 
   /** Sends a request and, unless `later`, waits for the reply. */
-  #sendRequest(node: NodeId, later: boolean, ask: (done: (result: ClientResult | undefined) => void) => void): void {
+  sendRequest(node: NodeId, later: boolean, ask: (done: (result: ClientResult | undefined) => void) => void): void {
     this.awaitAnswer(node, later, (answer) =>
       ask((result) => {
         if (result === undefined) answer("none", "no answer");
@@ -167,8 +168,7 @@ export class ScenarioClients {
   ): void {
     const base = this.#baseOf(node, key, words);
     const name = words.find((word) => word.startsWith("op="));
-    const operation =
-      (name === undefined ? undefined : this.#operations.get(name)) ?? (this.#prng.hex(16) as OperationId);
+    const operation = (name === undefined ? undefined : this.#operations.get(name)) ?? this.#newOperation(node);
     if (name !== undefined) this.#operations.set(name, operation);
     const history = this.#cluster.history.of(key);
     const put =
@@ -200,6 +200,11 @@ export class ScenarioClients {
       seen.add(put.index);
       this.#put.set(`${node} ${key}`, { context: result.clock, seen, prefer: undefined });
     });
+  }
+
+  #newOperation(node: NodeId): OperationId {
+    const prefix = operationPrefix(personIn(node) ?? "");
+    return (prefix + this.#prng.hex(16).slice(prefix.length)) as OperationId;
   }
 
   /** The context selected by `seen` or `own`; undefined for a put without a context. */

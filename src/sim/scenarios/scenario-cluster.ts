@@ -14,7 +14,8 @@ import {
 } from "../../core/protocol/config.ts";
 import type { Effect, Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { CoordinatePut } from "../../core/protocol/message.ts";
 import type { View } from "../../core/membership/membership.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { AnswerChecker } from "../checkers/answer-checker.ts";
@@ -31,7 +32,9 @@ import { History } from "../clients/client-history.ts";
 import { isSessionKey } from "../clients/workload.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
+import { AccessCheckers } from "../guests/access-checkers.ts";
 import { GroupChecker } from "../tables/group-checker.ts";
+import type { HostOptions, Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
@@ -54,6 +57,11 @@ export class ScenarioCluster {
   readonly heard: { readonly node: NodeId; readonly text: string }[] = [];
   /** How often each kind of trace event was emitted. */
   readonly notes = new Map<Note["what"], number>();
+  /** The keys of forged puts, which are not in the history. */
+  readonly #contested = new Set<Key>();
+  /** Undefined unless the cluster has the option `guests=1`. */
+  readonly access: AccessCheckers | undefined;
+  afterStep: Observer["stepped"];
   readonly #shortcuts: ShortcutChecker;
   readonly #dormancy: DormancyChecker;
   readonly #links: LinkChecker;
@@ -114,7 +122,8 @@ export class ScenarioCluster {
     });
     this.simulator = simulator;
     this.transcript = new ScenarioTranscript(lines, simulator);
-    this.records = new RecordChecker(simulator, this.history);
+    this.records = new RecordChecker(simulator, this.history, (key) => this.#contested.has(key));
+    if (numbers.get("guests") === 1) this.access = new AccessCheckers(simulator, () => undefined);
     this.durability = new DurabilityChecker(simulator, this.history);
     this.convergence = new ConvergenceChecker(simulator, this.history);
     this.#links = new LinkChecker(simulator);
@@ -177,12 +186,12 @@ export class ScenarioCluster {
     this.nodes.set(name, node);
   }
 
-  light([name = "", via, ...rest]: readonly string[]): void {
+  light([name = "", via, ...rest]: readonly string[], guest?: Pick<HostOptions, "id" | "pass">): void {
     if (!/^[a-z][a-z0-9]{0,15}$/.test(name) || this.nodes.has(name) || via !== "via")
       throw new ScenarioError(`cannot add light client "${name}": expected a valid, unused name followed by "via"`);
     const config = { ...this.#config, linksMax: numbersOf(rest).get("links") ?? this.#config.linksMax };
     const seeds = this.several(rest.filter((word) => !word.includes("=")));
-    this.nodes.set(name, this.simulator.add({ name, id: idOf(name), config, seeds, light: true }));
+    this.nodes.set(name, this.simulator.add({ name, id: idOf(name), config, seeds, light: true, ...guest }));
   }
 
   build(words: readonly string[]): void {
@@ -246,6 +255,12 @@ export class ScenarioCluster {
     this.#answers = new AnswerChecker(this.simulator);
   }
 
+  /** Call this before a forged put is sent. */
+  onForged(guest: NodeId, { key, request }: CoordinatePut): void {
+    this.#contested.add(key);
+    this.#answers.onForged(guest, request);
+  }
+
   /** Crashes these nodes and discards their unflushed commits. */
   cutPower(nodes: readonly NodeId[]): void {
     for (const node of nodes) this.simulator.crash(node);
@@ -260,6 +275,7 @@ export class ScenarioCluster {
     const event = eventEndToEnd(node, received);
     const effects = effectsEndToEnd(made);
     this.#answers.onStep(node, received, effects);
+    this.access?.onStep(node, event, effects);
     this.records.onStep(node, effects);
     this.durability.onStep(node, event, effects);
     this.#shortcuts.onStep(node, event, effects);
@@ -267,6 +283,7 @@ export class ScenarioCluster {
     this.transcript.onStep(node, event, effects);
     this.#dormancy.onStep(node, event, effects);
     this.#tables.onStep(node, event, effects);
+    this.afterStep?.(node, event, effects);
     for (const effect of effects)
       if (effect.kind === "channel-heard") this.heard.push({ node, text: effect.text });
       else if (effect.kind === "note") this.notes.set(effect.note.what, (this.notes.get(effect.note.what) ?? 0) + 1);

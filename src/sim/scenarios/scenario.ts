@@ -8,11 +8,12 @@
 import type { Write } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { parseOptions } from "../shrink.ts";
-import { runSeed } from "../swarm.ts";
+import { runAnySeed } from "../any-seed.ts";
 import type { StorageProfile } from "../world/virtual-storage.ts";
 import { ScenarioChecks } from "./scenario-checks.ts";
 import { ScenarioClients } from "./scenario-clients.ts";
 import { ScenarioCluster } from "./scenario-cluster.ts";
+import { ScenarioGuests } from "./scenario-guests.ts";
 import { runLoad } from "./scenario-load.ts";
 import { ScenarioTables } from "./scenario-tables.ts";
 import { OUTPUT } from "./scenario-transcript.ts";
@@ -60,7 +61,7 @@ function replaySeed(line: string): readonly string[] {
   const seed = Number(number);
   const options = parseOptions(words);
   if (options === undefined) throw new ScenarioError(`seed ${seed}: invalid options "${words.join(" ")}"`);
-  const { failure, shape, actions, acknowledged, transcriptHash, timeline } = runSeed(seed, {
+  const { failure, shape, actions, acknowledged, transcriptHash, timeline } = runAnySeed(seed, {
     ...options,
     trace: true,
   });
@@ -73,6 +74,7 @@ interface Parts {
   readonly cluster: ScenarioCluster;
   readonly clients: ScenarioClients;
   readonly tables: ScenarioTables;
+  readonly guests: ScenarioGuests | undefined;
   readonly checks: ScenarioChecks;
 }
 
@@ -91,7 +93,7 @@ class Scenario {
     const [verb = "", ...rest] = line.split(/\s+/);
     if (verb === "cluster") return this.#begin(rest);
     if (this.#parts === undefined) throw new ScenarioError("there is no cluster yet");
-    const { cluster, clients, tables, checks } = this.#parts;
+    const { cluster, clients, tables, guests, checks } = this.#parts;
     const world = cluster.simulator;
     const commands: Readonly<Record<string, () => void>> = {
       join: () => cluster.join(rest),
@@ -147,14 +149,15 @@ class Scenario {
       check: () => checks.check(rest),
     };
     if (Object.hasOwn(commands, verb)) commands[verb]!();
-    else if (!tables.request(verb, rest)) clients.request(verb, rest);
+    else if (guests?.request(verb, rest) !== true && !tables.request(verb, rest)) clients.request(verb, rest);
   }
 
   #begin(words: readonly string[]): void {
     const cluster = new ScenarioCluster(words, this.#lines);
     const clients = new ScenarioClients(cluster);
     const tables = new ScenarioTables(cluster, clients);
-    this.#parts = { cluster, clients, tables, checks: new ScenarioChecks(cluster, clients, tables) };
+    const guests = cluster.access && new ScenarioGuests(cluster, clients);
+    this.#parts = { cluster, clients, tables, guests, checks: new ScenarioChecks(cluster, clients, tables) };
   }
 }
 
