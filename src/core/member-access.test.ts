@@ -72,8 +72,8 @@ class RawGuest {
   }
 }
 
-function classroom(role: Role = { read: ["p/ada"], write: ["shared/"] }) {
-  const { bench, ids } = cluster(3);
+function classroom(role: Role = { read: ["p/ada"], write: ["shared/"] }, config = {}) {
+  const { bench, ids } = cluster(3, config);
   const [a, b, c] = ids as [NodeId, NodeId, NodeId];
   bench.changeAccess(a, { kind: "set-role", name: "pupil", role });
   return { bench, a, b, c, guest: new RawGuest(bench, b) };
@@ -128,9 +128,24 @@ describe("what a guest claims", () => {
     expect(setOf(bench.get(a, "shared/k")).siblings[0]!.at).toBe(bench.now);
   });
 
-  test("a guest cannot lengthen a clock of 4,096 entries", () => {
+  test("a person with 4,096 entries in a clock cannot add another, but other persons can", () => {
+    const { bench, a, b, guest } = classroom();
+    const clock: Clock = invented(4_095).map((dot) => ({ ...dot, actor: (guest.node + dot.actor.slice(32)) as Actor }));
+    bench.put(a, "shared/k", "first", { outcome: "put", clock } as ClientResult);
+    const outcomes = ["e", "f"].map((digit) => guest.put("shared/k", { actor: guest.node.padEnd(48, digit) as Actor }));
+    expect(outcomes).toEqual(["put", "clock-entries"]);
+    expect(new RawGuest(bench, b, { person: "b".repeat(20) }).put("shared/k")).toBe("put");
+  });
+
+  test("large siblings cannot grow a record beyond what a message can carry", () => {
+    const { guest } = classroom({ write: ["/"], limits: { valueBytes: 2 ** 20, bytesPerSecond: 2 ** 24 } });
+    const outcomes = [1, 2, 3, 4, 5].map(() => guest.put("k/1", { value: new Uint8Array(2 ** 20) }));
+    expect(outcomes.slice(3)).toEqual(["put", "too-many-siblings"]);
+  });
+
+  test("a guest cannot lengthen a clock of 16,384 entries", () => {
     const { bench, a, guest } = classroom();
-    bench.put(a, "shared/k", "first", { outcome: "put", clock: invented(4_094) } as ClientResult);
+    bench.put(a, "shared/k", "first", { outcome: "put", clock: invented(16_382) } as ClientResult);
     expect([guest.put("shared/k"), guest.put("shared/k")]).toEqual(["put", "clock-entries"]);
   });
 
@@ -158,6 +173,15 @@ describe("limits", () => {
     const { guest } = classroom({ write: ["/"], limits: { valueBytes: 100, bytesPerSecond: 10 } });
     const outcomes = [101, 100, 1].map((bytes) => guest.put("k/1", { value: new Uint8Array(bytes) }));
     expect(outcomes).toEqual(["value-bytes", "put", "overloaded"]);
+  });
+
+  test("windows that a guest has closed do not use up the leases of the holders", () => {
+    const { bench, guest } = classroom({ read: ["/"] }, { followedMax: 4 });
+    for (let id = 1; id <= 8; id++) {
+      expect(guest.follow(`k/${id}`, true, id)).toMatchObject({ request: id, outcome: "page" });
+      guest.send({ kind: "follow-end", id });
+      bench.run(600);
+    }
   });
 
   test("follows and links beyond the role's limits are refused until one ends", () => {

@@ -671,8 +671,7 @@ export class MemberNode {
     "follow-renewed": (message, from) => this.#parts.follower.onMessage(from, message),
     "follow-news": (message, from) => this.#parts.follower.onMessage(from, message),
     "follow-version": (message, from) => this.#parts.follower.onMessage(from, message),
-    // Only guests send this, and the gate handles their messages.
-    "follow-end": () => undefined,
+    "follow-end": ({ id }, from) => this.#parts.followServer.onEnd(from, id),
     "access-message": (message, from) => this.access?.lists.onMessage(from, message),
     "channel-message": (message) => this.#parts.channels.onMessage(message),
     "table-message": (message, from) => this.tables?.onMessage(from, message),

@@ -3,7 +3,7 @@
 import { AccessError } from "../../base/errors.ts";
 import type { Denial } from "../protocol/message.ts";
 import type { ForwardedRequest } from "../requests/forwarded-request.ts";
-import { GUEST_CLOCK_ENTRIES_MAX } from "./claims.ts";
+import { GUEST_CLOCK_ENTRIES_MAX, PERSON_CLOCK_ENTRIES_MAX } from "./claims.ts";
 import type { GuestRefusal, GuestStanding } from "./guest-protocol.ts";
 import { type AccessAction, Rights, underlying } from "./rights.ts";
 
@@ -27,24 +27,34 @@ const REFUSALS: Readonly<Record<GuestRefusal, readonly [what: string, remedy: st
   "too-many-links": ["This guest has more tabs open than its role's `limits.links`.", "Close another tab."],
 };
 
-export function rightsError(rights: Rights, asked: AccessAction, name: string): AccessError {
+const UNCHANGED = "Nothing was changed.";
+/** A put is retried through other members, and the role may have changed between two attempts. */
+const MAYBE_STORED = "This attempt changed nothing, but an earlier attempt of the same write may have been stored.";
+
+export function rightsError(rights: Rights, asked: AccessAction, name: string, effect = UNCHANGED): AccessError {
   const [action, target] = underlying(asked, name);
   const [verb, noun] = VERBS[action];
   const { role } = rights.terms;
   const allowed = rights.allowed(action);
   const instead = allowed.length === 0 ? `no ${noun}` : allowed.map((each) => JSON.stringify(each)).join(", ");
   return new AccessError(
-    `The role "${role}" may not ${verb} the ${noun} ${JSON.stringify(target)}. Nothing was changed. ` +
+    `The role "${role}" may not ${verb} the ${noun} ${JSON.stringify(target)}. ${effect} ` +
       `The role may ${verb} ${instead}; a member can change that with \`setRole\`.`,
     { reason: "rights", role, action, target, allowed },
   );
 }
 
-export function sizeError(rights: Rights, action: AccessAction, target: string, bytes: number): AccessError {
+export function sizeError(
+  rights: Rights,
+  action: AccessAction,
+  target: string,
+  bytes: number,
+  effect = UNCHANGED,
+): AccessError {
   const { role } = rights.terms;
   return new AccessError(
     `The role "${role}" allows ${rights.limits.valueBytes} bytes at once, but the data for ${JSON.stringify(target)} ` +
-      `has ${bytes}. Nothing was changed. Send less, or raise the role's \`limits.valueBytes\`.`,
+      `has ${bytes}. ${effect} Send less, or raise the role's \`limits.valueBytes\`.`,
     { reason: "limit", role, action, target },
   );
 }
@@ -59,20 +69,22 @@ export function denialError(what: ForwardedRequest, why: Denial, standing: Guest
   const rights = standing?.type === "admitted" ? new Rights(standing) : undefined;
   const action = what.kind === "get" ? "read" : "write";
   const bytes = what.kind === "put" ? (what.write.value?.length ?? 0) : 0;
-  if (rights?.can(action, what.key) === false) return rightsError(rights, action, what.key);
-  if (rights !== undefined && bytes > rights.limits.valueBytes) return sizeError(rights, action, what.key, bytes);
+  const effect = what.kind === "put" ? MAYBE_STORED : UNCHANGED;
+  if (rights?.can(action, what.key) === false) return rightsError(rights, action, what.key, effect);
+  if (rights !== undefined && bytes > rights.limits.valueBytes)
+    return sizeError(rights, action, what.key, bytes, effect);
   const isChanging = "The member has a different version of this guest's role. Retry in a moment.";
   const explanations: Readonly<Record<Denial, string>> = {
     rights: isChanging,
     "value-bytes": isChanging,
     "clock-entries":
-      `The key's clock has reached ${GUEST_CLOCK_ENTRIES_MAX} entries, which is the limit for guests. ` +
-      "Use another key, or let a member write this one.",
+      `The key's clock has reached the limit for guests: ${PERSON_CLOCK_ENTRIES_MAX} entries of one person, or ` +
+      `${GUEST_CLOCK_ENTRIES_MAX} in all. Use another key, or let a member write this one.`,
     claim: "The write's actor, counter or operation id does not belong to this guest. Read the key, and write again.",
   };
   const reason = why === "rights" || why === "claim" ? "rights" : "limit";
   return new AccessError(
-    `A member refused to ${action} the key ${JSON.stringify(what.key)}. Nothing was changed. ${explanations[why]}`,
+    `A member refused to ${action} the key ${JSON.stringify(what.key)}. ${effect} ${explanations[why]}`,
     { reason, role: rights?.terms.role, action, target: what.key, allowed: rights?.allowed(action) },
   );
 }

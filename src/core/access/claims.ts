@@ -9,7 +9,9 @@ import { operationPrefix, personIn } from "./person.ts";
 import type { Rights } from "./rights.ts";
 
 /** A guest cannot add an actor to a clock of this length. The key thus stays far below the limits of the decoders. */
-export const GUEST_CLOCK_ENTRIES_MAX = 4_096;
+export const GUEST_CLOCK_ENTRIES_MAX = 16_384;
+/** One person gets only a part of those entries, so that it cannot lock the other guests out of a shared key. */
+export const PERSON_CLOCK_ENTRIES_MAX = 4_096;
 const COUNTER_MAX = 2 ** 32 - 1;
 
 /** Why the request is refused, as far as that can be decided without reading the key. */
@@ -40,5 +42,7 @@ export function verifiedContext({ context, actor: own }: ClientWrite, found: Clo
 }
 
 export function overfillsClock({ actor }: ClientWrite, found: Clock): boolean {
-  return found.length >= GUEST_CLOCK_ENTRIES_MAX && !found.some((entry) => entry.actor === actor);
+  const own = found.filter((entry) => personIn(entry.actor) === personIn(actor ?? ""));
+  const isFull = found.length >= GUEST_CLOCK_ENTRIES_MAX || own.length >= PERSON_CLOCK_ENTRIES_MAX;
+  return isFull && !own.some((entry) => entry.actor === actor);
 }

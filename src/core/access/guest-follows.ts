@@ -2,7 +2,7 @@
  * Admits the lists and live values of guests to the member's relay (`follow/follow-relay.ts`), and ends their leases
  * when the guest stops following, leaves or loses the right.
  *
- * Limits: the role's `follows` per link; `followedMax` for all guests, which leaves most of the relay to light clients.
+ * Limits: the role's `follows` per link; half of `followedMax` for all guests, which leaves room for the members.
  */
 
 import { emptyPage } from "../follow/empty-page.ts";
@@ -51,7 +51,7 @@ export class GuestFollows {
       // The guest may have reused the id for other keys, and must not get two leases for the price of one.
       this.onEnd(node, id);
       const leases = this.#leases.get(node) ?? new Map<number, Lease>();
-      if (leases.size >= rights.limits.follows || this.#count >= this.#env.config.followedMax) {
+      if (leases.size >= rights.limits.follows || this.#count >= this.#env.config.followedMax / 2) {
         this.#env.send(node, { ...emptyPage(asked, "refused"), isFull: true }, "foreground");
         return;
       }

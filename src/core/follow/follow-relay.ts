@@ -30,6 +30,7 @@ interface Relayed {
   readonly wanted: WantedKeys;
   /** Until the first reply, no updates are sent, because the pages will contain everything. */
   hasAnswered: boolean;
+  wasForGuest?: true;
   readonly request: RequestId;
   /** Identifies this set of records. It changes if the window is followed again, so that clients refetch everything. */
   readonly log: string;
@@ -126,22 +127,23 @@ export class FollowRelay {
     return true;
   }
 
-  /** Ends a lease early, and drops its waiting requests. */
+  /** Ends a guest's lease early, and drops its waiting requests. */
   release(node: NodeId, ended: FollowedWindow): void {
     const relayed = this.#relayed.get(nameOf(windowOf(ended)));
     const name = leaseName(node, ended);
     if (relayed?.leases.delete(name) !== true) return;
+    relayed.wasForGuest = true;
     this.#leases--;
     relayed.waiting.push(...relayed.waiting.splice(0).filter(({ to, asked }) => leaseName(to, asked) !== name));
   }
 
   onTimer(): void {
-    for (const [name, { request, leases }] of this.#relayed) {
+    for (const [name, { request, leases, wasForGuest }] of this.#relayed) {
       for (const [lease, { endsAt }] of leases) if (endsAt <= this.#env.now && leases.delete(lease)) this.#leases--;
       if (leases.size > 0) continue;
       this.#relayed.delete(name);
       this.#byRequest.delete(request);
-      this.#follower.onAbandoned(request);
+      this.#follower.onAbandoned(request, wasForGuest);
     }
     assert(this.#relayed.size > 0 || this.#leases === 0, "the relay counts leases but has no windows");
   }

@@ -107,6 +107,10 @@ export class FollowServer {
     return { pages: this.#pages, leases: this.#leases.memory };
   }
 
+  onEnd(from: NodeId, id: number): void {
+    this.#leases.release(from, id);
+  }
+
   onMessage(from: NodeId, message: FollowRequest | FollowRenew): void {
     if (message.kind === "follow-request") this.#onRequest(from, message);
     else this.#onRenew(from, message);

@@ -17,6 +17,7 @@ import { presentMembers } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import type {
+  FollowEnd,
   FollowNews,
   FollowPage,
   FollowRenew,
@@ -50,7 +51,7 @@ export interface FollowerActions {
   /** Delivers an update to the caller. */
   followed(request: RequestId, what: Followed): void;
   /** Sends a request to this node's own follow server. Undefined on a light client, which has none. */
-  readonly askSelf: ((request: FollowRequest | FollowRenew) => void) | undefined;
+  readonly askSelf: ((request: FollowRequest | FollowRenew | FollowEnd) => void) | undefined;
 }
 
 interface Source {
@@ -155,13 +156,14 @@ export class Follower {
     this.#notifyCaller(following);
   }
 
-  onAbandoned(request: RequestId): void {
+  /** `wasForGuest` is true if the relay followed this window on behalf of a guest. */
+  onAbandoned(request: RequestId, wasForGuest = false): void {
     const following = this.#followings.get(request);
     if (following === undefined) return;
     this.#followings.delete(request);
     this.#index.delete(following);
     if (request >= 0) this.#callers--;
-    for (const [node, source] of following.sources) this.#leave(following, node, source);
+    for (const [node, source] of following.sources) this.#leave(following, node, source, wasForGuest);
     if (this.#followings.size > 0) return;
     this.#versions = [];
     this.#env.timers.clear("follow");
@@ -393,16 +395,20 @@ export class Follower {
     }
   }
 
-  #send(node: NodeId, message: FollowRequest | FollowRenew): boolean {
+  #send(node: NodeId, message: FollowRequest | FollowRenew | FollowEnd): boolean {
     if (node !== this.#env.self) return this.#env.send(node, message, "foreground");
     this.#node.askSelf?.(message);
     return true;
   }
 
-  /** Other followers let their leases expire. A guest ends each one, because its role limits their number. */
-  #leave({ id }: Following, node: NodeId, source: Source): void {
+  /**
+   * Leases normally expire. Those of guests are ended at once, because a role limits their number, and because a guest
+   * that opens and closes windows quickly would otherwise use up the leases of the holders.
+   */
+  #leave({ id }: Following, node: NodeId, source: Source, wasForGuest = false): void {
     this.#forgetRequest(source);
-    if (isGuestId(this.#env.self)) this.#env.send(node, { kind: "follow-end", id }, "foreground");
+    if ((wasForGuest || isGuestId(this.#env.self)) && this.#isCurrentBuild(node))
+      this.#send(node, { kind: "follow-end", id });
   }
 
   #forgetRequest(source: Source): void {

@@ -25,7 +25,7 @@ export function windowOf({ prefix, isOneKey, window }: FollowedWindow): KeyWindo
 }
 
 export function leaseName(node: NodeId, { prefix, isOneKey, window }: FollowedWindow): string {
-  return `${node} ${window?.id} ${isOneKey} ${prefix}`;
+  return window === undefined ? `${node} ${isOneKey} ${prefix}` : `${node} ${window.id}`;
 }
 
 export class Leases {
@@ -53,6 +53,12 @@ export class Leases {
     this.#leases.set(name, lease);
     this.#index.add(lease);
     return true;
+  }
+
+  release(node: NodeId, id: number): void {
+    const name = `${node} ${id}`;
+    const lease = this.#leases.get(name);
+    if (lease !== undefined) this.#end(name, lease);
   }
 
   on(key: Key, now: Millis): Lease[] {

@@ -519,7 +519,7 @@ export interface FollowRenewed {
   readonly serves: readonly Partition[];
   readonly upTo: LogPosition;
 }
-/** Ends the lease of this window. Only guests send it, because they may hold few leases. Not answered. */
+/** Ends the lease of this window. Sent only by guests and on their behalf. Not answered. */
 export interface FollowEnd {
   readonly kind: "follow-end";
   readonly id: number;
