@@ -9,7 +9,7 @@ const docs = (...names: string[]): string[] => names.map((name) => `docs/${name}
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Learn: ["README.md", ...docs("tutorial", "concurrent-writes", "shop", "lab", "teaching", "comparison")],
-  Build: docs("api", "applications", "tables", "channels", "offline", "frameworks"),
+  Build: docs("api", "applications", "tables", "channels", "offline", "access", "sealed", "frameworks"),
   Operate: [...docs("operations", "upgrades", "large-rings", "performance"), "SECURITY.md"],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],
   Internals: [
