@@ -21,6 +21,7 @@ import {
 } from "./test-steps.mjs";
 
 const FRESH_SEEDS = 500;
+const GUEST_SEEDS = 2_000;
 /** The limit for steps that may take hours on two cores. It exists only to end a step that hangs. */
 const HOURS = { minutes: 300 };
 /** Runs the tests that are tagged `@full` at their full size (`e2e/support/full.ts`). */
@@ -51,6 +52,10 @@ async function chaos() {
   return program(["e2e/chaos/run.ts", "--minutes", "10", "--visitors", "--seed", String(DAILY_SEED)], { minutes: 45 });
 }
 
+function fuzz() {
+  return program(["--max-old-space-size=256", "tool/fuzz/run-fuzz.ts", "--seed", String(DAILY_SEED)], { minutes: 20 });
+}
+
 function classroom() {
   const args = ["--grep=@full", "--grep-invert=(firefox|webkit)\\.full", "--workers=1"];
   return browserTests(args, { ...FULL_SIZE, minutes: 120 });
@@ -67,8 +72,10 @@ const STEPS = [
   ["seeds", `simulator, ${FRESH_SEEDS} fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED, FRESH_SEEDS)],
   ["tables", "simulator, 24 fixed seeds with tables", () => seeds(1, 24, "--tables")],
   ["tables", `simulator, ${FRESH_SEEDS} fresh seeds with tables`, () => seeds(DAILY_SEED, FRESH_SEEDS, "--tables")],
+  ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
+  ["fuzz", "ten minutes of fuzzing the parsers", fuzz],
   ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],
-  ["mutants", "all mutants of buckets and tables", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],
+  ["mutants", "all mutants of buckets, tables and guests", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],
   ["worlds", "all explored worlds", () => program(["src/sim/exhaustive/run-explore.ts"], HOURS)],
   ["world-mutants", "mutants of the worlds", () => program(["src/sim/exhaustive/run-explored-mutants.ts"], HOURS)],
   ["load", "tabs under load", () => browserTests(["--project=load"])],

@@ -19,6 +19,8 @@ jobs:
         include:
           - { part: seeds, minutes: 330 }
           - { part: tables, minutes: 330 }
+          - { part: guests, minutes: 60 }
+          - { part: fuzz, minutes: 30 }
           - { part: unit, minutes: 40 }
           - { part: mutants, minutes: 330 }
           - { part: worlds, minutes: 330 }
