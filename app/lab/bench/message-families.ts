@@ -83,6 +83,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   table: "table",
   gossip: "gossip",
   channel: "gossip",
+  access: "gossip",
   load: "gossip",
   light: "gossip",
   liveness: "gossip",
