@@ -84,7 +84,7 @@ export class ClusterContact {
   }
 
   /** The write's policy if that is last-write-wins, whether the write or its bucket sets it. */
-  lastWinsPolicy(key: Key, write: ClientWrite): "last-write-wins" | undefined {
+  lastWinsPolicy(key: Key, write: Pick<ClientWrite, "policy">): "last-write-wins" | undefined {
     const policy = write.policy ?? bucketOf(this.view?.buckets ?? [], key)?.properties.policy;
     return policy === "last-write-wins" ? policy : undefined;
   }

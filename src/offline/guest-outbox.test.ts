@@ -36,6 +36,14 @@ test("100 offline writes from two tabs survive a reload and arrive once each, de
     });
 });
 
+test("delivery continues at the role's rate instead of backing off", async () => {
+  const { ada, disconnect, reconnect } = await guestRoom({ ...WRITER, limits: { requestsPerSecond: 1 } });
+  await disconnect();
+  await Promise.all(Array.from({ length: 40 }, (_, i) => notes(ada).put(`${i}`, "mine")));
+  await reconnect(60_000);
+  expect(backlog(ada)).toEqual(NONE);
+});
+
 test("refused writes are hidden, survive a reload, and wait until a tab retries or discards them", async () => {
   const { ada, member, cluster, grant, setRole, disconnect, reconnect } = await guestRoom();
   const other = await cluster.add({ grant, sameBrowserAs: 1 });

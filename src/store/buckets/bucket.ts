@@ -146,7 +146,7 @@ export function makeBucket<Value>(
     lookBeforeWrite(address, asked, true).catch((error: unknown) => {
       if (!(error instanceof QuorumError)) throw error;
       // Under last-write-wins a delete needs no context.
-      return versions.lastWriteWins && !seal ? undefined : look(address, { ...halved(asked), r: 1, pr: 0 });
+      return versions.lastWriteWins ? undefined : look(address, { ...halved(asked), r: 1, pr: 0 });
     });
 
   const write = async (address: Key, value: Uint8Array | null, asked: Write, siblingsMax?: number) => {
@@ -206,8 +206,15 @@ export function makeBucket<Value>(
     if (host.guest()) asked.operation = host.ids().own(parseOperation(asked.operation));
     const writeTo = async (address: Key, value: Uint8Array | null, own: Write) => {
       const findContext = value === null && deletesAll ? deleteContext : overwrites === "seen" && seenContext;
-      // Even a write without a context can replace a value, under last-write-wins, or make its key unreadable.
-      if (seal && own.context === undefined && findContext === false) await lookBeforeWrite(address, own);
+      if (seal && own.context === undefined) {
+        // Under last-write-wins the coordinator would also replace values that this key has not been checked against.
+        if (host.device.contact.lastWinsPolicy(address, { ...quorums, ...own })) {
+          const context = (await lookBeforeWrite(address, own))?.context;
+          return write(address, value, { ...own, context, policy: "siblings" });
+        }
+        // A write that replaces nothing needs the check too, because a sibling under another key is unreadable.
+        if (findContext === false) await lookBeforeWrite(address, own);
+      }
       if (own.context !== undefined || findContext === false) return write(address, value, own);
       return write(address, value, { ...own, context: await findContext(address, own) });
     };

@@ -63,6 +63,8 @@ export async function update<Value>(
     const operation = named?.idOf(got, bytes) ?? host.newOperation();
     // The value keeps its deadline unless the caller gives `expiresMs`.
     const asked = { ...given, endsAt, operation, context: got.context, deadline: got.expiresAt };
+    // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins.
+    if (versions.seal) asked.policy = "siblings";
     const make = versions.showsNewest && tries < CHANGES_MAX ? steps.writeFirst : steps.write;
     const writing = steps.showing(address, bytes, asked, () => make(address, bytes, asked));
     const result = await (named?.record(got, bytes, writing) ?? writing);

@@ -63,7 +63,11 @@ test("a foreign, moved or unsealed value fails every call by name, and stays unc
   for (const key of ["wrong-key", "altered", "unsealed"]) {
     const error = { name: "SealError", reason: key, key: `notes/${key}` };
     const { siblings } = await member.get(error.key);
-    for (const options of [{}, { codec: json<string>(), policy: "last-write-wins" } as const]) {
+    for (const options of [
+      {},
+      { codec: json<string>() },
+      { codec: json<string>(), policy: "last-write-wins" } as const,
+    ]) {
       const bucket = member.bucket<string>("notes", { ...options, seal });
       const calls = [
         () => bucket.get(key),
@@ -81,6 +85,15 @@ test("a foreign, moved or unsealed value fails every call by name, and stays unc
     await notes(member).delete(key);
     await sealed(member).put(key, "new");
   }
+});
+
+test("under last-write-wins, a write replaces the values that it can unseal, but not a concurrent foreign one", async () => {
+  const { member, ada } = await guestRoom();
+  const open = (store: Store, key: string) => store.bucket<string>("notes", { seal: key, policy: "last-write-wins" });
+  for (const store of [member, ada, member]) await open(store, seal).put("a", "tea");
+  expect((await member.get("notes/a")).values).toHaveLength(1);
+  await open(ada, seal).update("b", () => (void member.put("notes/b", utf8Encode("unsealed")), "mine"));
+  expect((await member.get("notes/b")).values).toHaveLength(2);
 });
 
 test("with the wrong key, a list of guests' values is an error rather than empty", async () => {
