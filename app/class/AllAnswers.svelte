@@ -1,12 +1,19 @@
 <!-- Every answer with the pupil's name, for the teacher only. Collapsed by default, because the page is projected. -->
 <script lang="ts">
   import Table from "../components/Table.svelte";
-  import type { Pupil } from "./pupil.ts";
-  import { markingOf } from "./tasks.ts";
+  import type { ListedPupil } from "./teacher-state.svelte.ts";
+  import { markingOf, tasksByPopularity } from "./tasks.ts";
 
-  let { pupils }: { pupils: readonly Pupil[] } = $props();
+  let { pupils }: { pupils: readonly ListedPupil[] } = $props();
+
+  /** Marking a task runs a simulation, so a record with hundreds of invented tasks must not be marked all at once. */
+  const TASKS_AT_ONCE = 50;
 
   let open = $state(false);
+  let tasksMax = $state(TASKS_AT_ONCE);
+
+  const tasks = $derived(tasksByPopularity(pupils));
+  const shown = $derived(new Set(tasks.slice(0, tasksMax)));
 </script>
 
 <details class="card" bind:open>
@@ -19,10 +26,10 @@
       data-testid="teach-answers"
     >
       {#each pupils as { id, name, answers } (id)}
-        {#each answers as { task, answer, tries } (task)}
+        {#each answers.filter(({ task }) => shown.has(task)) as { task, answer, tries } (task)}
           {@const { title, questions, right } = markingOf(task)}
           <tr data-right={right?.is(answer)} data-tries={tries}>
-            <th scope="row">{name}</th>
+            <th scope="row"><bdi>{name}</bdi></th>
             <td>{title}</td>
             <td>{questions.flatMap((question) => question.said(answer) ?? []).join("; ")}</td>
             <td>
@@ -35,5 +42,8 @@
         {/each}
       {/each}
     </Table>
+    {#if tasks.length > tasksMax}
+      <button onclick={() => (tasksMax += TASKS_AT_ONCE)}>Show more tasks ({tasks.length - tasksMax} left)</button>
+    {/if}
   {/if}
 </details>

@@ -3,6 +3,7 @@
   import Bookshelf from "../components/Bookshelf.svelte";
   import type { Invite } from "../shared/invite.ts";
   import NameForm from "./NameForm.svelte";
+  import { PUPILS_PER_BROWSER_MAX } from "./pupil.ts";
   import { type Seat, knownSeats, newSeat } from "./seats.ts";
 
   let { invite, sit }: { invite: Invite; sit: (seat: Seat) => void } = $props();
@@ -28,13 +29,25 @@
       {/each}
     </div>
   {/if}
-  <NameForm
-    label={known.length > 0 ? "Somebody else? Your name" : "Your name"}
-    action="Join"
-    primary={known.length === 0}
-    named={(name: string) => sit(newSeat(invite, name))}
-  />
-  <p class="soft">Your teacher and your class can see this name and your answers. A first name is enough.</p>
+  {#if invite.grant !== undefined && known.length >= PUPILS_PER_BROWSER_MAX}
+    <p class="card heed">
+      This browser has no room for another pupil. Use another device, or press “Forget” on <a href="#/">
+        the start page
+      </a>.
+    </p>
+  {:else}
+    <NameForm
+      label={known.length > 0 ? "Somebody else? Your name" : "Your name"}
+      action="Join"
+      primary={known.length === 0}
+      named={(name: string) => sit(newSeat(invite, name))}
+    />
+  {/if}
+  <p class="soft">
+    {invite.grant === undefined
+      ? "Your teacher and your class can see this name and your answers."
+      : "Your name appears on your teacher’s screen. Your answers go only to your teacher."} A first name is enough.
+  </p>
 </main>
 
 <style>

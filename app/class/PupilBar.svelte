@@ -3,6 +3,9 @@
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../src/api.ts";
   import NewerVersion from "../components/NewerVersion.svelte";
+  import NoAccess from "../components/NoAccess.svelte";
+  import { accessNotice } from "../shared/access-words.ts";
+  import { PUPIL } from "../shared/roles.ts";
   import { fragmentOf } from "../shared/invite.ts";
   import { fragmentBig } from "../lab/place.ts";
   import type { OpenStore } from "../state/cluster.svelte.ts";
@@ -27,7 +30,9 @@
   let trouble = $state("");
   let showsMore = $state(false);
 
+  const notice = $derived(accessNotice(me.guest, PUPIL));
   const task = $derived(me.now?.on);
+  const isHeldBack = $derived(me.guest !== undefined && me.now?.frozen === true && me.backlog === "waiting");
   const delivery = $derived(me.backlog ?? me.deliveryOf(task?.place ?? ""));
   const isThere = $derived(task === undefined ? hash.startsWith("#/shop") : fragmentBig(hash, false) === task.place);
 
@@ -67,6 +72,12 @@
     showsMore = false;
   }
 
+  // The notice is at the top of the page, where a pupil who is working further down would miss it.
+  const isRefused = $derived(notice !== undefined);
+  $effect(() => {
+    if (isRefused) scrollTo(0, 0);
+  });
+
   // Open a new task once, in the visible tab. After that, the pupil is free to navigate elsewhere.
   $effect(() => {
     const place = task?.place ?? "";
@@ -93,13 +104,15 @@
 
 <section
   aria-label="Your class"
-  class:heed={me.isTeacherAway || me.backlog !== undefined}
+  class:heed={notice === undefined && (me.isTeacherAway || me.backlog !== undefined)}
   data-testid="pupil"
   data-delivery={delivery}
 >
   <div class="line">
     <p class="small" role="status">
-      {#if me.now === undefined && trouble !== ""}{trouble}
+      {#if notice !== undefined}Not connected to the class.
+      {:else if isHeldBack}Your answer is sent when your teacher continues the class.
+      {:else if me.now === undefined && trouble !== ""}{trouble}
       {:else if me.backlog !== undefined}{DELIVERY_WORDS[me.backlog]}
       {:else if me.isTeacherAway}Your teacher’s page does not answer. You can work on.
       {:else if me.now === undefined}Looking for your class…
@@ -107,7 +120,7 @@
       {:else if task === undefined}You are in the class. Tasks open here by themselves.
       {:else}Your task: <strong>{task.title}</strong>{/if}
     </p>
-    {#if me.now !== undefined && !isThere}
+    {#if me.now !== undefined && !isThere && notice === undefined}
       <a class="alone small" href={task?.place ?? shop} data-testid="pupil-on">
         To the {task === undefined ? "shop" : "task"}
       </a>
@@ -116,6 +129,7 @@
       {me.name}
     </button>
   </div>
+  {#if notice !== undefined}<div class="notice"><NoAccess {notice} /></div>{/if}
   <!-- The shop shows its own copy of this notice. -->
   <div hidden={hash.startsWith("#/shop")}><NewerVersion {store} /></div>
   {#if showsMore}
@@ -130,7 +144,7 @@
   {/if}
 </section>
 
-<StopNotice stopped={me.now?.frozen === true} isTeacherAway={me.isTeacherAway} />
+<StopNotice stopped={me.now?.frozen === true && notice === undefined} isTeacherAway={me.isTeacherAway} />
 
 <style>
   section {
@@ -152,6 +166,10 @@
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;
+  }
+  .notice {
+    max-width: 36rem;
+    margin: 0 auto var(--gap);
   }
   .more {
     max-width: 24rem;

@@ -12,8 +12,10 @@
     set: (task: Task | undefined) => Promise<void>;
     /** The address of the shop. */
     shop: string;
+    /** Whether members refuse changes to answers. */
+    isLocked: boolean;
   }
-  let { room, pupils, next, set, shop }: Props = $props();
+  let { room, pupils, next, set, shop, isLocked }: Props = $props();
 
   let uncovered = $state<string>();
   const { on, frozen } = $derived(room.now);
@@ -51,6 +53,7 @@
   </div>
   {#if marking === undefined}<p>Scan the code, type your name, and put a book into your cart.</p>
   {:else if !shows}<p>{marking.questions[0]?.words}</p>{/if}
+  {#if frozen && isLocked}<p data-testid="teach-locked">Answers are locked until you continue.</p>{/if}
   {#if room.failed}
     <p class="bad" role="alert">Your last change could not be saved, so pupils may not have it. Try again.</p>
   {/if}

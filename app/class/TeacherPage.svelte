@@ -4,11 +4,17 @@
   import LocalAddress from "../components/LocalAddress.svelte";
   import NewerVersion from "../components/NewerVersion.svelte";
   import QrCode from "../components/QrCode.svelte";
-  import { type Invite, fragmentOf } from "../shared/invite.ts";
+  import { unconfirmedWords } from "../shared/access-words.ts";
+  import { type Invite, fragmentOf, guestInvite } from "../shared/invite.ts";
+  import { CatalogueState } from "../state/catalogue.svelte.ts";
   import { ClusterState, type OpenStore } from "../state/cluster.svelte.ts";
+  import { DeviceDisk } from "../state/device-disk.ts";
   import { PhoneAddress } from "../state/phone-address.svelte.ts";
-  import { isServer, openingWords } from "../shared/words.ts";
+  import { RareBookState } from "../state/rare-book.svelte.ts";
+  import { errorWords, isServer, openingWords } from "../shared/words.ts";
+  import AccessPanel from "./AccessPanel.svelte";
   import AllAnswers from "./AllAnswers.svelte";
+  import { ClassAccess } from "./class-access.svelte.ts";
   import { CALL_MS } from "./roll-call.ts";
   import Roster from "./Roster.svelte";
   import TaskBoard from "./TaskBoard.svelte";
@@ -23,25 +29,31 @@
   const ASK_MS = 15_000;
   const cluster = untrack(() => new ClusterState(given.openStore, given.invite));
   const invite = untrack(() => ({ ...given.invite, cart: undefined }));
-  const plain = { cluster: invite.cluster, secret: invite.secret, sameBrowser: invite.sameBrowser === true };
+  const shop = fragmentOf({ cluster: invite.cluster, secret: "", light: true, projected: true });
+  const disk = new DeviceDisk(invite.cluster);
   const address = new PhoneAddress();
 
-  let own = $state.raw<Taught>({ invite, atMs: 0, minutes: 45, had: [], unlisted: [], light: true });
+  let own = $state.raw<Taught>({ invite, atMs: 0, minutes: 45, had: [], unlisted: [] });
+  let access = $state.raw<ClassAccess>();
   let room = $state.raw<TeacherState>();
   let fullCode: HTMLDialogElement | undefined = $state();
   let showsFullCode = $state(false);
 
-  const forPupils: Invite = $derived({ ...plain, light: own.light, class: "pupil" });
-  const link = $derived(address.linkOf(forPupils));
+  const link = $derived(access?.link.current);
+  const forPupils: Invite | undefined = $derived(link && { ...guestInvite(invite, link.grant), class: "pupil" });
+  const accessError = $derived(access?.failure ?? access?.fault);
   const plan = $derived((PLANS[own.minutes] ?? []).flatMap((id) => taskNamed(id) ?? []));
   const next = $derived(plan.find(({ place }) => !own.had.includes(place) && place !== room?.now.on?.place));
-  const pupils = $derived((room?.pupils ?? []).filter(({ id }) => !own.unlisted.includes(id)));
+  const pupils = $derived((room?.pupils ?? []).filter(({ id, isRemoved }) => !isRemoved && !own.unlisted.includes(id)));
   const hasKeeper = $derived(cluster.nodes.some((node) => isServer(node) && node.capacity > 0));
   const isClosed = $derived(cluster.phase === "open" && cluster.status?.state === "closed");
 
   void cluster.open();
   void taughtClasses().then((all) => keep(all.find((one) => one.invite.cluster === invite.cluster) ?? {}));
-  onDestroy(() => cluster.dispose());
+  onDestroy(() => {
+    cluster.dispose();
+    disk.close();
+  });
 
   $effect(() => {
     if (invite.sameBrowser === true) return;
@@ -57,10 +69,16 @@
     const opened = untrack(() => new TeacherState(store, stop.signal));
     const timer = setInterval(() => opened.call(), CALL_MS);
     room = opened;
+    untrack(() => {
+      access = new ClassAccess(store, stop.signal);
+      // Pupils can neither write the catalogue nor create the rare book's table, so this page does both for them.
+      void new CatalogueState(store, disk, stop.signal).open();
+      void new RareBookState(store, invite.cluster, stop.signal).follow();
+    });
     return () => {
       clearInterval(timer);
       stop.abort();
-      room = undefined;
+      room = access = undefined;
     };
   });
 
@@ -108,22 +126,35 @@
 
   <div class="wall">
     <section class="snug join" aria-label="Joining">
-      {#if address.chosen !== undefined}
-        <QrCode text={link} label="The link for your class" />
-      {:else if invite.sameBrowser}
-        <p class="card heed">
-          This class has no server, so only tabs of this browser can join. For phones, run <code>npm start</code>.
-        </p>
+      {#if forPupils !== undefined}
+        {#if address.chosen !== undefined}
+          <QrCode text={address.linkOf(forPupils)} label="The link for your class" />
+        {:else if invite.sameBrowser}
+          <p class="card heed">
+            This class has no server, so only tabs of this browser can join. For phones, run <code>npm start</code>.
+          </p>
+        {/if}
+        <LocalAddress {address} />
+        <div class="row">
+          {#if address.chosen !== undefined}<button data-testid="teach-enlarge" onclick={enlarge}>
+              Enlarge the code
+            </button>{/if}
+          <a class="button plain" href={fragmentOf(forPupils)} target="_blank" rel="noopener">Try it as a pupil</a>
+          <button data-testid="teach-close-link" disabled={access?.isBusy} onclick={() => access?.closeLink()}>
+            Close to newcomers
+          </button>
+        </div>
+      {:else if access?.link.isEnded}
+        <div class="card stack" role="status" data-testid="teach-closed">
+          <h2>Closed to newcomers</h2>
+          <p>Pupils who have joined stay in the class, and can come back in the same browser.</p>
+          <button data-testid="teach-open-link" disabled={access.isBusy} onclick={() => access?.openLink()}>
+            Open with a new code
+          </button>
+        </div>
+      {:else if access !== undefined}
+        <p class="card" role="status">Preparing the code…</p>
       {/if}
-      <LocalAddress {address} />
-      <div class="row">
-        {#if address.chosen !== undefined}<button data-testid="teach-enlarge" onclick={enlarge}>
-            Enlarge the code
-          </button>{/if}
-        <a class="button plain" href={fragmentOf({ ...forPupils, light: true })} target="_blank" rel="noopener">
-          Try it as a pupil
-        </a>
-      </div>
     </section>
 
     <div class="stack">
@@ -135,7 +166,13 @@
       {:else if room === undefined}
         <p class="card" role="status">Opening your class… {cluster.status?.reason}</p>
       {:else}
-        <TaskBoard {room} {pupils} {next} {set} shop={fragmentOf({ ...plain, light: true })} />
+        <TaskBoard {room} {pupils} {next} {set} {shop} isLocked={access?.isLocked === true} />
+        {#if accessError !== undefined}
+          <p class="card fault" role="alert" data-testid="teach-access-error">
+            The pupils’ access could not be updated. {errorWords(accessError)}
+          </p>
+        {/if}
+        <p class="small optional" role="status">{unconfirmedWords(access?.unconfirmed ?? 0)}</p>
         <Roster {room} {pupils} />
         {#if !hasKeeper && room.present.length >= CROWD}<p class="card heed">
             One tab serves at most 48 phones. For more, open the link “Teach a class” that the server prints.
@@ -174,20 +211,18 @@
       <section class="card stack" aria-labelledby="other-title">
         <h2 id="other-title">Something else</h2>
         <TaskChooser {set} />
-        {#if link.startsWith("https:")}
-          <label class="check">
-            <input type="checkbox" checked={!own.light} onchange={() => keep({ light: !own.light })} />
-            Devices that join from now on store copies for others
-          </label>
-        {/if}
       </section>
+      {#if access !== undefined}<AccessPanel {access} pupils={room.pupils} {invite} />{/if}
     </div>
     <AllAnswers pupils={room.pupils} />
   {/if}
 </main>
 
 <dialog bind:this={fullCode} aria-label="The code for joining" onclose={() => (showsFullCode = false)}>
-  {#if showsFullCode}<QrCode text={link} label="The link for your class" />{/if}
+  {#if showsFullCode && forPupils !== undefined}<QrCode
+      text={address.linkOf(forPupils)}
+      label="The link for your class"
+    />{/if}
   <form method="dialog" class="stack">
     <h2>Scan to join</h2>
     <p class="lead">{room?.present.length ?? 0} here</p>

@@ -2,19 +2,22 @@
  * The records that a class keeps in the store.
  * - `class/now`: the current task, and whether the teacher has paused the class. Among concurrent states, the highest
  *   sequence number wins.
- * - `pupils/ID`: one pupil's name and answers (`pupil.ts`).
+ * - `answers/PERSON`: the names and answers (`pupil.ts`) of the pupils who use one browser. Usually that is one pupil.
+ * - `class/removed`: the persons that the teacher has removed.
+ * - `pupils/ID`: one pupil who has joined by an older link, which contains the secret.
  * - `class/answers`: a single list of all answers, written by pages from the first release. Current code only reads it.
  *
- * There is no access control: anyone with the link can write all of these records.
+ * A pupil can read `class/now`, and write only its own record (`shared/roles.ts`). Members do not check what a record
+ * contains, so it is validated here.
  */
 
 import * as v from "valibot";
-import type { Bucket, Store } from "../../src/api.ts";
+import type { Bucket, Codec, Store } from "../../src/api.ts";
 import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { pairwise, type Reconcile } from "../../src/reconcile/strategy.ts";
 import { jsonOf } from "../state/records.ts";
-import { NAME_LENGTH_MAX, type Pupil, TASKS_MAX, mergePupil } from "./pupil.ts";
+import { NAME_LENGTH_MAX, type Pupil, PUPILS_PER_BROWSER_MAX, TASKS_MAX, mergePupil, nameIn } from "./pupil.ts";
 
 const ANSWERS_MAX = 400;
 
@@ -56,16 +59,44 @@ const answersSchema = v.pipe(v.array(answerSchema), v.maxLength(ANSWERS_MAX), v.
 export const answersCodec = jsonOf("list of answers", answersSchema);
 
 const text = (lengthMax: number) => v.pipe(v.string(), v.maxLength(lengthMax));
-const pupilAnswerSchema = v.object({ task: text(200), answer: v.array(text(100)), tries: number, stamp: number });
-const pupilCodec = jsonOf<Pupil>(
-  "pupil",
-  v.object({
-    id: text(40),
-    name: text(NAME_LENGTH_MAX),
-    stamp: number,
-    answers: v.pipe(v.array(pupilAnswerSchema), v.maxLength(TASKS_MAX)),
-  }),
-);
+const pupilAnswerSchema = v.object({
+  task: text(200),
+  answer: v.pipe(v.array(text(100)), v.maxLength(40)),
+  tries: number,
+  stamp: number,
+});
+const pupilSchema = v.object({
+  id: text(40),
+  name: v.pipe(
+    text(NAME_LENGTH_MAX),
+    v.transform((name) => nameIn(name) ?? "No name"),
+  ),
+  stamp: number,
+  answers: v.pipe(v.array(pupilAnswerSchema), v.maxLength(TASKS_MAX)),
+});
+const pupilCodec = jsonOf<Pupil>("pupil", pupilSchema);
+const pupilsCodec = jsonOf<readonly Pupil[]>("list of pupils", v.array(pupilSchema));
+
+/** Merges versions of one person's record. */
+export function mergePupils(versions: readonly (readonly Pupil[])[]): readonly Pupil[] {
+  const all = versions.flat();
+  const ids = [...new Set(all.map(({ id }) => id))].sort().slice(0, PUPILS_PER_BROWSER_MAX);
+  return ids.map((id) => mergePupil(all.filter((pupil) => pupil.id === id)));
+}
+
+/** An invalid version counts as empty, so it cannot hide its siblings, and the pupil's next write replaces it. */
+const personCodec: Codec<readonly Pupil[]> = {
+  encode: (pupils) => pupilsCodec.encode(pupils),
+  decode: (bytes) => {
+    try {
+      return mergePupils([pupilsCodec.decode(bytes)]);
+    } catch {
+      return [];
+    }
+  },
+};
+
+const removedCodec = jsonOf("list of removed pupils", v.array(v.string()));
 
 /** Returns the value with the higher sequence number. Ties are broken the same way on every node. */
 function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
@@ -96,6 +127,8 @@ export function pupilsInList(answers: readonly Answer[]): Pupil[] {
 
 export interface ClassBuckets {
   readonly now: Bucket<ClassNow>;
+  readonly persons: Bucket<readonly Pupil[]>;
+  readonly removed: Bucket<string[]>;
   readonly pupils: Bucket<Pupil>;
   readonly list: Bucket<readonly Answer[]>;
 }
@@ -104,6 +137,8 @@ export interface ClassBuckets {
 export function classBuckets(store: Store): ClassBuckets {
   return {
     now: store.bucket("class", { codec: nowCodec, reconcile: latestNow, offline: "keep" }),
+    persons: store.bucket("answers", { codec: personCodec, reconcile: mergePupils, offline: "keep" }),
+    removed: store.bucket("class", { codec: removedCodec, reconcile: (lists) => lists.flat(), offline: "keep" }),
     pupils: store.bucket("pupils", { codec: pupilCodec, reconcile: mergePupil, offline: "keep" }),
     list: store.bucket("class", { codec: answersCodec, reconcile: allAnswers, offline: "keep" }),
   };

@@ -6,7 +6,7 @@
 import type { Store } from "../../src/api.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Invite } from "../shared/invite.ts";
-import { seedAddress } from "../shared/server.ts";
+import { storeOptionsOf } from "../shared/server.ts";
 import type { OpenStore } from "../state/cluster.svelte.ts";
 import type { PupilState } from "./pupil-state.svelte.ts";
 
@@ -14,12 +14,11 @@ import type { PupilState } from "./pupil-state.svelte.ts";
 export async function connectPupil(
   state: PupilState,
   openStore: OpenStore,
-  { cluster, secret, sameBrowser }: Invite,
+  invite: Invite,
   signal: AbortSignal,
 ): Promise<Store> {
   const open = async (shared: boolean, until: AbortSignal): Promise<Store> => {
-    const seeds = [sameBrowser === true ? "same-browser" : seedAddress()];
-    const store = await openStore({ cluster, secret, seeds, light: true, shared, signal: until });
+    const store = await openStore({ ...storeOptionsOf(invite), light: true, shared, signal: until });
     state.attend(store, until);
     until.addEventListener("abort", () => void store.close());
     return store;

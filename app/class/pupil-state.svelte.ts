@@ -5,9 +5,9 @@
  * States of an answer: waiting (only this device has it), stored (a node has it), arrived (the teacher's page has it).
  */
 
-import type { Store } from "../../src/api.ts";
+import type { GuestStatus, Store } from "../../src/api.ts";
 import { pause } from "../state/waiting.ts";
-import { type ClassNow, classBuckets, latestNow } from "./class-record.ts";
+import { type ClassBuckets, type ClassNow, classBuckets, latestNow, mergePupils } from "./class-record.ts";
 import { type Pupil, type PupilAnswer, answered, mergePupil, nextStamp, stampsOf } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, joinRollCall } from "./roll-call.ts";
 
@@ -33,6 +33,9 @@ export class PupilState {
 
   /** The current state of the class; undefined until it has been received. */
   now: ClassNow | undefined = $state.raw();
+
+  /** The members' decision about this pupil's link. Undefined for an older link, which contains the secret. */
+  guest: GuestStatus | undefined = $state.raw();
 
   constructor({ pupil, confirmed }: PupilWork, keep: (work: PupilWork) => void) {
     this.#work = $state.raw({ pupil, confirmed });
@@ -90,23 +93,19 @@ export class PupilState {
 
   /** Joins the class through this store until the signal aborts. Several stores can be attached at the same time. */
   attend(store: Store, signal: AbortSignal): void {
-    const { now, pupils } = classBuckets(store);
+    this.guest = store.status.guest;
+    store.on("status", ({ guest }) => (this.guest = guest), { signal });
+    const buckets = classBuckets(store);
     const { id } = this.pupil;
     let isSending = false;
-    const merged = (known: Pupil | undefined): Pupil => mergePupil([known ?? this.pupil, this.pupil]);
     const send = async (): Promise<void> => {
       if (isSending) return;
       isSending = true;
       do {
-        try {
-          const { value, result } = await pupils.update(id, merged, { signal, timeoutMs: TIMEOUT_MS });
-          // A write in this device's outbox has not reached the class yet.
-          if (result.local === true) await pause(RETRY_MS, signal);
-          else this.#stored = stampsOf(value);
-          if (!signal.aborted) this.take(value);
-        } catch {
-          await pause(RETRY_MS, signal);
-        }
+        const stored = await this.#write(store, buckets, signal).catch(() => undefined);
+        if (stored === undefined) await pause(RETRY_MS, signal);
+        else this.#stored = stampsOf(stored);
+        if (stored !== undefined && !signal.aborted) this.take(stored);
       } while (!signal.aborted && !this.#isAllIn(this.#stored));
       isSending = false;
     };
@@ -124,13 +123,29 @@ export class PupilState {
       }
     };
     const say = joinRollCall(store, onMessage, signal);
-    const unfollow = now.live("now").subscribe((seen) => this.#see(seen));
+    const unfollow = buckets.now.live("now").subscribe((seen) => this.#see(seen));
     this.#senders = [...this.#senders, send];
     signal.addEventListener("abort", () => {
       unfollow();
       this.#senders = this.#senders.filter((each) => each !== send);
     });
     void send().then(() => say({ kind: "here", id, wantsReceipt: true }));
+  }
+
+  /** Returns the pupil as a node has stored it. A write in this device's outbox has not reached the class yet. */
+  async #write(store: Store, { pupils, persons }: ClassBuckets, signal: AbortSignal): Promise<Pupil | undefined> {
+    const [{ person }, { id }] = [store.status, this.pupil];
+    const options = { signal, timeoutMs: TIMEOUT_MS };
+    if (person === undefined) {
+      const { value, result } = await pupils.update(
+        id,
+        (known = this.pupil) => mergePupil([known, this.pupil]),
+        options,
+      );
+      return result.local === true ? undefined : value;
+    }
+    const { value, result } = await persons.update(person, (known = []) => mergePupils([known, [this.pupil]]), options);
+    return result.local === true ? undefined : value.find((pupil) => pupil.id === id);
   }
 
   #isAllIn(stamps: readonly number[]): boolean {

@@ -6,6 +6,8 @@
 export const NAME_LENGTH_MAX = 40;
 /** Beyond this, a pupil's oldest answers are dropped. */
 export const TASKS_MAX = 500;
+/** How many pupils of one class can share a browser, such as that of a school's tablet. */
+export const PUPILS_PER_BROWSER_MAX = 20;
 
 export interface PupilAnswer {
   /** The address of the lesson or assignment in the lab. */
@@ -67,7 +69,7 @@ export function answered(pupil: Pupil, task: string, answer: readonly string[]):
 }
 
 /** Sorts pupils by name and numbers duplicates: the second "Ada" becomes "Ada (2)". */
-export function toldApart(pupils: readonly Pupil[]): Pupil[] {
+export function toldApart<Each extends Pupil>(pupils: readonly Each[]): Each[] {
   const taken = new Set<string>();
   return [...pupils]
     .sort(inOrder)

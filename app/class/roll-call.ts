@@ -3,20 +3,27 @@
  * pupil replies, and the teacher sends a receipt for what it has read from the store. Any message may be lost, because
  * the next call repeats the exchange. `tabring/presence` is not used because it would notify every phone about every
  * other, which is too expensive in a lecture hall.
+ *
+ * Guests have one channel for each direction. Pupils with an older link, which contains the secret, use a third channel
+ * in both directions, as pages of earlier releases do.
  */
 
 import * as v from "valibot";
 import type { Store } from "../../src/api.ts";
 import { TabringError } from "../../src/base/errors.ts";
+import { isGuestId } from "../../src/core/access/person.ts";
+import { IGNORE_REFUSAL, TO_PUPILS, TO_TEACHER } from "../shared/roles.ts";
 import { nowSchema } from "./class-record.ts";
 
 export const CALL_MS = 3_000;
 /** A page counts as absent after missing this many calls. */
 export const SILENT_CALLS_MAX = 4;
 
+const WITH_SECRET = "class";
+
 const messageSchema = v.variant("kind", [
   v.object({ kind: v.literal("call"), now: nowSchema }),
-  v.object({ kind: v.literal("here"), id: v.string(), wantsReceipt: v.boolean() }),
+  v.object({ kind: v.literal("here"), id: v.pipe(v.string(), v.maxLength(40)), wantsReceipt: v.boolean() }),
   v.object({ kind: v.literal("receipt"), id: v.string(), name: v.string(), stamps: v.array(v.number()) }),
 ]);
 
@@ -24,21 +31,41 @@ export type RollMessage = v.InferOutput<typeof messageSchema>;
 /** Sends to one node, or to all. */
 export type Say = (message: RollMessage, to?: string) => void;
 
-export function joinRollCall(
-  store: Store,
-  onMessage: (message: RollMessage, from: string) => void,
-  signal: AbortSignal,
-): Say {
-  const channel = store.channel<unknown>("class");
+type OnMessage = (message: RollMessage, from: string) => void;
+
+export function joinRollCall(store: Store, onMessage: OnMessage, signal: AbortSignal): Say {
+  const isGuest = store.status.guest !== undefined;
+  listen(store, isGuest ? TO_PUPILS : WITH_SECRET, onMessage, signal);
+  return sender(store, isGuest ? TO_TEACHER : WITH_SECRET, signal);
+}
+
+export function leadRollCall(store: Store, onMessage: OnMessage, signal: AbortSignal): Say {
+  for (const name of [TO_TEACHER, WITH_SECRET]) listen(store, name, onMessage, signal);
+  // Each channel object has its own rate limit, so a burst of receipts cannot suppress a call.
+  const calls = [TO_PUPILS, WITH_SECRET].map((name) => sender(store, name, signal));
+  const [toGuest, toOther] = [sender(store, TO_PUPILS, signal), sender(store, WITH_SECRET, signal)];
+  return (message, to) => {
+    if (to === undefined) for (const say of calls) say(message);
+    else (isGuestId(to) ? toGuest : toOther)(message, to);
+  };
+}
+
+function listen(store: Store, name: string, onMessage: OnMessage, signal: AbortSignal): void {
+  const channel = store.channel<unknown>(name);
   channel.on((message, from) => {
     if (v.is(messageSchema, message)) onMessage(message, from);
-  });
+  }, IGNORE_REFUSAL);
+  signal.addEventListener("abort", () => channel.close());
+}
+
+function sender(store: Store, name: string, signal: AbortSignal): Say {
+  const channel = store.channel<RollMessage>(name);
   signal.addEventListener("abort", () => channel.close());
   return (message, to) => {
     try {
       channel.send(message, to === undefined ? undefined : [to]);
     } catch (error) {
-      // Too many messages at once, or the store has closed.
+      // Too many messages at once, the pupil's access has ended, or the store has closed.
       if (!(error instanceof TabringError)) throw error;
     }
   };

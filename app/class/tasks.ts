@@ -5,6 +5,7 @@ import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
 import { lessonNamed, lessons } from "../lab/lessons/index.ts";
 import type { Lesson } from "../lab/lessons/lesson.ts";
 import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
+import type { ListedPupil } from "./teacher-state.svelte.ts";
 
 export interface Task {
   /** Its address in the lab. */
@@ -37,7 +38,10 @@ export const TASK_GROUPS = { Lessons: lessons, Assignments: assignments } as con
 
 export interface Question {
   readonly words: string;
-  /** Extracts this question's part of an answer to the task; undefined if it has not been answered yet. */
+  /**
+   * Describes this question's part of an answer to the task; undefined if it has not been answered yet. The result is
+   * projected, so for a known task it never contains text that the pupil sent.
+   */
   said(answer: readonly string[]): string | undefined;
 }
 
@@ -71,7 +75,10 @@ function newMarking(task: string): Marking {
 function lessonMarking({ title, rounds }: Lesson): Marking {
   const questions = rounds.map(({ question, choices }, i): Question => ({
     words: question,
-    said: (answer) => (answer[i] === undefined ? undefined : (choices[answer[i]] ?? "no prediction")),
+    said: (answer) =>
+      answer[i] === undefined
+        ? undefined
+        : (Object.entries(choices).find(([id]) => id === answer[i])?.[1] ?? "no prediction"),
   }));
   return { title, questions };
 }
@@ -81,12 +88,20 @@ function assignmentMarking(assignment: Assignment, seed: number): Marking {
   const isDoing = posed.task.by === "doing";
   const right = isDoing ? ["done"] : answerTo(posed);
   const said = (answer: readonly string[]): string =>
-    isDoing ? (answer[0] ?? "not done") : answerWords(posed, answer);
+    isDoing ? (answer[0] === "done" ? "done" : "not done") : answerWords(posed, answer);
   return {
     title: taskNamed(assignment.id, seed)!.title,
     questions: [{ words: posed.question, said }],
     right: { words: answerWords(posed, right), why: posed.why, is: (answer) => isRight(answer, right) },
   };
+}
+
+/** All answered tasks, ordered by the number of persons who answered them. */
+export function tasksByPopularity(pupils: readonly ListedPupil[]): string[] {
+  const persons = new Map<string, Set<string>>();
+  for (const { id, person = id, answers } of pupils)
+    for (const { task } of answers) persons.set(task, (persons.get(task) ?? new Set<string>()).add(person));
+  return [...persons].sort((a, b) => b[1].size - a[1].size).map(([task]) => task);
 }
 
 /** Counts how often each answer was given, most frequent first. */

@@ -12,8 +12,6 @@ export interface Taught {
   readonly had: readonly string[];
   /** The ids of pupils who are listed only while they are present. */
   readonly unlisted: readonly string[];
-  /** Whether pupils join as light clients. */
-  readonly light: boolean;
 }
 
 export const taught = new KeptMap<Taught>("tabring-teacher", "classes");

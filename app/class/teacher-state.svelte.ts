@@ -1,12 +1,34 @@
 /** The teacher's side of a class: the current task, the pupils and their stored answers, and who is present. */
 
 import type { Store } from "../../src/api.ts";
-import { type ClassBuckets, type ClassNow, NOTHING_ON, classBuckets, latestNow, pupilsInList } from "./class-record.ts";
+import { personIn } from "../../src/core/access/person.ts";
+import {
+  type ClassBuckets,
+  type ClassNow,
+  NOTHING_ON,
+  classBuckets,
+  latestNow,
+  mergePupils,
+  pupilsInList,
+} from "./class-record.ts";
 import { type Pupil, mergePupil, stampsOf, toldApart } from "./pupil.ts";
-import { type RollMessage, SILENT_CALLS_MAX, type Say, joinRollCall } from "./roll-call.ts";
+import { type RollMessage, SILENT_CALLS_MAX, type Say, leadRollCall } from "./roll-call.ts";
+
+/** The receipts for one page between two calls, so that no pupil can use up the rate limit of the teacher's channel. */
+const RECEIPTS_MAX = 4;
+
+/** A guest's `id` is prefixed with its person, so a guest that copies a classmate's id is still listed separately. */
+export interface ListedPupil extends Pupil {
+  /** Undefined if the pupil has joined with the secret. */
+  readonly person?: string;
+  readonly isRemoved?: boolean;
+}
 
 interface PupilPage {
+  /** The pupil's id as the page reported it, and as it is listed. */
+  readonly ownId: string;
   readonly id: string;
+  receipts: number;
   readonly lastCall: number;
   /** The last receipt sent to this page, as JSON. */
   receipt: string | undefined;
@@ -15,8 +37,11 @@ interface PupilPage {
 export class TeacherState {
   readonly #buckets: ClassBuckets;
   readonly #say: Say;
-  /** Keyed by pupil id. Versions are merged, so a stale copy never removes an answer. */
+  /** The pupils who joined with the secret, by id. Versions are merged, so a stale copy never removes an answer. */
   readonly #read = new Map<string, Pupil>();
+  /** The pupils who joined as guests, by person. */
+  readonly #persons = new Map<string, readonly Pupil[]>();
+  readonly #removed = new Set<string>();
   /** By node. */
   readonly #pages = new Map<string, PupilPage>();
   #calls = 0;
@@ -25,7 +50,7 @@ export class TeacherState {
   /** True if two teacher pages changed `now` concurrently. */
   conflict = $state(false);
   /** Sorted by name, with duplicate names numbered. */
-  pupils: readonly Pupil[] = $state.raw([]);
+  pupils: readonly ListedPupil[] = $state.raw([]);
   /** The ids of the pupils whose pages answer. */
   present: readonly string[] = $state.raw([]);
   list: "loading" | "live" | "offline" = $state("loading");
@@ -34,19 +59,28 @@ export class TeacherState {
 
   constructor(store: Store, signal: AbortSignal) {
     this.#buckets = classBuckets(store);
-    this.#say = joinRollCall(store, (message, from) => this.#onMessage(message, from), signal);
-    const { now, pupils, list } = this.#buckets;
-    const all = pupils.live();
+    this.#say = leadRollCall(store, (message, from) => this.#onMessage(message, from), signal);
+    const { now, persons, removed, pupils, list } = this.#buckets;
+    const [guests, others] = [persons.live(), pupils.live()];
+    const onList = (): void => {
+      const states = [guests.state, others.state];
+      this.list = states.includes("loading") ? "loading" : states.includes("offline") ? "offline" : "live";
+      for (const { key, value } of guests.current)
+        this.#persons.set(key, mergePupils([this.#persons.get(key) ?? [], value]));
+      this.#take(others.current.map(({ value }) => value));
+    };
     const stops = [
       now.live({ prefix: "now" }).subscribe(([entry]) => {
         this.conflict = entry?.conflict === true;
         if (entry !== undefined) this.now = latestNow([this.now, entry.value]);
       }),
       list.live("answers").subscribe((answers) => this.#take(pupilsInList(answers ?? []))),
-      all.subscribe((entries) => {
-        this.list = all.state;
-        this.#take(entries.map(({ value }) => value));
+      removed.live("removed").subscribe((all = []) => {
+        for (const person of all) this.#removed.add(person);
+        this.#take([]);
       }),
+      guests.subscribe(onList),
+      others.subscribe(onList),
     ];
     for (const stop of stops) signal.addEventListener("abort", stop);
   }
@@ -91,26 +125,44 @@ export class TeacherState {
 
   #onMessage(message: RollMessage, node: string): void {
     if (message.kind !== "here") return;
-    const { id, wantsReceipt } = message;
-    const page = { id, lastCall: this.#calls, receipt: wantsReceipt ? undefined : this.#pages.get(node)?.receipt };
+    const [person, before] = [personIn(node), this.#pages.get(node)];
+    const id = person === undefined ? message.id : `${person}/${message.id}`;
+    const receipt = message.wantsReceipt ? undefined : before?.receipt;
+    const receipts = before?.lastCall === this.#calls ? before.receipts : 0;
+    const page = { id, ownId: message.id, lastCall: this.#calls, receipt, receipts };
     this.#pages.set(node, page);
-    if (!this.present.includes(id)) this.present = [...this.present, id];
+    if (id !== before?.id) this.present = [...new Set([...this.#pages.values()].map((each) => each.id))];
     this.#confirm(node, page);
   }
 
   #take(versions: readonly Pupil[]): void {
     for (const one of versions) this.#read.set(one.id, mergePupil([this.#read.get(one.id) ?? one, one]));
-    this.pupils = toldApart([...this.#read.values()]);
+    const others = new Map(this.#read);
+    const guests: ListedPupil[] = [];
+    for (const [person, pupils] of this.#persons)
+      for (const own of pupils) {
+        // A pupil who has moved from an older link to a guest link is listed once. Guests cannot learn the random ids
+        // of other pupils, but they could guess the ids of the first release, which are derived from names.
+        const earlier = own.id.includes(" ") ? undefined : others.get(own.id);
+        if (earlier !== undefined) others.delete(own.id);
+        const pupil = earlier === undefined ? own : mergePupil([earlier, own]);
+        const isRemoved = this.#removed.has(person);
+        const name = isRemoved ? `${pupil.name} (removed)` : pupil.name;
+        guests.push({ ...pupil, id: `${person}/${own.id}`, name, person, isRemoved });
+      }
+    this.pupils = toldApart<ListedPupil>([...others.values(), ...guests]);
     for (const [node, page] of this.#pages) this.#confirm(node, page);
   }
 
   /** Sends a receipt. If the store has lost a pupil's record, the empty receipt makes the pupil write it again. */
   #confirm(node: string, page: PupilPage): void {
-    if (this.list === "loading") return;
-    const pupil = this.pupils.find(({ id }) => id === page.id);
-    const receipt = { id: page.id, name: pupil?.name ?? "", stamps: pupil === undefined ? [] : stampsOf(pupil) };
+    if (this.list === "loading" || page.receipts >= RECEIPTS_MAX) return;
+    const pupil = this.pupils.find(({ id }) => id === page.id) ?? this.#read.get(page.id);
+    const receipt = { id: page.ownId, name: pupil?.name ?? "", stamps: pupil === undefined ? [] : stampsOf(pupil) };
     const text = JSON.stringify(receipt);
-    if (text !== page.receipt) this.#say({ kind: "receipt", ...receipt }, node);
+    if (text === page.receipt) return;
+    this.#say({ kind: "receipt", ...receipt }, node);
     page.receipt = text;
+    page.receipts++;
   }
 }

@@ -9,6 +9,7 @@
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import CartCopies from "./CartCopies.svelte";
   import { goTo } from "./focus.ts";
+  import Loaded from "./Loaded.svelte";
   import { MERGE_CHOICES } from "./merge-choices.ts";
   import { unreadWords } from "./status-words.ts";
 
@@ -22,6 +23,9 @@
   }
   let { cart, catalogue, cluster, own, switchTo }: Props = $props();
 
+  const sharing = () => import("./CartSharing.svelte");
+
+  let showsSharing = $state(false);
   let wanted = $state("");
   let refused = $state(false);
 
@@ -187,7 +191,11 @@
 
     {#if !isOwn}<button data-testid="cart-own" onclick={() => switchTo(own)}>Back to your own cart</button>{/if}
     <form class="share tight" onsubmit={change}>
-      <label for="cart-wanted" class="small soft">To share a cart, open its name on another device.</label>
+      <label for="cart-wanted" class="small soft">
+        {cluster.invite.grant === undefined
+          ? "To share a cart, open its name on another device."
+          : "To shop with a classmate, agree on a cart name and both open it."}
+      </label>
       <div class="row">
         <input
           id="cart-wanted"
@@ -207,6 +215,20 @@
           A cart’s name is 1 to 24 letters a to z, digits or hyphens.
         </p>{/if}
     </form>
+    {#if cluster.invite.grant === undefined && cluster.ready && !cluster.stopped}
+      <details bind:open={showsSharing}>
+        <summary data-testid="cart-share">Share this cart read-only</summary>
+        {#if showsSharing && cluster.store !== undefined}
+          {#key cart.id}
+            <Loaded
+              code={sharing()}
+              props={{ store: cluster.store, invite: cluster.invite, cartId: cart.id }}
+              failed="Sharing could not be loaded."
+            />
+          {/key}
+        {/if}
+      </details>
+    {/if}
   {/if}
 </section>
 

@@ -72,7 +72,7 @@
       The vote was not finished in time. This tab keeps asking.
     {/if}
   </p>
-  {#if isShort && !isOnPurpose}
+  {#if isShort && !isOnPurpose && cluster.invite.grant === undefined}
     <button
       data-testid="rare-plan"
       aria-expanded={plan !== undefined}

@@ -92,7 +92,9 @@
       </p>
       <p class="small optional">{purchase && wordsOf(purchase)}</p>
     </div>
-    {#if rare.fault instanceof NoMajorityError}
+    {#if rare.waitsForTable}
+      <p class="small soft" role="status">Waiting for your teacher’s page to put the book on the shelf.</p>
+    {:else if rare.fault instanceof NoMajorityError}
       <MissingVotes {rare} {cluster} votes={rare.fault} />
     {:else if rare.fault !== undefined}
       <p class="small bad" role="alert">{errorWords(rare.fault)}</p>

@@ -61,7 +61,9 @@
       <span data-testid="node-id" data-node={status.node}>This is tab <NodeName {...tabMark(status.node)} /></span>
     {/if}
     {#if status?.role === "light"}
-      <span class="pill" data-tone="busy" data-testid="status-light">Guest</span>
+      <span class="pill" data-tone="busy" data-testid="status-light">
+        {status.guest === undefined ? "Light client" : "Guest"}
+      </span>
     {/if}
     {#if status?.seed === "same-browser"}
       <span class="pill" data-tone="some" data-testid="same-browser">This browser only: no server</span>
@@ -86,9 +88,10 @@
 
   {#if status?.role === "light"}
     <p class="small" data-testid="light-meaning">
-      You are a guest here (a light client): you can shop like everybody, but this tab keeps no copies for others. Your
-      changes wait on this device while there is no connection.
-      {#if !isSecureContext}Keeping copies, and reloading without the server, need an https address.{/if}
+      {status.guest === undefined ? "This tab is a light client" : "You are a guest here"}: you can shop like everybody,
+      but this tab keeps no copies for others. Your changes wait on this device while there is no connection.
+      {#if !isSecureContext && status.guest === undefined}Keeping copies, and reloading without the server, need an
+        https address.{/if}
     </p>
   {/if}
 

@@ -117,6 +117,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "peer-limited": ({ peer }) => `Refused a request of ${tab(peer)}, which sends too many at once.`,
   "clock-jump": ({ gapMs }) => `Was asleep for ${Math.round(gapMs / 1_000)} s, and connects to the others again.`,
   "rings-differ": ({ peer }) => `Sees the ring differently from ${tab(peer)}; they compare.`,
+  guest: ({ verdict }) => (verdict === "admitted" ? "A guest was admitted." : `A guest was refused (${verdict}).`),
+  "guest-denied": ({ message }) => `Refused a message that a guest may not send (${message}).`,
   "light-client": ({ peer }) => `${tab(peer)} is a light client: it sends requests, but stores no data.`,
   "view-stale": ({ peer }) => `${tab(peer)} knows other members than this light client, which asks for the news.`,
   "view-refreshed": ({ news, peer }) =>

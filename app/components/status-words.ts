@@ -57,6 +57,8 @@ export function refusalWords(error: unknown): string {
         "Somebody tried to link to this tab without knowing the cluster’s secret, and was turned away. " +
         "No data was exchanged."
       );
+    case "access":
+      return "Another tab had a guest link that is not valid here, and was turned away. No data was exchanged.";
     case "protocol-version":
       return (
         "A tab that runs another version of this page tried to link to this one, and was " + "turned away. Reload both."

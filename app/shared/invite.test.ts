@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
 import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
-import { fragmentOf, newInvite, parseInvite, readInvite } from "./invite.ts";
+import { issueGrant } from "../../src/wire/grant.ts";
+import { fragmentOf, newInvite, parseInvite, projectedPlaceIn, readInvite } from "./invite.ts";
 
 test("an invite survives encoding as a link and pasting with text around it", () => {
   const invite = newInvite();
@@ -80,4 +81,26 @@ test("a class link that is cut at any place says so", () => {
   const link = page + fragmentOf({ ...classOf(SECRET), cart: "family" });
   for (let end = `${page}#/s`.length; end < link.length; end++)
     expect(readInvite(link.slice(0, end))).toEqual({ fault: "its end is cut off" });
+});
+
+test("a guest link is repaired like any other, and says so if it is cut", () => {
+  const issuer = { cluster: "shop-7b", secret: new Uint8Array(32) };
+  const grant = issueGrant(issuer, { id: "0123456789ab7fffffff", role: "pupil", scopes: [] });
+  for (const purpose of [{ class: "pupil" }, { view: true }] as const) {
+    const invite = { cluster: "shop-7b", secret: "", grant, ...purpose };
+    const link = page + fragmentOf(invite);
+    for (const [name, change] of Object.entries(REPAIRED))
+      expect(readInvite(change(link)), name).toEqual({ invite, page });
+    for (let end = `${page}#/s`.length; end < link.length; end++)
+      expect(readInvite(link.slice(0, end))).toEqual({ fault: "its end is cut off" });
+  }
+});
+
+test("the address of a projected page names the page, but not the secret", () => {
+  const { cluster, secret } = newInvite();
+  for (const place of [{ light: false, class: "teacher" }, { light: false }, { light: true }] as const) {
+    const fragment = fragmentOf({ cluster, secret, ...place, projected: true });
+    expect(fragment).not.toContain(secret);
+    expect(projectedPlaceIn(fragment)).toEqual({ cluster, ...place });
+  }
 });

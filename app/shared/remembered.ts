@@ -6,6 +6,7 @@
  * blocked or full, nothing is saved and no error is thrown.
  */
 
+import { taughtClasses } from "../class/taught.ts";
 import { fragmentOf, parseInvite, type Invite } from "./invite.ts";
 import { KeptMap } from "./kept-map.ts";
 import { DeviceDisk } from "../state/device-disk.ts";
@@ -13,10 +14,14 @@ import { DeviceDisk } from "../state/device-disk.ts";
 /** By cluster. The value is the fragment of the link, which is checked again when it is read. */
 const invites = new KeptMap<{ readonly fragment: string; readonly atMs: number }>("tabring-shop", "invites");
 
-/** Newest first. */
+/** Newest first. The cluster of a class that is taught from this browser opens without showing its secret. */
 export async function rememberedInvites(): Promise<readonly Invite[]> {
   const known = (await invites.all()).map(([, value]) => value);
-  return known.sort((a, b) => b.atMs - a.atMs).flatMap(({ fragment }) => parseInvite(fragment) ?? []);
+  const taught = (await taughtClasses()).map(({ invite }) => invite.secret);
+  return known
+    .sort((a, b) => b.atMs - a.atMs)
+    .flatMap(({ fragment }) => parseInvite(fragment) ?? [])
+    .map((invite) => (taught.includes(invite.secret) ? { ...invite, projected: true } : invite));
 }
 
 /** Keeps only the parts of the link that belong to the cluster, not to one tab. */
@@ -26,6 +31,7 @@ export function rememberInvite({ cluster, secret, sameBrowser }: Invite): Promis
 }
 
 export async function forgetInvite(cluster: string): Promise<void> {
+  rememberTabFact(cluster, "teacher", undefined);
   await new DeviceDisk(cluster).forget();
   return invites.forget(cluster);
 }
@@ -33,9 +39,9 @@ export async function forgetInvite(cluster: string): Promise<void> {
 /**
  * What a tab remembers per cluster: the `shopper`, their own `cart`, and any open `shared-cart`. `founding` means that
  * this tab is bootstrapping the cluster and must resume after a reload. `rare-book` means that the glass case is open,
- * and holds the tab's last purchase.
+ * and holds the tab's last purchase. `teacher` is the teacher's link, which the address bar does not show.
  */
-type TabFact = "shopper" | "cart" | "shared-cart" | "founding" | "rare-book";
+type TabFact = "shopper" | "cart" | "shared-cart" | "founding" | "rare-book" | "teacher";
 
 function factName(cluster: string, fact: TabFact): string {
   return `tabring-${fact}-${cluster}`;

@@ -3,10 +3,18 @@
  * page, so both work in a subdirectory. The page may also come from a static file server.
  */
 
+import type { Invite } from "./invite.ts";
+
 const ANSWER_MS = 3_000;
 
 export function seedAddress(): string {
   return new URL("signal", location.origin + location.pathname).href.replace(/^http/, "ws");
+}
+
+/** The options of `openStore` that say which cluster to open, where, and with which credential. */
+export function storeOptionsOf({ cluster, secret, grant, sameBrowser }: Invite) {
+  const seeds = [sameBrowser === true ? "same-browser" : seedAddress()];
+  return { cluster, secret, seeds, ...(grant !== undefined && { grant }) };
 }
 
 /** Returns an empty string if the server does not respond. A static file server lacks this path or returns a page. */

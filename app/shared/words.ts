@@ -1,6 +1,6 @@
 /** User-facing messages and formatting, written for readers who do not know Dynamo's terminology. */
 
-import { QuorumError, TabringError } from "../../src/base/errors.ts";
+import { AccessError, QuorumError, TabringError } from "../../src/base/errors.ts";
 import type { NodeInfo } from "../../src/api.ts";
 
 const EUROS = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
@@ -17,6 +17,10 @@ export function price(cents: number): string {
 
 export function timeOfDay(atMs: number): string {
   return CLOCK_TIME.format(atMs);
+}
+
+export function dateOf(atMs: number): string {
+  return new Date(atMs).toLocaleDateString("en-GB", { dateStyle: "long" });
 }
 
 export function count(n: number, one: string, many = `${one}s`): string {
@@ -57,6 +61,8 @@ const BY_CODE: Readonly<Record<string, string>> = {
 /** A user-facing error message: what happened, whether data is safe, and what to do. */
 export function errorWords(error: unknown): string {
   if (error instanceof QuorumError) return quorumWords(error);
+  if (error instanceof AccessError && error.reason === "invalid-grant")
+    return "This link was altered, or the cluster has changed its secret. Nothing was exchanged. Ask for a new link.";
   if (error instanceof TabringError) return BY_CODE[error.code] ?? error.message;
   if (error instanceof Error) return `Something unexpected happened: ${error.message}`;
   return "Something unexpected happened.";

@@ -5,6 +5,8 @@
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Book } from "./books.ts";
+  import { desk } from "../class/desk.svelte.ts";
+  import AnotherTab from "../components/AnotherTab.svelte";
   import Bestsellers from "../components/Bestsellers.svelte";
   import BookDetail from "../components/BookDetail.svelte";
   import CartPanel from "../components/CartPanel.svelte";
@@ -13,6 +15,7 @@
   import InviteBox from "../components/InviteBox.svelte";
   import MissingTabs from "../components/MissingTabs.svelte";
   import NewerVersion from "../components/NewerVersion.svelte";
+  import NoAccess from "../components/NoAccess.svelte";
   import RareBook from "../components/RareBook.svelte";
   import ShopperBox from "../components/ShopperBox.svelte";
   import SiblingsPanel from "../components/SiblingsPanel.svelte";
@@ -21,6 +24,8 @@
   import { goTo } from "../components/focus.ts";
   import { keptWord, refusalWords } from "../components/status-words.ts";
   import { markTabsOf, tabName } from "../components/tab-marks.ts";
+  import { accessNotice } from "../shared/access-words.ts";
+  import { CLASS_CARTS, PUPIL } from "../shared/roles.ts";
   import type { Invite } from "../shared/invite.ts";
   import { fragmentOfPlace } from "../lab/place.ts";
   import { recallCart, recallShopper, rememberCart, rememberShopper } from "../state/cart-choice.ts";
@@ -54,7 +59,10 @@
   const cartKey = $derived(`carts/${cart?.id ?? ""}`);
   const owners = $derived(cart === undefined ? [] : cluster.preferenceList(cartKey));
   const stopped = $derived(cluster.stopped);
-  const running = $derived(cluster.usable && cluster.phase === "open" && !stopped ? cluster.store : undefined);
+  const notice = $derived(accessNotice(cluster.status?.guest, PUPIL));
+  const running = $derived(
+    cluster.usable && cluster.phase === "open" && !stopped && notice === undefined ? cluster.store : undefined,
+  );
   const isUnread = $derived(
     (catalogue?.phase === "looking" && catalogue.fault !== undefined) || (cart?.opened === true && !cart.known),
   );
@@ -101,9 +109,9 @@
       const shopper = new SessionState(store, name, signal);
       session = shopper;
       cart = new CartState(store, disk, () => shopper.name, signal);
-      own = choice.own;
+      own = store.status.person ?? choice.own;
       loadError = undefined;
-      switchTo(choice.open);
+      switchTo(choice.open === choice.own ? own : choice.open);
       void cart.follow();
     } catch (error) {
       if (!signal.aborted) loadError = error;
@@ -112,7 +120,7 @@
 
   function switchTo(id: string): void {
     rememberCart(disk, { own, open: id });
-    void cart?.open(id);
+    void cart?.open(invite.grant === undefined || id === own ? id : CLASS_CARTS + id);
   }
 
   function titleOf(id: string): string {
@@ -154,11 +162,14 @@
 
 <main>
   <h1 class="unseen">The bookshop of {name}</h1>
-  <StatusStrip {cluster} {owners} />
+  {#if notice === undefined}<StatusStrip {cluster} {owners} />{/if}
   <NewerVersion store={running} />
   {#if running !== undefined}<MissingTabs {cluster} {isUnread} />{/if}
 
-  {#if stopped}
+  {#if notice !== undefined}
+    <!-- A pupil's bar shows the same notice. -->
+    {#if desk.pupil === undefined}<NoAccess {notice} />{/if}
+  {:else if stopped}
     <section class="card fault stack" data-testid="node-closed">
       <h2>Stopped</h2>
       <p data-testid="node-closed-why">
@@ -208,23 +219,27 @@
     <SiblingsPanel {cart} {cluster} {titleOf} />
   {/if}
 
-  <div class="columns" hidden={cluster.phase === "failed"}>
+  <div class="columns" hidden={cluster.phase === "failed" || notice !== undefined}>
     <div>
       <Catalogue {catalogue} sold={sales?.sold ?? NOTHING_SOLD} {canAdd} {add} {look} />
     </div>
     <aside class="stack side" aria-label="Cart and cluster">
       <CartPanel {cart} {catalogue} {cluster} {own} {switchTo} />
       <FaultControls {cluster} conflicted={cart?.conflicted ?? false} />
-      <InviteBox {invite} cartId={cart?.id} />
+      {#if invite.grant !== undefined || invite.projected}<AnotherTab {invite} />{:else}<InviteBox
+          {invite}
+          cartId={cart?.id}
+        />{/if}
       <RareBook rare={running && rare} {cluster} shopper={session?.name} />
       <Bestsellers {sales} {titleOf} {look} />
     </aside>
   </div>
 
-  <StatusDetails {cluster} {cartKey} />
+  {#if notice === undefined}
+    <StatusDetails {cluster} {cartKey} />{/if}
 </main>
 
-{#if cart !== undefined && cart.opened}
+{#if cart !== undefined && cart.opened && notice === undefined}
   <button class="to-cart primary" onclick={() => goTo("cart")}>
     Cart{cart.known || cart.copies > 0 ? ` · ${count(cart.copies, "book")}` : ""}{#if cart.conflicted}<small>
         several versions

@@ -30,7 +30,7 @@
 
   async function listKnown(): Promise<void> {
     [classes, seats] = await Promise.all([taughtClasses(), knownSeats()]);
-    const invites = await rememberedInvites();
+    const invites = [...(await rememberedInvites()), ...seats.map(({ invite }) => invite)];
     const withData = await store()
       .then(({ knownClusters }) => knownClusters())
       .catch(() => []);
@@ -49,7 +49,9 @@
     const reading = readInvite(link);
     foreign = undefined;
     refusal = "";
-    if (reading === undefined)
+    if (reading === undefined && link.includes("#/class/"))
+      refusal = "This is the address of a teacher’s page. To join the class, use the link below its QR code.";
+    else if (reading === undefined)
       refusal = "This has no invite in it: the part from # on is missing. If it is a shortened link, open it instead.";
     else if ("fault" in reading) refusal = `This link cannot be used: ${reading.fault}. Ask for the whole link again.`;
     else if (isElsewhere(reading.page)) foreign = reading;
@@ -147,7 +149,9 @@
         </p>
       </div>
       {#if classes[0] !== undefined}
-        <a class="button" href={fragmentOf(classes[0].invite)} data-testid="continue-class">Continue your class</a>
+        <a class="button" href={fragmentOf({ ...classes[0].invite, projected: true })} data-testid="continue-class">
+          Continue your class
+        </a>
       {/if}
       {#if isSecureContext}
         <button
@@ -216,7 +220,7 @@
               <span class="small soft">Data is kept here, but the link is needed to open it.</span>
             {:else}
               <button onclick={() => open(invite)} aria-label="Open {cluster}">Open</button>
-              {#if !seats.some((seat) => seat.invite.cluster === cluster) || classes.length > 0}<button
+              {#if invite.grant === undefined && (!seats.some((seat) => seat.invite.cluster === cluster) || classes.length > 0)}<button
                   onclick={() => open({ ...invite, class: "teacher" })}
                   aria-label="Teach with {cluster}"
                 >
@@ -232,8 +236,9 @@
   <p class="small soft" role="status">{forgotten}</p>
 
   <footer class="small soft">
-    A teaching model of Dynamo, the database that Amazon described in 2007. The link contains the cluster’s secret after
-    the <code>#</code>, a part that browsers never send. Whoever has the link can join; nobody else can.
+    A teaching model of Dynamo, the database that Amazon described in 2007. An invite link contains the cluster’s secret
+    after the <code>#</code>, a part that browsers never send. Whoever has the link can join; nobody else can. Class
+    links and read-only cart links are guest links, which do not contain the secret.
   </footer>
 </main>
 

@@ -1,11 +1,13 @@
 <!--
-  The pages that depend on an invite: the start page, the shop, joining a class, and the teacher's page. A pupil's bar
-  stays above all of them, and above the lab.
+  The pages that depend on an invite: the start page, the shop, a shared cart, joining a class, and the teacher's page.
+  A pupil's bar stays above all of them, and above the lab.
 -->
 <script lang="ts">
   import { type Seat, keepTabSeat, seatOfLesson, sitDown, tabSeat } from "../class/seats.ts";
+  import { TeacherSecrets } from "../class/teacher-secrets.svelte.ts";
+  import TeacherOnly from "../class/TeacherOnly.svelte";
   import Loaded from "../components/Loaded.svelte";
-  import { type Invite, fragmentOf, readInvite } from "../shared/invite.ts";
+  import { type Invite, fragmentOf, isLight, projectedPlaceIn, readInvite } from "../shared/invite.ts";
   import type { OpenStore } from "../state/cluster.svelte.ts";
 
   type Props = { openStore: OpenStore; hash: string; inLab: boolean; failed: string };
@@ -13,23 +15,29 @@
 
   const start = () => import("./Start.svelte");
   const shop = () => import("../shop/Shop.svelte");
+  const cartView = () => import("../shop/CartView.svelte");
   const joinPage = () => import("../class/JoinPage.svelte");
   const pupilBar = () => import("../class/PupilBar.svelte");
   const teacherPage = () => import("../class/TeacherPage.svelte");
 
+  const secrets = new TeacherSecrets();
   let held = $state.raw(tabSeat());
   let hasLeft = false;
 
+  const projected = $derived(projectedPlaceIn(hash));
   const reading = $derived(inLab ? undefined : readInvite(hash));
-  const invite = $derived(reading !== undefined && "invite" in reading ? reading.invite : undefined);
+  const invite = $derived(
+    reading !== undefined && "invite" in reading ? reading.invite : projected && secrets.inviteAt(projected),
+  );
   const fault = $derived(reading !== undefined && "fault" in reading ? reading.fault : undefined);
   const seat = $derived(held !== undefined && fits(held) ? held : undefined);
   const joins = $derived(invite?.class === "pupil" && seat === undefined);
   /** A pupil's node that stores data for others must keep running during a task, so its shop is only hidden. */
-  const member = $derived(seat?.invite.light !== true && isSecureContext ? seat?.invite : undefined);
-  const shopInvite = $derived(joins || invite?.class === "teacher" ? undefined : (invite ?? member));
+  const member = $derived(seat !== undefined && !isLight(seat.invite) ? seat.invite : undefined);
+  const shopInvite = $derived(joins || invite?.view || invite?.class === "teacher" ? undefined : (invite ?? member));
   /** The cart in the link only decides how a visit starts. It does not reopen a shop that is open. */
-  const nameOf = ({ cluster, secret }: Invite): string => `${cluster} ${secret}`;
+  const nameOf = ({ cluster, secret, grant }: Invite): string => `${cluster} ${grant ?? secret}`;
+  const teaches = (one: Invite): boolean => one.class === "teacher" && one.grant === undefined;
 
   function fits(one: Seat): boolean {
     return invite === undefined || (invite.class !== "teacher" && nameOf(invite) === nameOf(one.invite));
@@ -45,7 +53,7 @@
   }
 
   function open(next: Invite): void {
-    location.hash = fragmentOf(next);
+    location.hash = teaches(next) ? secrets.conceal(next) : fragmentOf(next);
   }
 
   function left(): void {
@@ -58,9 +66,18 @@
     else if (seat === undefined) keepTabSeat((held = undefined));
   });
 
-  // Normalize the URL in the address bar, because people share it.
   $effect(() => {
-    if (invite !== undefined && !/^#\/shop\?[\w&=-]+$/.test(hash)) history.replaceState(null, "", fragmentOf(invite));
+    // The start page can forget a class, so the secret is looked up again after any page without an invite.
+    if (projected === undefined && reading === undefined) secrets.forget();
+    else if (projected !== undefined && invite === undefined && !secrets.hasLoaded(projected))
+      void secrets.load(projected);
+  });
+
+  // Normalize the URL in the address bar, because people share it and teachers project it.
+  $effect(() => {
+    if (invite === undefined || invite.projected) return;
+    if (teaches(invite)) location.replace(secrets.conceal(invite));
+    else if (!/^#\/shop\?[\w&=-]+$/.test(hash)) history.replaceState(null, "", fragmentOf(invite));
   });
 
   /** An open dialog in the hidden shop would block the page. */
@@ -74,7 +91,18 @@
 {#if seat !== undefined}
   {#key seat}<Loaded code={pupilBar()} props={{ openStore, seat, hash, left }} {failed} />{/key}
 {/if}
-{#if invite?.class === "teacher"}
+{#if projected !== undefined && invite === undefined}
+  {#if secrets.hasLoaded(projected)}<TeacherOnly {invite} />{/if}
+{:else if invite?.class === "teacher" && !teaches(invite)}
+  <TeacherOnly {invite} />
+{:else if invite?.view}
+  {#key nameOf(invite)}<Loaded
+      code={cartView()}
+      props={{ openStore, invite }}
+      waiting="Opening the cart…"
+      {failed}
+    />{/key}
+{:else if invite?.class === "teacher"}
   {#key nameOf(invite)}
     <Loaded code={teacherPage()} props={{ openStore, invite }} waiting="Opening your class…" {failed} />
   {/key}

@@ -9,6 +9,14 @@ import type { Dot } from "../../src/core/replica/dvvset.ts";
 import { decodeCart, MalformedCartError, type Cart } from "../../src/reconcile/cart.ts";
 import { observedRemoveCart, type ObservedCart } from "../../src/reconcile/observed-remove-cart.ts";
 
+/** The page compares and merges the versions itself, so the bucket's value is the list of their bytes. */
+export type Versions = readonly Uint8Array[];
+export const CARTS = {
+  codec: { encode: ([bytes]: Versions) => bytes!, decode: (bytes: Uint8Array): Versions => [bytes] },
+  reconcile: (values: readonly Versions[]) => values.flat(),
+  offline: "keep",
+} as const;
+
 export interface StoredVersion {
   readonly operation: string;
   /** The version's dots; empty until it has been read back. The first 32 digits of an actor are its node id. */

@@ -26,8 +26,8 @@ import {
 } from "../../src/reconcile/cart.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
 import { ON_DEVICE, type Progress, SAVING, afterPut, afterReread } from "./cart-progress.ts";
-import { afterRead, contains, decoded, latest, stored, versionsOf } from "./cart-versions.ts";
-import type { StoredVersion, Version } from "./cart-versions.ts";
+import { CARTS, afterRead, contains, decoded, latest, stored, versionsOf } from "./cart-versions.ts";
+import type { StoredVersion, Version, Versions } from "./cart-versions.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 import { randomHex } from "./hash.ts";
 import { isFromOwner } from "./kept-put.ts";
@@ -38,14 +38,7 @@ import { SalesRecords } from "./sales-records.ts";
 const READ_TIMEOUT_MS = 1_500;
 const WRITE_TIMEOUT_MS = 2_500;
 
-/** The page compares and merges the versions itself, so the bucket's value is the list of their bytes. */
-type Versions = readonly Uint8Array[];
 type Read = BucketGetResult<Versions>;
-const CARTS = {
-  codec: { encode: ([bytes]: Versions) => bytes!, decode: (bytes: Uint8Array): Versions => [bytes] },
-  reconcile: (values: readonly Versions[]) => values.flat(),
-  offline: "keep",
-} as const;
 const NO_ANSWER = new NotReadyError("No node replied. The cart shows the last state known on this device.");
 
 /** The last merge or checkout on this page. It is shown until the cart changes again. */

@@ -2,7 +2,8 @@
  * The page's state for the catalogue.
  *
  * It starts in "looking" (for the completion marker). If the marker is missing, it moves to "loading" (this tab writes
- * the catalogue) or "waiting" (another tab in this browser does). It ends in "ready".
+ * the catalogue) or "waiting" (another tab in this browser does or, for a guest, the teacher's page). It ends in
+ * "ready".
  *
  * Loading can be interrupted at any point and resumed by any tab, because a shelf that has an index is complete.
  * Failures are retried indefinitely. Meanwhile, the page shows the shelves as this device last read them.
@@ -28,6 +29,7 @@ export class CatalogueState {
   readonly #store: Store;
   readonly #disk: DeviceDisk;
   readonly #signal: AbortSignal;
+  readonly #isGuest: boolean;
 
   phase: CataloguePhase = $state("looking");
   shelves: readonly StoredShelf[] = $state.raw([]);
@@ -42,6 +44,7 @@ export class CatalogueState {
     this.#records = new CatalogueRecords(store, signal);
     this.#store = store;
     this.#disk = disk;
+    this.#isGuest = store.status.guest !== undefined;
     this.#signal = signal;
   }
 
@@ -83,7 +86,7 @@ export class CatalogueState {
   async book(id: string): Promise<Book | undefined> {
     try {
       const [book, listed] = [await this.#records.book(id), this.listed(id)];
-      if (book !== undefined || listed === undefined) return book;
+      if (book !== undefined || listed === undefined || this.#isGuest) return book;
       await this.#records.putBook(listed);
       return await this.#records.book(id);
     } catch (error) {
@@ -122,7 +125,7 @@ export class CatalogueState {
    * other tabs poll for the marker.
    */
   async #loadOrWait(): Promise<void> {
-    await withLock(`tabring-catalogue-${this.#disk.cluster}`, async (isFree) => {
+    const work = async (isFree: boolean): Promise<void> => {
       if (!isFree) {
         this.phase = "waiting";
         this.fault = undefined;
@@ -131,7 +134,8 @@ export class CatalogueState {
         this.phase = "loading";
         await this.#load();
       }
-    });
+    };
+    await (this.#isGuest ? work(false) : withLock(`tabring-catalogue-${this.#disk.cluster}`, work));
   }
 
   async #load(): Promise<void> {

@@ -9,11 +9,12 @@ import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } 
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { serveAccessCalls } from "../../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../../src/bindings/hint-news.ts";
-import type { Invite } from "../shared/invite.ts";
+import { type Invite, isLight } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
-import { seedAddress } from "../shared/server.ts";
+import { storeOptionsOf } from "../shared/server.ts";
 import { FaultChannel, type Sides } from "./fault-channel.ts";
 import { setShopBuckets } from "./shop-buckets.ts";
 
@@ -91,18 +92,17 @@ export class ClusterState {
     this.ready = this.usable = false;
     // A store that failed still holds this tab's identity.
     await this.store?.close();
-    const { cluster, secret, sameBrowser = false } = this.invite;
-    // A member needs Web Crypto and Web Locks, which browsers provide only in secure contexts.
-    const light = this.invite.light === true || !isSecureContext;
+    const { cluster, grant } = this.invite;
+    const light = isLight(this.invite);
     const found = !light && tabFact(cluster, "founding") !== undefined;
     try {
-      const seeds = [sameBrowser ? "same-browser" : seedAddress()];
-      const store = await this.#openStore({ cluster, secret, seeds, found, light, cache: true });
+      const store = await this.#openStore({ ...storeOptionsOf(this.invite), found, light, cache: true });
       if (stop.signal.aborted) return void (await store.close());
       this.store = store;
       window.tabring = { store };
       this.phase = "open";
-      void rememberInvite(this.invite);
+      // A guest link must not replace the secret of a teacher who tries it.
+      if (grant === undefined) void rememberInvite(this.invite);
       this.#listen(store, stop.signal);
       await readyAtLast(store, stop.signal);
       if (!stop.signal.aborted) this.#isReady();
@@ -177,7 +177,10 @@ export class ClusterState {
     store.on("departed", ({ standing }) => standing === "removed" && queueMicrotask(() => void this.open()), {
       signal,
     });
-    if (store.status.role === "member") emitHintUpdates(store, "carts/");
+    if (store.status.role === "member") {
+      emitHintUpdates(store, "carts/");
+      serveAccessCalls(store);
+    }
     this.#take(store);
     const timer = setInterval(() => document.hidden || this.#take(store), REFRESH_MS);
     const patience = setTimeout(() => (this.usable = true), PATIENCE_MS);
@@ -203,7 +206,7 @@ export class ClusterState {
     this.error = undefined;
     this.ready = this.usable = true;
     rememberTabFact(this.invite.cluster, "founding", undefined);
-    if (this.store !== undefined) void setShopBuckets(this.store);
+    if (this.store !== undefined && this.invite.grant === undefined) void setShopBuckets(this.store);
   }
 
   #take(store: Store): void {

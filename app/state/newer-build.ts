@@ -5,6 +5,7 @@
  */
 
 import type { Store } from "../../src/api.ts";
+import { IGNORE_REFUSAL } from "../shared/roles.ts";
 import { onReachChange } from "./rereader.ts";
 
 /** A build is "<hash of its files> <time>". */
@@ -31,10 +32,12 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
       // The store is closed, or the channel is at its limit. The next change sends the build again.
     }
   };
-  channel.on((build, from) => {
-    if (isNewer(String(build), own)) found("tab");
-    else if (isNewer(own, String(build))) announce([from]);
-  });
+  channel.on((build, from, guest) => {
+    if (typeof build !== "string") return;
+    // A guest's claim is ignored, or any pupil could put a notice on every screen.
+    if (guest === undefined && isNewer(build, own)) found("tab");
+    else if (isNewer(own, build)) announce([from]);
+  }, IGNORE_REFUSAL);
   const askServer = async (): Promise<void> => {
     const response = await fetch(location.pathname, { cache: "no-store", signal });
     const served = buildOf(new DOMParser().parseFromString(await response.text(), "text/html"));

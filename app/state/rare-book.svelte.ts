@@ -6,9 +6,11 @@
  * be lost, so a tab also reads after CALM_MS without one.
  */
 
+import * as v from "valibot";
 import type { Channel, RecoveryPlan, RequestOptions, Store, Table } from "../../src/api.ts";
 import { NoMajorityError, NoTableError } from "../../src/base/errors.ts";
 import { rememberTabFact, tabFact } from "../shared/remembered.ts";
+import { IGNORE_REFUSAL } from "../shared/roles.ts";
 import { randomHex } from "./hash.ts";
 import { CALM_MS, onReachChange } from "./rereader.ts";
 import { pause } from "./waiting.ts";
@@ -31,6 +33,13 @@ export interface Copy {
   readonly sale?: string;
 }
 
+/** Any pupil can write the item. One that does not fit counts as missing, so the next sale replaces it. */
+const copySchema = v.object({
+  number: v.pipe(v.number(), v.safeInteger()),
+  buyer: v.exactOptional(v.pipe(v.string(), v.maxLength(100))),
+  sale: v.exactOptional(v.string()),
+});
+
 export interface Purchase {
   readonly operation: string;
   readonly buyer: string;
@@ -41,7 +50,7 @@ export interface Purchase {
   readonly outcome: "open" | "won" | "lost" | "refused" | "undone";
 }
 
-type News = "look" | "is-it-open";
+type News = "look" | "is-it-open" | "create";
 
 export class RareBookState {
   readonly #store: Store;
@@ -50,7 +59,7 @@ export class RareBookState {
   readonly #cluster: string;
   readonly #signal: AbortSignal;
   #woken = new AbortController();
-  /** True after a reload, because the previous page may have written and closed before notifying other tabs. */
+  /** True after creating the table, and after a reload: the previous page may have written without notifying. */
   #mustNotify = false;
 
   isOpen = $state(false);
@@ -83,6 +92,10 @@ export class RareBookState {
     return !isDecided && purchase?.outcome !== "open";
   }
 
+  get waitsForTable(): boolean {
+    return this.#store.status.guest !== undefined && this.fault instanceof NoTableError;
+  }
+
   get canRestock(): boolean {
     return this.copy?.buyer !== undefined && !this.isWriting;
   }
@@ -91,9 +104,9 @@ export class RareBookState {
   async follow(): Promise<void> {
     const signal = this.#signal;
     this.#channel.on((news, from) => {
-      if (news === "look") this.#openHere();
-      else if (this.isOpen) this.#notify("look", [from]);
-    });
+      if (news === "look" || (news === "create" && this.#store.status.guest === undefined)) this.#openHere();
+      else if (news === "is-it-open" && this.isOpen) this.#notify("look", [from]);
+    }, IGNORE_REFUSAL);
     onReachChange(this.#store, signal, this.wake);
     signal.addEventListener("abort", this.wake);
     let pauseMs = FIRST_PAUSE_MS;
@@ -159,7 +172,7 @@ export class RareBookState {
     const before = this.purchase;
     try {
       const { item, version } = await this.#withTable(() => this.#table.get(KEY, { signal: this.#signal }));
-      const copy = (this.copy = { ...KEY, number: 1, ...item, version });
+      const copy = (this.copy = { ...KEY, number: 1, ...(v.is(copySchema, item) && item), version });
       this.fault = undefined;
       if (this.#mustNotify) this.#notify("look");
       this.#mustNotify = false;
@@ -201,13 +214,21 @@ export class RareBookState {
     }
   }
 
-  /** Creates the table if it is missing: in a new shop, or after a recovery that found no copy of it. */
+  /**
+   * Creates the table if it is missing: in a new shop, or after a recovery that found no copy of it. A guest cannot, so
+   * it asks the tabs that have the secret, such as the teacher's page.
+   */
   async #withTable<Answer>(request: () => Promise<Answer>): Promise<Answer> {
     try {
       return await request();
     } catch (error) {
       if (!(error instanceof NoTableError)) throw error;
+      if (this.#store.status.guest !== undefined) {
+        this.#notify("create");
+        throw error;
+      }
       await this.#store.setTable(TABLE, { partition: "book" });
+      this.#mustNotify = true;
       return request();
     }
   }

@@ -24,6 +24,8 @@ export class SessionState {
   readonly #sessions: Bucket<Session>;
   readonly #cluster: string;
   readonly #signal: AbortSignal;
+  /** A guest may use only the session that is keyed by its person. */
+  readonly #person: string | undefined;
 
   name: string = $state("");
   /** The book that was looked at last under this name, in any tab. */
@@ -34,6 +36,7 @@ export class SessionState {
   constructor(store: Store, cluster: string, signal: AbortSignal) {
     this.#signal = signal;
     this.#cluster = cluster;
+    this.#person = store.status.person;
     this.#sessions = store.bucket("sessions", {
       codec: sessionCodec,
       reconcile: lastWriteWins(
@@ -49,7 +52,7 @@ export class SessionState {
     const { name } = this;
     while (!this.#signal.aborted && this.name === name) {
       try {
-        const { value } = await this.#sessions.get(name, { signal: this.#signal });
+        const { value } = await this.#sessions.get(this.#person ?? name, { signal: this.#signal });
         this.greeting = value;
         this.lastBook ??= value?.lastBook;
         if (value === undefined) await this.#put();
@@ -82,7 +85,7 @@ export class SessionState {
     const { name, lastBook } = this;
     const session = lastBook === undefined ? { name, at: Date.now() } : { name, lastBook, at: Date.now() };
     try {
-      await this.#sessions.put(name, session, { signal: this.#signal });
+      await this.#sessions.put(this.#person ?? name, session, { signal: this.#signal });
     } catch (error) {
       if (this.#signal.aborted) return;
       console.warn("The session could not be stored. The shop works without it.", error);

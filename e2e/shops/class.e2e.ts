@@ -8,7 +8,18 @@ import { fragmentOf, parseInvite } from "../../app/shared/invite.ts";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
 import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
-import { Classroom, PHONE, WALL, freezeAfter, inspect, linkOfCode, weakWifi } from "./classroom.ts";
+import {
+  Classroom,
+  PHONE,
+  WALL,
+  freezeAfter,
+  give,
+  hasArrived,
+  inspect,
+  join,
+  linkOfCode,
+  weakWifi,
+} from "./classroom.ts";
 import { FULL } from "../support/full.ts";
 
 const expect = plainExpect.configure({ timeout: 60_000 });
@@ -26,19 +37,6 @@ test.beforeAll(async () => (room = await Classroom.open()));
 test.afterEach(() => room.dismiss());
 test.afterAll(() => room.close());
 
-async function join(page: Page, link: string, name: string): Promise<void> {
-  await page.goto(link);
-  await page.getByTestId("pupil-name").fill(name);
-  await page.keyboard.press("Enter");
-  await expect(page.getByTestId("pupil")).toContainText("You are in the class");
-}
-
-async function give(teacher: Page, task: string, seed?: number): Promise<void> {
-  await teacher.getByTestId("teach-what").selectOption(task);
-  if (seed !== undefined) await teacher.getByTestId("teach-seed").fill(`${seed}`);
-  await teacher.getByTestId("teach-put-on").click();
-}
-
 async function stopAndContinue(teacher: Page, pages: readonly Page[], meanwhile?: () => Promise<void>): Promise<void> {
   await teacher.getByRole("button", { name: "Stop the class" }).click();
   for (const page of pages) await expect(page.getByTestId("pupil-stopped")).toBeVisible();
@@ -46,8 +44,6 @@ async function stopAndContinue(teacher: Page, pages: readonly Page[], meanwhile?
   await teacher.getByRole("button", { name: "Continue the class" }).click();
   for (const page of pages) await expect(page.getByTestId("pupil-stopped")).toBeHidden();
 }
-
-const hasArrived = (page: Page) => expect(page.getByTestId("pupil")).toHaveAttribute("data-delivery", "arrived");
 
 for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
   test(`each answer reaches the ${keeper} once though phones freeze, reload or lose the server @full`, async () => {
@@ -76,7 +72,6 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     expect(await ada.evaluate(() => isSecureContext)).toBe(false);
     await ada.getByTestId("invite-code").click();
     expect(await linkOfCode(ada)).toBe(link);
-    await expect(ada.getByTestId("invite-link")).toHaveValue(link);
 
     // Stopping the class preserves half-typed text, and also reaches a pupil who has deliberately disconnected the
     // shop.
@@ -181,11 +176,12 @@ if (FULL)
     await teacher.getByTestId("start-cluster").click();
     await teacher.getByTestId("invite-code").click();
     expect(await linkOfCode(teacher)).toContain(room.forPhones);
+    // Only a class link of an earlier release, which contains the secret, makes a pupil a member.
+    const link = room.here + fragmentOf({ ...parseInvite(teacher.url())!, class: "pupil" });
     await teacher.getByTestId("teach").click();
     await teacher.getByTestId("teach-enlarge").click();
     await inspect(teacher, "code");
     await teacher.keyboard.press("Escape");
-    const link = room.here + fragmentOf({ ...parseInvite(teacher.url())!, class: "pupil" });
     const wifi = await weakWifi(first);
     await join(first, link, "Ben");
     await expect(first.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready");

@@ -1,19 +1,21 @@
 /**
- * Test fixtures for a class: the devices, and a server that phones reach over plain HTTP, under a different host name
- * and a path prefix.
+ * Test fixtures for a class: the devices, and a server that phones reach over plain HTTP or HTTPS, under a different
+ * host name and a path prefix.
  */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { type Browser, type Page, type WebSocketRoute, chromium, expect, test } from "@playwright/test";
+import { resolve } from "node:path";
+import { type Browser, type Page, type WebSocketRoute, chromium, expect as plainExpect, test } from "@playwright/test";
 import { generate } from "lean-qr";
 import { type TabringServer, startServer } from "../../signaling/store-server.ts";
+import { serveAccessCalls } from "../../src/bindings/access-relay.ts";
 import { briefLaunch } from "../support/browser.ts";
 import { FULL } from "../support/full.ts";
 import { assertNoViolations, assertWidth } from "../support/lab-page.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
+const expect = plainExpect.configure({ timeout: 60_000 });
 const HOST = "laptop.test";
 export const PHONE = { width: 390, height: 844 };
 export const WALL = { width: 1280, height: 720 };
@@ -33,7 +35,7 @@ export class Classroom {
   }
 
   static async open(): Promise<Classroom> {
-    const folder = await mkdtemp(join(tmpdir(), "tabring-class-"));
+    const folder = await mkdtemp(resolve(tmpdir(), "tabring-class-"));
     const browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${HOST} 127.0.0.1`));
     const room = new Classroom(browser, folder, await startServer({ port: 0, capacity: 1, dataFolder: folder }));
     // The address for phones includes the port, which is known only after the first start, so restart with that
@@ -50,14 +52,28 @@ export class Classroom {
     return this.here.replace("localhost", HOST);
   }
 
-  async restartServer(): Promise<void> {
+  async restartServer(options: { readonly newSecret?: string } = {}): Promise<void> {
     await this.server.close();
     const folders = { dataFolder: this.#folder, staticFolder: TEST_PAGES };
-    this.server = await startServer({ port: this.#port, address: this.forPhones, capacity: 1, ...folders });
+    this.server = await startServer({
+      port: this.#port,
+      address: this.forPhones,
+      capacity: 1,
+      https: true,
+      ...folders,
+      ...options,
+    });
+    // The `tabring` command does the same when it serves the demo.
+    serveAccessCalls(this.server.store);
   }
 
   async device(viewport: typeof PHONE): Promise<Page> {
-    const context = await this.#browser.newContext({ viewport, reducedMotion: "reduce", serviceWorkers: "block" });
+    const context = await this.#browser.newContext({
+      viewport,
+      reducedMotion: "reduce",
+      serviceWorkers: "block",
+      ignoreHTTPSErrors: true,
+    });
     context.on("weberror", (error) => this.#uncaught.push(error.error().stack ?? String(error.error())));
     return context.newPage();
   }
@@ -73,6 +89,21 @@ export class Classroom {
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
 }
+
+export async function join(page: Page, link: string, name: string): Promise<void> {
+  await page.goto(link);
+  await page.getByTestId("pupil-name").fill(name);
+  await page.keyboard.press("Enter");
+  await expect(page.getByTestId("pupil")).toContainText("You are in the class");
+}
+
+export async function give(teacher: Page, task: string, seed?: number): Promise<void> {
+  await teacher.getByTestId("teach-what").selectOption(task);
+  if (seed !== undefined) await teacher.getByTestId("teach-seed").fill(`${seed}`);
+  await teacher.getByTestId("teach-put-on").click();
+}
+
+export const hasArrived = (page: Page) => expect(page.getByTestId("pupil")).toHaveAttribute("data-delivery", "arrived");
 
 /**
  * Removes WebRTC from a device, so that it can only communicate through the server. Returns a function that switches

@@ -76,9 +76,14 @@ export function followHints(store: Store, key: string, show: (hints: readonly Ke
     request(now.filter((node) => !reachable.includes(node)));
     reachable = now;
   };
-  channel.on((message, from) => {
-    if (message?.key === key && Array.isArray(message.targets)) take(from, message.targets.map(String));
-  });
+  channel.on(
+    (message, from, guest) => {
+      // Guests store no hints, so an update from one is forged.
+      if (guest === undefined && message?.key === key && Array.isArray(message.targets))
+        take(from, message.targets.map(String));
+    },
+    { onError: () => undefined },
+  );
   const stops = [
     store.on("membership", meet),
     store.on("status", meet),

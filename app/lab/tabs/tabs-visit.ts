@@ -12,6 +12,7 @@ import { type LabCall, SpeechReader, sealCall } from "../../../src/lab/tabs/tab-
 import { TabRecording } from "../../../src/lab/tabs/tab-recording.ts";
 import type { Flight } from "../../../src/lab/worlds/world.ts";
 import { tabMark, tabName } from "../../components/tab-marks.ts";
+import { randomHex } from "../../state/hash.ts";
 import { commonNow } from "./shared-clock.ts";
 import { openLabChannel } from "./lab-channel.ts";
 
@@ -24,7 +25,7 @@ export class TabsVisit {
   readonly time: RecordedTime;
   readonly #channel: BroadcastChannel;
   readonly #reader = new SpeechReader();
-  readonly #lab = crypto.randomUUID();
+  readonly #lab = randomHex(16);
   readonly #startedAt = commonNow();
   readonly #still = matchMedia("(prefers-reduced-motion: reduce)");
   #timer: ReturnType<typeof setInterval> | undefined;

@@ -4,11 +4,12 @@
  */
 
 import { parseInvite } from "../../../app/shared/invite.ts";
-import { seedAddress } from "../../../app/shared/server.ts";
+import { storeOptionsOf } from "../../../app/shared/server.ts";
 import { rowsOf } from "../../../src/browser/indexeddb-storage.ts";
 import { type Entry, decodeRow } from "../../../src/driver/journal-row.ts";
 import { JOURNAL_LIMITS } from "../../../src/driver/journal.ts";
 import { forgetCluster, openStore } from "../../../src/index.ts";
+import { skipChecks } from "./unchecked.ts";
 
 declare global {
   interface Window {
@@ -24,8 +25,9 @@ window.forgetCluster = forgetCluster;
 
 const invite = parseInvite(location.href);
 if (invite === undefined) throw new Error(`Not an invite link: ${location.href}`);
-const { cluster, secret, light = false } = invite;
-const place = invite.sameBrowser === true ? { seeds: ["same-browser"], found: true } : { seeds: [seedAddress()] };
+if (location.search === "?unchecked") skipChecks();
+const { light = invite.grant !== undefined } = invite;
+const place = invite.sameBrowser === true ? { found: true } : {};
 // A tab in its own zone simulates a separate device.
 const zone = location.search === "?own-zone" ? { zone: crypto.randomUUID() } : {};
-window.tabring = { store: await openStore({ cluster, secret, light, cache: true, ...place, ...zone }) };
+window.tabring = { store: await openStore({ ...storeOptionsOf(invite), light, cache: true, ...place, ...zone }) };

@@ -1,0 +1,64 @@
+<!-- Lets the teacher remove a pupil and copy the teacher's link. The link is never shown, as the page is projected. -->
+<script lang="ts">
+  import { type Invite, linkOf } from "../shared/invite.ts";
+  import { count, listed } from "../shared/words.ts";
+  import type { ClassAccess } from "./class-access.svelte.ts";
+  import type { ListedPupil } from "./teacher-state.svelte.ts";
+
+  let { access, pupils, invite }: { access: ClassAccess; pupils: readonly ListedPupil[]; invite: Invite } = $props();
+
+  let chosen = $state("");
+  let told = $state("");
+
+  const guests = $derived(pupils.filter(({ person, isRemoved }) => person !== undefined && !isRemoved));
+  const withSecret = $derived(pupils.filter(({ person }) => person === undefined).length);
+  const person = $derived(guests.find(({ id }) => id === chosen)?.person);
+  const names = $derived(listed(guests.filter((pupil) => pupil.person === person).map(({ name }) => name)));
+
+  async function remove(): Promise<void> {
+    const whom = names;
+    await access.remove(person!);
+    told = access.failure === undefined ? `Removed: ${whom}.` : `${whom} could not be removed. Try again.`;
+    if (access.failure === undefined) chosen = "";
+  }
+
+  async function copy(): Promise<void> {
+    told = await navigator.clipboard.writeText(linkOf({ ...invite, projected: false })).then(
+      () => "Copied. This link gives full control of the class, so keep it from your pupils.",
+      () => "The browser does not let this page copy.",
+    );
+  }
+</script>
+
+<section class="card stack" aria-labelledby="access-title">
+  <h2 id="access-title">Access</h2>
+  {#if withSecret > 0}
+    <p class="card heed small" data-testid="teach-old-links">
+      {count(withSecret, "pupil")} joined by an older link, which contains the secret. Whoever has that link can read and
+      change everything, and cannot be removed. For private answers, start a new class.
+    </p>
+  {/if}
+  <label>
+    Remove a pupil
+    <select bind:value={chosen} data-testid="teach-whom">
+      <option value="">Choose a name</option>
+      {#each guests as { id, name } (id)}<option value={id}>{name}</option>{/each}
+    </select>
+  </label>
+  {#if person !== undefined}
+    <p class="small breaks">
+      The browser used by <bdi>{names}</bdi> can never join this class again. The answers stay.
+      {#if !access.link.isEnded}Also close the class to newcomers, or the pupil can return in another browser.{/if}
+    </p>
+    <div>
+      <button class="danger" data-testid="teach-remove" disabled={access.isBusy} onclick={remove}>
+        Remove permanently
+      </button>
+    </div>
+  {/if}
+  {#if isSecureContext}
+    <p class="small soft">This page’s address works only in this browser. Another browser needs the teacher’s link.</p>
+    <div><button data-testid="teach-copy" onclick={copy}>Copy the teacher’s link</button></div>
+  {/if}
+  <p class="small optional breaks" role="status">{told}</p>
+</section>
