@@ -68,6 +68,18 @@ describe("capacity", () => {
     expect(await standings(...proved, await guest(5))).toEqual(Array(4).fill("present"));
   });
 
+  test("in a crowd of strangers, a newcomer is introduced only once it has proved itself", async () => {
+    const { server, room, enter, member } = await world({ listedStrangersMax: 1 });
+    await enter(idOf(1));
+    const watcher = await member(2);
+    await enter(idOf(3));
+    const newcomer = await Client.joining(server, idOf(4));
+    expect(await newcomer.next()).toMatchObject({ members: [], seed: idOf(0) });
+    room.proved!(idOf(4));
+    expect(await watcher.next()).toEqual({ type: "present", node: idOf(4) });
+    for (const n of [1, 2]) expect(await newcomer.next()).toEqual({ type: "present", node: idOf(n) });
+  });
+
   test("a room full of guests refuses a guest, and gives a member the newest guest's place", async () => {
     const { refusal, member, guest } = await world({ membersMax: 2 });
     const guests = [await guest(1), await guest(2)];

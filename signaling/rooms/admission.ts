@@ -22,6 +22,11 @@ export interface RoomLimits {
   readonly roomsMax: number;
   /** The places in all rooms together. */
   readonly socketsMax: number;
+  /**
+   * Beyond this many strangers in the server's own cluster, a newcomer is not listed until it has proved itself.
+   * Otherwise every join of a crowd would cost a message to each socket in the room.
+   */
+  readonly listedStrangersMax: number;
   /** How long a stranger in the server's own cluster keeps its id against other strangers. */
   readonly proveWithinMs: Millis;
 }
@@ -31,6 +36,7 @@ export const defaultRoomLimits: RoomLimits = {
   membersMax: 500,
   roomsMax: 1_000,
   socketsMax: 2_048,
+  listedStrangersMax: 32,
   proveWithinMs: 10_000,
 };
 
@@ -90,7 +96,9 @@ export class Admission {
     const refused = holder === undefined ? this.#refuseIfFull(request) : undefined;
     if (refused !== undefined) return refused;
     const sends = holder === undefined && this.#own.has(cluster) ? this.#makeSpace(cluster) : [];
-    const place: Place = { ...request, rank: "stranger", joinedAt: now };
+    const isListed =
+      !this.#own.has(cluster) || this.#strangersIn(cluster).length < this.#options.limits.listedStrangersMax;
+    const place: Place = { ...request, rank: "stranger", isListed, joinedAt: now };
     return [...sends, ...this.#rooms.enter(place), ...this.#checkToken(place)];
   }
 
@@ -125,7 +133,12 @@ export class Admission {
       this.#guestKeys.set(node, ticket.key);
       if (this.#guestKeys.size > GUEST_KEYS_MAX) this.#guestKeys.delete(this.#guestKeys.keys().next().value!);
     }
-    return space === "free" ? [] : this.#rooms.evict(space, "room-full", this.#reportRoomFull(cluster));
+    const sends = space === "free" ? [] : this.#rooms.evict(space, "room-full", this.#reportRoomFull(cluster));
+    return [...sends, ...this.#rooms.list(place)];
+  }
+
+  #strangersIn(cluster: string): Place[] {
+    return this.#rooms.placesIn(cluster).filter(({ rank }) => rank === "stranger");
   }
 
   #serves(cluster: string): boolean {
@@ -181,7 +194,7 @@ export class Admission {
 
   #makeSpace(cluster: string): RoomSend[] {
     const { membersMax, socketsMax } = this.#options.limits;
-    const strangers = this.#rooms.placesIn(cluster).filter(({ rank }) => rank === "stranger");
+    const strangers = this.#strangersIn(cluster);
     if (strangers.length >= membersMax) {
       this.#options.onFull(
         `The cluster's room is full of connections that have shown no valid invite (limit: ${membersMax}). The ` +

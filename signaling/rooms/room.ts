@@ -40,6 +40,8 @@ export interface Place {
   ticket?: JoinTicket;
   /** What the socket has proved. A light client with the secret counts as a member. */
   rank: "stranger" | "guest" | "member";
+  /** An unlisted socket is told only of the seed, and nobody is told of it. */
+  isListed: boolean;
 }
 
 /** The session reported in `undeliverable` for a relay envelope, whose real session the server does not read. */
@@ -86,8 +88,18 @@ export class Rooms {
     room.members.set(node, socket);
     this.#places.set(socket, place);
     sends.push(...this.#joined(room, node, socket));
-    for (const other of this.#others(room, node)) sends.push(messageTo(other, { type: "present", node }));
+    for (const other of this.#others(place)) sends.push(messageTo(other.socket, { type: "present", node }));
     return sends;
+  }
+
+  /** Introduces an unlisted socket and the rest of its room to each other. */
+  list(place: Place): RoomSend[] {
+    if (place.isListed) return [];
+    place.isListed = true;
+    return this.#others(place).flatMap((other) => [
+      messageTo(other.socket, { type: "present", node: place.node }),
+      messageTo(place.socket, { type: "present", node: other.node }),
+    ]);
   }
 
   evict({ socket }: Place, code: SignalingErrorCode, message: string): RoomSend[] {
@@ -123,7 +135,7 @@ export class Rooms {
     this.#places.delete(socket);
     room.members.delete(node);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
-    const sends = this.#others(room, node).map((other) => messageTo(other, { type: "absent", node }));
+    const sends = this.#others(place).map((other) => messageTo(other.socket, { type: "absent", node }));
     if (room.seed !== undefined) sends.push({ kind: "seed-absent", cluster: room.cluster, node });
     return sends;
   }
@@ -162,7 +174,7 @@ export class Rooms {
   }
 
   #joined(room: Room, node: NodeId, socket: SocketId): RoomSend[] {
-    const members = [...room.members.keys()].filter((member) => member !== node);
+    const members = this.#others(this.#places.get(socket)!).map((other) => other.node);
     // Tabs of every version reject a longer list, so the remaining members are announced one by one.
     const further = members
       .splice(ROOM_MEMBERS_MAX)
@@ -170,8 +182,8 @@ export class Rooms {
     return [messageTo(socket, { type: "joined", node, members, seed: room.seed ?? null }), ...further];
   }
 
-  #others(room: Room, node: NodeId): SocketId[] {
-    return [...room.members].filter(([member]) => member !== node).map(([, socket]) => socket);
+  #others(place: Place): Place[] {
+    return place.isListed ? this.placesIn(place.cluster).filter((other) => other.isListed && other !== place) : [];
   }
 }
 
