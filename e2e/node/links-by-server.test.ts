@@ -103,7 +103,7 @@ describe("the seed", () => {
   test("a tab that returns with the same id replaces its old link", async () => {
     const server = await startServer({ port: 0 });
     const [seedId, tabId] = [newId(), newId()];
-    const room = server.attachSeed(cluster, seedId);
+    const room = server.attachSeed(cluster, seedId, secret);
     const seed = new SeedTransport({ self: seedId, cluster, secret, room, clock, random });
     const story: string[] = [];
     let wake = () => {};
@@ -122,7 +122,7 @@ describe("the seed", () => {
       while (story.filter((line) => line === "connected").length <= i)
         await new Promise<void>((resolve) => (wake = resolve));
     }
-    expect(story).toEqual(["connected", "lost: replaced", "connected"]);
+    expect(story).toEqual(["connected", "lost: left the server", "connected"]);
     for (const each of tabs) await each.close();
     await seed.close();
     await server.close();

@@ -13,6 +13,8 @@ import { type ServerOptions, type TabringServer, startServer } from "../../signa
 import { inviteLink } from "../../src/open/invite.ts";
 import { chromiumLaunch } from "../support/browser.ts";
 import { Tab } from "../support/cluster.ts";
+import { FULL } from "../support/full.ts";
+import { idleSockets } from "../support/idle-sockets.ts";
 
 /** A host name that resolves to this computer but is not a secure origin, like an address in a home network. */
 const PLAIN_HOST = "laptop.test";
@@ -94,6 +96,74 @@ test("after four tabs have closed and the server has restarted, a new browser an
   await write(phone, ["phone"]);
   for (const tab of [phone, await open(link!)])
     await expect.poll(() => listed(tab), PATIENT).toEqual([...KEYS, "phone"]);
+});
+
+/** Names the room of each stranger, given the server's own cluster. */
+const CROWDS: Record<string, (i: number, own: string) => string | undefined> = {
+  "in made-up rooms and in the cluster's own": (i, own) => (i < 1_548 ? `room-${i % 999}` : own),
+  ...(FULL && {
+    "in made-up rooms @full": (i) => `room-${i % 999}`,
+    "in the cluster's own room @full": (_, own) => own,
+    "in no room @full": () => undefined,
+  }),
+};
+
+for (const [i, [where, roomOf]] of Object.entries(CROWDS).entries())
+  test(`with 2,048 strangers ${where}, a member and a guest come online`, async () => {
+    const notices: string[] = [];
+    const server = await start(`crowded-${i}`, { onNotice: (text) => notices.push(text) });
+    await server.store.setRole("writer", { write: ["notes/"] });
+    const grant = await server.store.grant({ role: "writer", expiresMs: 3_600_000 });
+    const links = { guest: inviteLink(grant, server.address).href, member: linkTo(server) };
+    await idleSockets(server.invite.seeds[0]!, 2_048, (n) => roomOf(n, server.invite.cluster));
+    for (const [who, link] of Object.entries(links)) {
+      const tab = await open(link);
+      await expect.poll(async () => (await tab.status())?.state, PATIENT).toBe("online");
+      const ms = Math.round(await tab.page.evaluate(() => performance.now()));
+      console.log(`Strangers ${where}: the ${who} was online ${ms} ms after navigation began.`);
+      await write(tab, [who]);
+    }
+    expect(await server.store.bucket("notes").list()).toHaveLength(2);
+    expect(notices).toContainEqual(expect.stringContaining("is full"));
+  });
+
+test("with a new secret, a tab keeps its node, its keys and its outbox, and a guest its person and outbox", async () => {
+  // The server holds no data, so the keys can come only from the tab's IndexedDB.
+  let server = await start("new-secret", { capacity: 0 });
+  const guestLink = async () =>
+    inviteLink(await server.store.grant({ role: "writer", expiresMs: 3_600_000 }), server.address).href;
+  const member = await open(linkTo(server));
+  await expect.poll(() => server.store.status.partitionsHeld, PATIENT).toBe(0);
+  await server.store.setRole("writer", { write: ["notes/"] });
+  const guest = await open(await guestLink());
+  const [node, person] = [await member.node(), (await guest.status())!.person];
+  await write(member, KEYS);
+  await server.close();
+  for (const [key, { page }] of Object.entries({ member, guest })) {
+    await page.evaluate(async (name) => {
+      await window.tabring!.store.bucket("notes", { offline: "keep" }).put(name, name);
+      await window.closeAll!();
+    }, key);
+    await page.goto("about:blank");
+  }
+
+  server = await start("new-secret", { capacity: 0, port: Number(server.address.port), newSecret: true });
+  const again = await open(linkTo(server), member.page.context());
+  expect(await again.node()).toBe(node);
+  await expect.poll(() => listed(again), PATIENT).toEqual([...KEYS, "member"]);
+  expect(await (await open(await guestLink(), guest.page.context())).status()).toMatchObject({ person });
+  await expect.poll(() => listed(again), PATIENT).toEqual([...KEYS, "guest", "member"]);
+});
+
+test("on a server without the cluster's secret, a tab takes its id back from a stranger", async () => {
+  const server = await start("foreign");
+  const link = inviteLink({ ...server.invite, cluster: "foreign", found: true }, server.address).href;
+  const tab = await open(link);
+  const node = await tab.node();
+  await tab.page.evaluate(() => window.closeAll!());
+  await idleSockets(server.invite.seeds[0]!, 1, () => "foreign", node);
+  const again = await open(link, tab.page.context());
+  await expect.poll(() => again.status(), PATIENT).toMatchObject({ node, seed: "connected" });
 });
 
 test("tabs at two servers link directly, use the STUN server that they are told, and outlive one server", async () => {

@@ -8,12 +8,15 @@ import { type TestContext, vi } from "vitest";
 import { WebSocket } from "ws";
 import { hasAllData } from "../../signaling/node/keeping-notices.ts";
 import { type ServerOptions, startServer } from "../../signaling/store-server.ts";
-import type { Invite, Store } from "../../src/api.ts";
+import type { GuestInvite, Invite, Store } from "../../src/api.ts";
 import { pageClock } from "../../src/browser/page-clock.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "../../src/browser/webrtc-transport.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { MemoryStorage } from "../../src/driver/memory-storage.ts";
 import { TabringStore } from "../../src/store.ts";
+import { Credentials } from "../../src/store/access/credentials.ts";
+import { Guest } from "../../src/store/access/guest.ts";
+import { MemoryKeyring } from "../../src/store/access/keyring.ts";
 import type { StoreParts } from "../../src/store/parts.ts";
 
 const random = (count: number) => new Uint8Array(randomBytes(count));
@@ -30,7 +33,7 @@ export const holdsAll = (store: Store) => until(() => hasAllData(store));
 export async function world(onTestFinished: TestContext["onTestFinished"]) {
   const folder = await mkdtemp(join(tmpdir(), "tabring-servers-"));
   onTestFinished(() => rm(folder, { recursive: true }));
-  return {
+  const hosts = {
     folder,
     server: async (name: string, options: ServerOptions = {}) => {
       const server = await startServer({ port: 0, dataFolder: join(folder, name), capacity: 1, ...options });
@@ -71,4 +74,11 @@ export async function world(onTestFinished: TestContext["onTestFinished"]) {
       return store;
     },
   };
+  const guest = async ({ cluster, seeds, grant }: GuestInvite, keyring = new MemoryKeyring()) => {
+    const own = new Guest(await Credentials.open({ grant, keyring, cache: false, random }));
+    return hosts.tab({ cluster, seeds, secret: "" }, { ...own.newNode(random), secret: undefined }, "light", {
+      guest: own,
+    });
+  };
+  return { ...hosts, guest };
 }
