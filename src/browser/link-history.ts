@@ -9,6 +9,7 @@ import type { PeerLink } from "./peer-link.ts";
 const BRIEF_MS = 15_000;
 const REPEATS = 3;
 const STAY_AWAY_MS = 60_000;
+const TURNED_AWAY = "goodbye: disconnected";
 
 interface Endings {
   readonly reason: string;
@@ -20,13 +21,18 @@ interface Endings {
 export class LinkHistory {
   readonly #peers = new Map<NodeId, Endings>();
 
-  ended({ peer, kind, upAtMs }: PeerLink, reason: string, nowMs: number): void {
+  ended({ peer, kind, upAtMs }: Pick<PeerLink, "peer" | "kind" | "upAtMs">, reason: string, nowMs: number): void {
     const before = this.#peers.get(peer);
     this.#peers.delete(peer);
     if (nowMs - upAtMs >= BRIEF_MS) return;
     if (this.#peers.size >= MEMBERS_MAX) this.#peers.clear();
     const count = before?.reason === reason && before.link === kind ? before.count + 1 : 1;
     this.#peers.set(peer, { reason, count, link: kind, atMs: nowMs });
+  }
+
+  /** A tab that has enough guests ignores further ones, so a guest counts a failed attempt as being turned away. */
+  attemptFailed(peer: NodeId, nowMs: number): void {
+    this.ended({ peer, kind: this.#peers.get(peer)?.link ?? "webrtc", upAtMs: nowMs }, TURNED_AWAY, nowMs);
   }
 
   /**
@@ -42,7 +48,7 @@ export class LinkHistory {
    * large audience from redialling it constantly.
    */
   turnsAway(peer: NodeId, nowMs: number): boolean {
-    return nowMs < (this.#repeated(peer, "goodbye: disconnected")?.atMs ?? -Infinity) + STAY_AWAY_MS;
+    return nowMs < (this.#repeated(peer, TURNED_AWAY)?.atMs ?? -Infinity) + STAY_AWAY_MS;
   }
 
   #repeated(peer: NodeId, reason: string): Endings | undefined {

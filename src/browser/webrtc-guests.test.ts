@@ -8,7 +8,7 @@ import { lightId } from "./light-ids.ts";
 import { formatSignalPayload, type SignalPayload } from "./signal-payload.ts";
 import type { Signaling, SignalingHandlers } from "./signaling.ts";
 import { type Tab, World } from "./testing/transport-world.ts";
-import { LINKS_MAX } from "./webrtc-transport.ts";
+import { GUEST_LINKS_MAX } from "./webrtc-transport.ts";
 
 const OTHER = "7".repeat(32) as NodeId;
 const nothing = (): void => {};
@@ -103,8 +103,8 @@ test("members do not route their signals through a guest", async () => {
 test("two members find each other although guests have taken every link that guests may have", async () => {
   const world = new World();
   const first = await world.add(MEMBER);
-  for (let i = 0; i < LINKS_MAX + 2; i++) await addGuest(world, `${100 + i}`);
-  expect(first.story).toHaveLength(LINKS_MAX);
+  for (let i = 0; i < GUEST_LINKS_MAX + 2; i++) await addGuest(world, `${100 + i}`);
+  expect(first.story).toHaveLength(GUEST_LINKS_MAX);
   expect(first.transport.present).toEqual([]);
   const second = await world.add(OTHER, { greet: true });
   expect(second.transport.linkOf(MEMBER)).toBe("webrtc");
@@ -165,4 +165,20 @@ test("a guest that an older server refuses goes on to a newer member", async () 
   world.room.seed = MEMBER;
   const guest = await addGuest(world, "1");
   expect(guest.story).toEqual(["refused 5: ProtocolVersionError", "connected 7 webrtc"]);
+});
+
+test("a guest backs off from a member that ignores it, but only while it has another link", async () => {
+  const world = new World();
+  const member = await world.add(MEMBER);
+  const { transport } = await addGuest(world, "9");
+  lurk(world, OTHER);
+  for (let seconds = 0; seconds < 90; seconds++) {
+    await world.time.run(1_000);
+    transport.connect(OTHER);
+  }
+  expect(transport.counters.attempts).toBe(1 + 3);
+  await member.transport.close();
+  await world.time.run();
+  transport.connect(OTHER);
+  expect(transport.counters.attempts).toBe(1 + 4);
 });

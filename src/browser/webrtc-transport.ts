@@ -8,11 +8,12 @@
  * and relayed links are lost. Only peers that are in a room are dialled; {@link PeerSearch} looks for the rest.
  *
  * Limits: 64 links and attempts in total, plus those to servers. Peers can start at most 32 concurrent attempts.
- * Guests have the same limits again, so that they never take the place of a member.
+ * Guests are counted separately, with 48 and 32, so that they never take the place of a member.
  */
 
 import { unreachable } from "../base/assert.ts";
 import { isGuestId } from "../core/access/person.ts";
+import { defaultConfig } from "../core/protocol/config.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { OversizedError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -46,6 +47,8 @@ import type { Signaling } from "./signaling.ts";
 import { onWaking } from "./waking.ts";
 
 export const LINKS_MAX = 64;
+/** The node would disconnect further guests, so their handshakes would be wasted. */
+export const GUEST_LINKS_MAX = defaultConfig.lightPeersMax;
 const ANSWERS_MAX = 32;
 const GREETED_MAX = 3;
 const GREET_MS = 5_000;
@@ -136,6 +139,7 @@ export class WebRtcTransport implements Transport {
         if (this.#present.has(peer)) this.#relay(peer, { kind: "ask", session, frame: NO_FRAME });
       },
       attemptEnded: (attempt) => {
+        if (options.guest !== undefined) this.#history.attemptFailed(attempt.peer, clock.now());
         if (this.#attempts.get(attempt.peer) === attempt) this.#attempts.delete(attempt.peer);
       },
     };
@@ -623,7 +627,8 @@ export class WebRtcTransport implements Transport {
   }
 
   #isFull(peer: NodeId): boolean {
-    return countOf(this.#links, poolOf(peer)) + countOf(this.#attempts, poolOf(peer)) >= LINKS_MAX;
+    const count = countOf(this.#links, poolOf(peer)) + countOf(this.#attempts, poolOf(peer));
+    return count >= (isGuestId(peer) ? GUEST_LINKS_MAX : LINKS_MAX);
   }
 
   /** A guest gives up its oldest attempt for a new one, because an impostor can prolong an attempt indefinitely. */
