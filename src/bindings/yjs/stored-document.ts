@@ -39,6 +39,7 @@ const PIECES: BucketOptions<Uint8Array> = {
   // Restoring an archive can leave an earlier version of a piece as a sibling of the current version.
   reconcile: (all) => (all.every((one) => bytesEqual(one, all[0]!)) ? all[0]! : Y.mergeUpdates([...all])),
   policy: "siblings",
+  offline: "keep",
 };
 
 export class StoredDocument {
@@ -74,7 +75,7 @@ export class StoredDocument {
     this.#ended = ended;
     this.#onUpdate = onUpdate;
     this.#stored = new Y.Doc({ gc });
-    this.#bucket = store.bucket<Uint8Array>("$yjs", { ...PIECES, offline: "keep" });
+    this.#bucket = store.bucket<Uint8Array>("$yjs", PIECES);
   }
 
   /** Resolves when everything that the reachable nodes have has been passed to `onUpdate`. */
@@ -127,7 +128,7 @@ export class StoredDocument {
     const id = open?.id ?? this.#host.randomHex(12);
     const update = open === undefined ? added : merged;
     const canGrow = update.length < Math.min(PIECE_BYTES, this.#partBytes);
-    const { context, siblings, reached } = await this.#write(this.#bucket, id, update, open?.context);
+    const { context, siblings, reached } = await this.#write(id, update, open?.context);
     this.#open = siblings === 1 && canGrow ? { id, update, context } : undefined;
     if (!this.#isCompacting && this.#isWorthCompacting() && this.#isSafe(reached)) {
       this.#isCompacting = true;
@@ -186,12 +187,7 @@ export class StoredDocument {
     return valid;
   }
 
-  async #write(
-    bucket: Bucket<Uint8Array>,
-    id: string,
-    update: Uint8Array,
-    context?: Context,
-  ): Promise<BucketPutResult> {
+  async #write(id: string, update: Uint8Array, context?: Context): Promise<BucketPutResult> {
     // An update that needs too many parts gets larger ones, which the bucket then refuses with the role's limit.
     const partBytes = Math.max(this.#partBytes, Math.ceil(update.length / PARTS_MAX));
     const parts = Math.ceil(update.length / partBytes);
@@ -201,7 +197,7 @@ export class StoredDocument {
       const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
       const key = `${this.#prefix}${id}/${part}/${parts}`;
       this.#noteUnconfirmed(key, "own");
-      const result = await this.#retry(() => bucket.put(key, bytes, options));
+      const result = await this.#retry(() => this.#bucket.put(key, bytes, options));
       if (result.reached) this.#unconfirmed.delete(`$yjs/${key}`);
       results.push(result);
     }
@@ -226,27 +222,17 @@ export class StoredDocument {
     // Each writer waits a random time of up to five seconds, so that usually only one of them compacts.
     await pause(this.#host, 20 * Number.parseInt(this.#host.randomHex(1), 16), this.#ended);
     if (this.#ended.aborted || !this.#isWorthCompacting()) return;
-    // A guest often exceeds its rates here. It must retry rather than use its outbox, or the new piece would never count
-    // as safe, and each attempt would add another copy of the document.
-    const isGuest = this.#host.guest() !== undefined;
-    const bucket = isGuest ? this.#strictBucket() : this.#bucket;
     const read: (Part & { readonly context: Context })[] = [];
     for (const { key } of this.#pieces.flat()) {
-      const get = () => bucket.get(key);
-      const { value, context, siblings } = await (isGuest ? this.#retry(get, this.#ended) : get());
+      const { value, context, siblings } = await this.#bucket.get(key);
       const author = siblings.find((sibling) => sibling.author !== undefined)?.author;
       if (value !== undefined) read.push({ key, value, context, ...(author !== undefined && { author }) });
     }
     const replaced = this.#apply(wholePieces(read));
     if (replaced.length < 2 || this.#isIncomplete) return;
-    const { reached } = await this.#write(bucket, this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
+    const { reached } = await this.#write(this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
     if (!this.#isSafe(reached)) return;
-    for (const { key, context } of replaced.flat()) await this.#retry(() => bucket.delete(key, { context }));
-  }
-
-  #strictBucket(): Bucket<Uint8Array> {
-    const isAlone = this.#isSafe(false);
-    return this.#store.bucket("$yjs", { ...PIECES, offline: "fail", ...(isAlone && { r: 1, w: 1 }) });
+    for (const { key, context } of replaced.flat()) await this.#retry(() => this.#bucket.delete(key, { context }));
   }
 
   /** Retries a request while no node accepts it: a light client is offline, the page is away, or the disk is full. */
