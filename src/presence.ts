@@ -44,7 +44,7 @@ export interface Presence<State> {
   set(change: Partial<State>): void;
   /**
    * The other pages in the room, in order of arrival. `others.state` is "offline" while no member is reachable. If a
-   * guest loses its right to the room, the list is empty and `others.error` is the `AccessError` until the right returns.
+   * guest loses its right to the room, the list is empty and `others.error` is the `AccessError` until it returns.
    */
   readonly others: Live<readonly Present<State>[]>;
   /**

@@ -145,7 +145,8 @@ export const BUNDLED_PROJECTS = {
     });
     assert.deepEqual(warnings, []);
     await esbuild.build({
-      entryPoints: ["examples/login/server.ts"], outfile: "login-server.js", bundle: true, format: "esm", packages: "external",
+      entryPoints: ["examples/login/server.ts"], outfile: "login-server.js",
+      bundle: true, format: "esm", packages: "external",
     });
 
     const stats = await promisify(webpack)({

@@ -33,8 +33,8 @@ export interface Channel<Message> {
    *
    * If the sender is a guest, `author` is its person. Members verify both `from` and `author` of a guest's message.
    *
-   * A guest that may not listen gets an `AccessError`. `onError` receives it, also whenever the right is lost later, and
-   * the listener resumes if the right returns. Without `onError`, this call throws it, and a later loss is logged.
+   * A guest that may not listen gets an `AccessError`. `onError` receives it, also whenever the right is lost later.
+   * The listener resumes if the right returns. Without `onError`, this call throws it, and a later loss is logged.
    *
    * ```ts
    * const chat = store.channel<string>("chat");

@@ -16,7 +16,7 @@ async function room(limits: Role["limits"] = {}) {
   return { cluster, teacher, setRole, ada: await cluster.add({ grant }), bob: await cluster.add({ grant }) };
 }
 
-test("a guest's message carries its person whatever the payload says, and a member's message has no author", async () => {
+test("a guest's message carries its person whatever the payload says, and a member's has no author", async () => {
   const { cluster, teacher, ada, bob } = await room();
   const listener = vi.fn();
   bob.channel("chat").on(listener);

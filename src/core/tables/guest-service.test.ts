@@ -73,7 +73,7 @@ function shop(size = 1, role = ROLE) {
   return { bench, ids, asMember, bobs, viewOf, withRole, guest: guestAt(bench, ids[0]!) };
 }
 
-test("every item is checked by its real partition key, at the leader, a follower and a member without a replica", () => {
+test("each item's real partition key is checked at a leader, a follower and a member without a replica", () => {
   const { bench, withRole, viewOf } = shop(6);
   const decoy = { ...BOBS, seller: ADA };
   for (const role of ["leading", "following", "away"]) {

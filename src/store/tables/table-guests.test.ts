@@ -21,7 +21,7 @@ async function shop() {
   return { cluster, owner, guest, define, orders, buyer: guest.status.person! };
 }
 
-test("a role may precede its tables, and a guest then writes once, queries and transacts in its partition", async () => {
+test("a role may precede its tables, and a guest then writes, queries and transacts in its partition", async () => {
   const { cluster, owner, guest, define, orders, buyer } = await shop();
   expect(await cluster.failure(orders.put({ buyer, n: 1 }))).toBeInstanceOf(NoTableError);
   expect(owner.status.tables).toBeUndefined();
