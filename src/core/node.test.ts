@@ -6,11 +6,12 @@
 import { describe, expect, test } from "vitest";
 import { partitionOf, positionOf } from "./ring/address.ts";
 import { defaultConfig, defaultParameters } from "./protocol/config.ts";
-import type { Epoch, Key, NodeId, OperationId } from "./protocol/identifiers.ts";
-import type { Message } from "./protocol/message.ts";
+import type { Effect } from "./protocol/effect.ts";
+import type { Epoch, Key } from "./protocol/identifiers.ts";
+import type { ClientResult, Message } from "./protocol/message.ts";
 import { DynamoNode } from "./dynamo-node.ts";
 import { Ring } from "./ring/ring.ts";
-import { Bench, cluster, id, values } from "./testing/node-bench.ts";
+import { Bench, type EventBody, cluster, id, values } from "./testing/node-bench.ts";
 import { viewOf } from "./testing/stub-environment.ts";
 
 function phases(bench: Bench): string[] {

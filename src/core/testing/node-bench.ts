@@ -11,7 +11,7 @@ import type { ClientResult } from "../protocol/message.ts";
 import { DynamoNode } from "../dynamo-node.ts";
 
 type Bodies<Union> = Union extends unknown ? Omit<Union, "at"> : never;
-type EventBody = Bodies<NodeEvent>;
+export type EventBody = Bodies<NodeEvent>;
 
 export const id = (n: number) => n.toString(16).padStart(32, "0") as NodeId;
 export const text = (value: string) => new Uint8Array([...value].map((c) => c.charCodeAt(0)));
