@@ -21,7 +21,12 @@ function world(common: Partial<StoreParts> = {}) {
   const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
   const open = async (n: number, more: Partial<StoreParts> = {}): Promise<TabringStore> => {
     const parts = { node: nodeId(n), cluster: "a", clock, random, zone: `browser-${n}`, ...common, ...more };
-    const links = new MemoryTransport(hub, { ...parts, self: parts.node, secret: new Uint8Array(32) });
+    const links = new MemoryTransport(hub, {
+      ...parts,
+      self: parts.node,
+      secret: new Uint8Array(32),
+      guest: undefined,
+    });
     const transport = Object.assign(links, { seedState: "none" as const, setCut: () => {}, setServerCut: () => {} });
     const storage = new MemoryStorage({ disk: (disks[n] ??= new MemoryDisk()) });
     const store = new TabringStore({ ...parts, transport, storage });
