@@ -119,7 +119,8 @@ export class AuthorChecker {
       if (node !== member && !isGuestId(node) && !copies.some(({ to }) => to === node))
         throw new InvariantViolation(
           "guest-claims",
-          `${this.#world.nameOf(member)} withheld a broadcast of ${this.#world.nameOf(guest)} from ${this.#world.nameOf(node)}`,
+          `${this.#world.nameOf(member)} withheld a broadcast of ${this.#world.nameOf(guest)} ` +
+            `from ${this.#world.nameOf(node)}`,
         );
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The guests' grants and tabs. Tabs open, crash, go offline and have wrong clocks. As in a real store, a person that was
+ * The guests' grants and tabs. Tabs open, crash, go offline and have wrong clocks. As in a store, a person that was
  * admitted with a shared grant presents a personal one from then on.
  *
  * Limit: TABS_MAX open tabs for each person.

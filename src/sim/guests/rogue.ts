@@ -228,7 +228,7 @@ export class Rogue {
   }
 }
 
-/** Returns undefined if the decoder rejects the result. Checkers rely on the labels in table messages, so those stay. */
+/** Undefined if the decoder rejects the result. Checkers rely on the labels in table messages, so those stay. */
 function withChangedByte(message: Message, prng: Prng): Message | undefined {
   if (message.kind === "table-message") return undefined;
   const bytes = encodeMessage(message, 0);
