@@ -53,6 +53,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
     from: "app/",
     modules: [
       "src/index.ts",
+      "src/bindings/access-relay.ts",
       "src/bindings/hint-news.ts",
       "src/store.ts",
       "src/api.ts",
@@ -79,6 +80,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/api.ts",
       "src/store.ts",
       "src/open/invite.ts",
+      "src/bindings/access-relay.ts",
       "src/bindings/hint-news.ts",
     ],
     types: ["src/store/parts.ts"],

@@ -9,7 +9,6 @@ import { unreachable } from "../../base/assert.ts";
 import { utf8Length } from "../../base/bytes.ts";
 import { operationPrefix } from "../access/person.ts";
 import type { Rights } from "../access/rights.ts";
-import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { TableMessage } from "../protocol/message.ts";
 import { type GroupMessage, type MessageOf, parseMessage } from "./group-message.ts";
@@ -30,10 +29,11 @@ export interface GuestServiceParts {
   group(): Pick<Group, "onGuest"> | undefined;
   /** Whether this node's disk or gossip suggests that the cluster has tables. */
   expectsTables(): boolean;
+  send(to: NodeId, message: TableMessage): void;
+  denied(guest: NodeId): void;
 }
 
 export class GuestService {
-  readonly #env: Environment;
   readonly #parts: GuestServiceParts;
   readonly #inFlight = new Map<string, number>();
   /** As in `requests.ts`, but separate, so that guests cannot evict the attempts of members. */
@@ -41,8 +41,7 @@ export class GuestService {
   /** The replies built here, with their conditions. No other table message may reach a guest. */
   readonly #replies = new WeakMap<TableMessage, (to: NodeId, rights: Rights) => boolean>();
 
-  constructor(env: Environment, parts: GuestServiceParts) {
-    this.#env = env;
+  constructor(parts: GuestServiceParts) {
     this.#parts = parts;
   }
 
@@ -55,7 +54,7 @@ export class GuestService {
     if (bytes > Math.max(rights.limits.valueBytes, READ_BYTES_ALLOWED))
       return this.#refuseUnparsed(from, text, denied({ why: "value-bytes", bytes }));
     const message = parseMessage(text);
-    if (message === undefined || !isOpenToGuests(message)) return this.#noteDenial(from);
+    if (message === undefined || !isOpenToGuests(message)) return this.#parts.denied(from);
     if (this.#isDuplicate(from, message.request)) return;
     const verdict = writeDenial(message.ask, bytes, rights) ?? authorize(message.ask, rights);
     if ("why" in verdict) this.#refuse(from, message.request, denied(verdict));
@@ -115,15 +114,11 @@ export class GuestService {
   }
 
   #reply(guest: NodeId, request: RequestId, result: TableResult, isAllowed: (rights: Rights) => boolean): void {
-    if (result.outcome === "failed" && result.failure.code === "denied") this.#noteDenial(guest);
+    if (result.outcome === "failed" && result.failure.code === "denied") this.#parts.denied(guest);
     const reply: GroupMessage = { type: "reply", request, result, group: 0, era: "", term: 0, incarnation: 0 };
     const message = { kind: "table-message", topic: "reply", text: JSON.stringify(reply) } as const;
     this.#replies.set(message, (to, rights) => to === guest && isAllowed(rights));
-    this.#env.send(guest, message, "foreground");
-  }
-
-  #noteDenial(peer: NodeId): void {
-    this.#env.note({ what: "guest-denied", peer, message: "table-message" });
+    this.#parts.send(guest, message);
   }
 }
 

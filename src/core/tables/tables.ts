@@ -141,7 +141,9 @@ export class Tables {
   }
 
   #guestService(): GuestService {
-    return (this.#guests ??= new GuestService(this.#env, {
+    return (this.#guests ??= new GuestService({
+      send: (to, message) => this.#env.send(to, message, "foreground"),
+      denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
       group: () => (this.isKnown === true ? this.#touch() : undefined),
       expectsTables: () =>
         this.isKnown !== false || this.#membersNow().some(({ acquaintance }) => acquaintance === "knows-tables"),
