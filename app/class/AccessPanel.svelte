@@ -33,10 +33,11 @@
 <section class="card stack" aria-labelledby="access-title">
   <h2 id="access-title">Access</h2>
   {#if withSecret > 0}
-    <p class="card heed small" data-testid="teach-old-links">
-      {count(withSecret, "pupil")} joined by an older link, which contains the secret. Whoever has that link can read and
-      change everything, and cannot be removed. For private answers, start a new class.
-    </p>
+    <details class="card heed small" data-testid="teach-old-links">
+      <summary>{count(withSecret, "pupil")} joined by an older link. Why does that matter?</summary>
+      That link contains the secret. Until the secret changes, whoever has it can read and change everything, and cannot be
+      removed. For private answers, start a new class, or restart the server once with <code>--new-secret</code>.
+    </details>
   {/if}
   <label>
     Remove a pupil

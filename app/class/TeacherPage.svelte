@@ -37,6 +37,7 @@
   let access = $state.raw<ClassAccess>();
   let room = $state.raw<TeacherState>();
   let fullCode: HTMLDialogElement | undefined = $state();
+  let showsWayBack = $state(false);
   let showsFullCode = $state(false);
 
   const link = $derived(access?.link.current);
@@ -151,6 +152,14 @@
           <button data-testid="teach-open-link" disabled={access.isBusy} onclick={() => access?.openLink()}>
             Open with a new code
           </button>
+          {#if address.chosen !== undefined}
+            <!-- Pupils may have joined by different links. The start page knows which one each browser has. -->
+            <details bind:open={showsWayBack}>
+              <summary data-testid="teach-way-back">A code for coming back</summary>
+              {#if showsWayBack}<QrCode text={address.chosen} label="The start page" />{/if}
+              <p>Scan it, and press “Back to your class”.</p>
+            </details>
+          {/if}
         </div>
       {:else if access !== undefined}
         <p class="card" role="status">Preparing the code…</p>

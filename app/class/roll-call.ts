@@ -11,7 +11,6 @@
 import * as v from "valibot";
 import type { Store } from "../../src/api.ts";
 import { TabringError } from "../../src/base/errors.ts";
-import { isGuestId } from "../../src/core/access/person.ts";
 import { IGNORE_REFUSAL, TO_PUPILS, TO_TEACHER } from "../shared/roles.ts";
 import { nowSchema } from "./class-record.ts";
 
@@ -46,7 +45,7 @@ export function leadRollCall(store: Store, onMessage: OnMessage, signal: AbortSi
   const [toGuest, toOther] = [sender(store, TO_PUPILS, signal), sender(store, WITH_SECRET, signal)];
   return (message, to) => {
     if (to === undefined) for (const say of calls) say(message);
-    else (isGuestId(to) ? toGuest : toOther)(message, to);
+    else (store.personOf(to) === undefined ? toOther : toGuest)(message, to);
   };
 }
 

@@ -1,7 +1,6 @@
 /** The teacher's side of a class: the current task, the pupils and their stored answers, and who is present. */
 
 import type { Store } from "../../src/api.ts";
-import { personIn } from "../../src/core/access/person.ts";
 import {
   type ClassBuckets,
   type ClassNow,
@@ -59,7 +58,7 @@ export class TeacherState {
 
   constructor(store: Store, signal: AbortSignal) {
     this.#buckets = classBuckets(store);
-    this.#say = leadRollCall(store, (message, from) => this.#onMessage(message, from), signal);
+    this.#say = leadRollCall(store, (message, from) => this.#onMessage(message, from, store.personOf(from)), signal);
     const { now, persons, removed, pupils, list } = this.#buckets;
     const [guests, others] = [persons.live(), pupils.live()];
     const onList = (): void => {
@@ -123,9 +122,9 @@ export class TeacherState {
     return !this.failed;
   }
 
-  #onMessage(message: RollMessage, node: string): void {
+  #onMessage(message: RollMessage, node: string, person: string | undefined): void {
     if (message.kind !== "here") return;
-    const [person, before] = [personIn(node), this.#pages.get(node)];
+    const before = this.#pages.get(node);
     const id = person === undefined ? message.id : `${person}/${message.id}`;
     const receipt = message.wantsReceipt ? undefined : before?.receipt;
     const receipts = before?.lastCall === this.#calls ? before.receipts : 0;

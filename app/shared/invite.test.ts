@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
 import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
-import { issueGrant } from "../../src/wire/grant.ts";
 import { fragmentOf, newInvite, parseInvite, projectedPlaceIn, readInvite } from "./invite.ts";
 
 test("an invite survives encoding as a link and pasting with text around it", () => {
@@ -84,8 +83,7 @@ test("a class link that is cut at any place says so", () => {
 });
 
 test("a guest link is repaired like any other, and says so if it is cut", () => {
-  const issuer = { cluster: "shop-7b", secret: new Uint8Array(32) };
-  const grant = issueGrant(issuer, { id: "0123456789ab7fffffff", role: "pupil", scopes: [] });
+  const grant = "1047KoCf4Q7DoKme0lzl2ZoinwEjRWeJq3____8FcHVwaWwAAPcg7BA-hTP_T7tkLbFoMjI";
   for (const purpose of [{ class: "pupil" }, { view: true }] as const) {
     const invite = { cluster: "shop-7b", secret: "", grant, ...purpose };
     const link = page + fragmentOf(invite);

@@ -52,7 +52,7 @@ export class Classroom {
     return this.here.replace("localhost", HOST);
   }
 
-  async restartServer(options: { readonly newSecret?: string } = {}): Promise<void> {
+  async restartServer(options: { readonly newSecret?: true } = {}): Promise<void> {
     await this.server.close();
     const folders = { dataFolder: this.#folder, staticFolder: TEST_PAGES };
     this.server = await startServer({
@@ -133,11 +133,12 @@ export async function freezeAfter(page: Page, script: string): Promise<() => Pro
   return () => Promise.all([session.send("Debugger.disable"), done]);
 }
 
-/** Checks the page with axe. A full run checks both widths, and saves screenshots in both themes. */
-export async function inspect(page: Page, name: string): Promise<void> {
+/** Checks the page with axe. A full run checks both widths, and saves screenshots in both themes, showing `part`. */
+export async function inspect(page: Page, name: string, part?: string): Promise<void> {
   const own = page.viewportSize()!;
   for (const size of FULL ? [PHONE, WALL] : [own]) {
     await page.setViewportSize(size);
+    if (part !== undefined) await page.getByTestId(part).scrollIntoViewIfNeeded();
     await assertNoViolations(page, name);
     await assertWidth(page, size.width, name);
     for (const colorScheme of FULL ? (["dark", "light"] as const) : []) {

@@ -1,7 +1,7 @@
 /** Tests what the holder of a class link or a read-only cart link can and cannot do, on plain HTTP and on HTTPS. */
 
 import { type Page, expect as plainExpect, test } from "@playwright/test";
-import { fragmentOf, guestInvite, newInvite, parseInvite } from "../../app/shared/invite.ts";
+import { fragmentOf, guestInvite, parseInvite } from "../../app/shared/invite.ts";
 import { PUPIL, TO_PUPILS, TO_TEACHER } from "../../app/shared/roles.ts";
 import { FULL } from "../support/full.ts";
 import { Classroom, PHONE, WALL, give, hasArrived, inspect, join, linkOfCode } from "./classroom.ts";
@@ -208,13 +208,16 @@ test("a teacher on plain HTTP keeps one link, closes it and removes a pupil, and
   await late.getByTestId("pupil-name").fill("Ben");
   await late.keyboard.press("Enter");
   await isRefused(late, "revoked");
-  await ada.reload();
+  await teacher.getByTestId("teach-way-back").click();
+  await ada.goto(await linkOfCode(teacher));
+  await ada.getByTestId("back-to-class").click();
+  await inspect(teacher, "closed", "teach-closed");
   await give(teacher, "hint-keeper");
   for (const page of [ada, old]) await answer(page);
 
   await teacher.reload();
   await teacher.getByTestId("teach-whom").selectOption({ label: "Ada" });
-  await inspect(teacher, "closed");
+  await inspect(teacher, "removing", "teach-remove");
   await teacher.getByTestId("teach-remove").click();
   await isRefused(ada, "revoked");
   await inspect(ada, "removed");
@@ -234,8 +237,7 @@ test("a read-only link shows one cart live until its owner stops sharing @full",
   await owner.getByTestId("cart-share").click();
   await owner.getByRole("button", { name: "Create a read-only link" }).click();
   const link = await linkOfCode(owner);
-  await owner.getByTestId("qr").scrollIntoViewIfNeeded();
-  await inspect(owner, "sharing");
+  await inspect(owner, "sharing", "cart-sharing");
   const viewers = [await open(link), await open(link.replace("http", "https"))];
   for (const viewer of viewers) await expect(viewer.getByTestId("cart-item")).toHaveCount(1);
   await owner.getByTestId("add-to-cart").nth(1).click();
@@ -267,7 +269,7 @@ if (FULL) {
     const [ada, ben] = [await pupil(link, "Ada"), await pupil(link, "Ben")];
     await ada.getByTestId("add-to-cart").first().click();
     await expect(ada.getByTestId("cart")).toHaveAttribute("data-kept", "confirmed");
-    await inspect(ada, "pupil-shop");
+    await inspect(ada, "pupil-shop", "invite-open");
     await inspect(teacher, "open");
     await ada.getByTestId("check-out").click();
     await expect(ben.getByTestId("bestseller")).toHaveCount(1);
@@ -312,7 +314,7 @@ if (FULL) {
     await inspect(other, "expired");
     await other.close();
 
-    await room.restartServer({ newSecret: newInvite().secret });
+    await room.restartServer({ newSecret: true });
     await teacher.goto(room.here + fragmentOf({ ...room.server.invite, class: "teacher" }));
     await isRefused(ada, "invalid-grant");
     await expect(teacher.getByTestId("qr-link")).not.toHaveText(link);
