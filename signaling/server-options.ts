@@ -97,10 +97,10 @@ export interface ServerOptions {
    */
   readonly invite?: Invite | undefined;
   /**
-   * Replaces the cluster's secret with a generated one, or with the secret of `invite`. Data and roles are kept, and all
-   * earlier links and grants stop working. A string is a label, such as "2027-spring", and not the secret: each label
-   * takes effect once, so it can stay in the configuration. Without `invite`, `true` is rejected at the second start
-   * in a row.
+   * Replaces the cluster's secret with a generated one, or with the secret of `invite`. Data and roles are kept, and
+   * all earlier links and grants stop working. A string is a label, such as "2027-spring", and not the secret: each
+   * label takes effect once, so it can stay in the configuration. Without `invite`, `true` is rejected at the second
+   * start in a row.
    */
   readonly newSecret?: boolean | string | undefined;
   /** Refuses the tabs of all clusters except the server's own. By default, the server introduces those too. */

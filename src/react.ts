@@ -76,9 +76,9 @@ const Context = createContext<Provided | undefined>(undefined);
 
 /**
  * Opens a store for its descendants, and closes it once they have unmounted and their edits are saved. The store stays
- * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `cluster`, `secret`, `light`, `seal`
- * or a `grant` string opens a new store; the other options are read only when a store opens. If you pass `store` instead
- * of `options`, the provider uses that store and never closes it.
+ * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `cluster`, `secret`, `light`,
+ * `seal` or a `grant` string opens a new store; the other options are read only when a store opens. If you pass `store`
+ * instead of `options`, the provider uses that store and never closes it.
  *
  * Throws errors from `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt prop.
  *
@@ -141,8 +141,8 @@ export function useBucket<Value>(name: string, options?: Partial<BucketOptions<V
 
 /**
  * Returns the current value of a live value or list, and re-renders the component when the value, `live.state` or
- * `live.error` changes. Pass the same object on every render; for a bucket with options, get the bucket from `useBucket`.
- * Throws an `InvalidArgumentError` if the argument is not a live value.
+ * `live.error` changes. Pass the same object on every render; for a bucket with options, get the bucket from
+ * `useBucket`. Throws an `InvalidArgumentError` if the argument is not a live value.
  *
  * ```ts
  * import { useLive, useStore } from "tabring/react";

@@ -1,4 +1,6 @@
-/** Tests a guest's outbox and a sealed bucket on plain HTTP, which has IndexedDB but neither Web Locks nor WebCrypto. */
+/**
+ * Tests a guest's outbox and a sealed bucket on plain HTTP, which has IndexedDB but neither Web Locks nor WebCrypto.
+ */
 
 import { type Browser, chromium, expect, test } from "@playwright/test";
 import { briefLaunch } from "../support/browser.ts";

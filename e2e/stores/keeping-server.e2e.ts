@@ -127,7 +127,7 @@ for (const [i, [where, roomOf]] of Object.entries(CROWDS).entries())
     expect(notices).toContainEqual(expect.stringContaining("is full"));
   });
 
-test("with a new secret, a tab keeps its node, its keys and its outbox, and a guest its person and outbox", async () => {
+test("with a new secret, a tab keeps its node, keys and outbox, and a guest its person and outbox", async () => {
   // The server holds no data, so the keys can come only from the tab's IndexedDB.
   let server = await start("new-secret", { capacity: 0 });
   const guestLink = async () =>

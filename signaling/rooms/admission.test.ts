@@ -49,7 +49,7 @@ async function world(limits: Partial<ServerLimits> = {}, ownClusterOnly = false)
 }
 
 describe("capacity", () => {
-  test("on a full server, its own cluster evicts the newest socket of another, and the operator is told once", async () => {
+  test("a full server evicts the newest foreign socket for its own cluster, and tells the operator once", async () => {
     const { enter, refusal, member, guest, notices } = await world({ socketsMax: 3 });
     const others = [await enter(idOf(1), "a"), await enter(idOf(2), "b"), await enter(idOf(3), "c")];
     expect(await refusal(idOf(4), "a")).toBe("too-many-rooms");

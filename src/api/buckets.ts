@@ -90,8 +90,8 @@ export interface BucketOptions<Value> {
    * names, sizes and times are not encrypted. An explicit undefined is rejected, so that a missing key never results in
    * plaintext.
    *
-   * A call that finds a value which this key cannot unseal rejects with a `SealError`. That includes `put` and `delete`,
-   * which read the key first unless you pass a `context`.
+   * A call that finds a value which this key cannot unseal rejects with a `SealError`. That includes `put` and
+   * `delete`, which read the key first unless you pass a `context`.
    */
   readonly seal?: string | undefined;
   /**
@@ -166,11 +166,15 @@ export interface BucketPutResult extends PutResult {
   readonly local?: true;
 }
 
-/** A guest's write that waited in the outbox and was then refused. It stays on the device until retried or discarded. */
+/**
+ * A guest's write that waited in the outbox and was then refused. It stays on the device until retried or discarded.
+ */
 export interface RefusedWrite {
   /** The full key, as `bucket/key`. */
   readonly key: string;
-  /** The value, parsed as JSON. Undefined for a delete, and for a value that is sealed or not JSON; use `decode` then. */
+  /**
+   * The value, parsed as JSON. Undefined for a delete, and for a value that is sealed or not JSON; use `decode` then.
+   */
   readonly value: unknown;
   /** True if the write was a delete. */
   readonly deleted: boolean;

@@ -21,9 +21,9 @@ export interface Live<Value> extends AsyncIterable<Value> {
    */
   readonly state: "loading" | "live" | "offline";
   /**
-   * Why the value cannot be shown, for example an `AccessError`, a `SealError` or an error from the codec. Listeners are
-   * called when it changes, and it clears by itself once its cause is gone. With an `AccessError`, `current` is empty,
-   * `state` is "offline", and a `for await` loop throws.
+   * Why the value cannot be shown, for example an `AccessError`, a `SealError` or an error from the codec. Listeners
+   * are called when it changes, and it clears by itself once its cause is gone. With an `AccessError`, `current` is
+   * empty, `state` is "offline", and a `for await` loop throws.
    */
   readonly error?: Error | undefined;
   /** Calls the listener immediately with the current value, then on each change. Returns a function to unsubscribe. */
@@ -34,7 +34,9 @@ export interface Live<Value> extends AsyncIterable<Value> {
 export interface LiveValue<Value> extends Live<Value | undefined> {
   /** When `current` expires, in milliseconds since 1970. Listeners are also called when only this time changes. */
   readonly expiresAt: number | undefined;
-  /** The guest who wrote `current`; see {@link Entry.author}. Listeners are also called when only the author changes. */
+  /**
+   * The guest who wrote `current`; see {@link Entry.author}. Listeners are also called when only the author changes.
+   */
   readonly author?: Person | undefined;
 }
 

@@ -108,7 +108,7 @@ test.each(["revoked", "expired", "limit"])("a write is kept when it is refused a
   await expect(notes(guest).put("b", "more")).rejects.toMatchObject(denied(reason));
 });
 
-test("a write that was stored before the role changed is not refused, although its acknowledgement was lost", async () => {
+test("a write stored before the role changed is not refused, although its acknowledgement was lost", async () => {
   const { ada, member, cluster, setRole, reconnect } = await guestRoom();
   const stop = member.on("trace", ({ note }) => void (note.what === "minted" && cluster.cut([0], [1])));
   expect(await notes(ada).put("a", "mine")).toMatchObject({ local: true });

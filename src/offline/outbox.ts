@@ -10,8 +10,8 @@
  *
  * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry.
  *
- * A guest's refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but is
- * neither shown nor sent.
+ * A guest's refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but
+ * is neither shown nor sent.
  *
  * Limits: OUTBOX_ROWS_MAX entries and OUTBOX_BYTES_MAX bytes. To make room, entries that a node has stored are evicted,
  * oldest first.

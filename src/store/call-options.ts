@@ -72,8 +72,9 @@ const WITHOUT_EFFECT = {
 export type RequestCall = keyof typeof WITHOUT_EFFECT;
 
 /**
- * Option names that other databases use for conditional writes, expiry or encryption. They are rejected, because a write
- * that ignored them would overwrite data that it was meant to protect, would never expire, or would send plaintext.
+ * Option names that other databases use for conditional writes, expiry or encryption. They are rejected, because a
+ * write that ignored them would overwrite data that it was meant to protect, would never expire, or would send
+ * plaintext.
  */
 function isSafeguard(name: string): boolean {
   return (

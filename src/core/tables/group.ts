@@ -147,7 +147,7 @@ export class Group {
     if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
   }
 
-  /** Routes a guest's request, which `guest-service.ts` has checked, like the request of a light client. */
+  /** Routes a guest's request, which `guest-requests.ts` has checked, like the request of a light client. */
   onGuest(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void {
     this.#requests.start({ kind: "guest", reply }, ask, timeoutMs, 1);
   }

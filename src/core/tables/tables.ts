@@ -16,7 +16,7 @@ import { reads } from "../protocol/protocol-versions.ts";
 import type { GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import { Group } from "./group.ts";
-import { GuestService } from "./guest-service.ts";
+import { GuestRequests } from "./guest-requests.ts";
 import type { SavedTables } from "./replica.ts";
 
 export type { SavedTables } from "./replica.ts";
@@ -44,7 +44,7 @@ export class Tables {
   /** Peers that have come or gone in this step. An undefined element stands for a membership change. */
   readonly #changes = new Set<NodeId | undefined>();
   /** Created at the first table message from a guest. */
-  #guests: GuestService | undefined;
+  #guests: GuestRequests | undefined;
   #isTouched = false;
   #wakeAt: Millis = Infinity;
   #members: { readonly view: View | undefined; readonly list: readonly GroupMember[] } = { view: undefined, list: [] };
@@ -91,12 +91,12 @@ export class Tables {
   }
 
   onGuestMessage(from: NodeId, message: TableMessage, rights: Rights): void {
-    this.#guestService().onMessage(from, message, rights);
+    this.#guestRequests().onMessage(from, message, rights);
   }
 
   /** Answers a guest's request as "overloaded". */
   onGuestOverLimit(from: NodeId, message: TableMessage): void {
-    this.#guestService().onOverLimit(from, message);
+    this.#guestRequests().onOverLimit(from, message);
   }
 
   /** Whether the message is the reply to a request of this guest, and its current rights still cover that request. */
@@ -140,8 +140,8 @@ export class Tables {
     return group;
   }
 
-  #guestService(): GuestService {
-    return (this.#guests ??= new GuestService({
+  #guestRequests(): GuestRequests {
+    return (this.#guests ??= new GuestRequests({
       send: (to, message) => this.#env.send(to, message, "foreground"),
       denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
       group: () => (this.isKnown === true ? this.#touch() : undefined),

@@ -103,7 +103,7 @@ export type Invariant =
   // A member serves no guest whose access it knows to be revoked or expired, also after a restart
   // (admission-checker.ts, list-checker.ts).
   | "revocation"
-  // No allowed request is denied, and every key stays readable and writable (delivery-checker.ts, final-service.ts).
+  // No allowed request is denied, and every key stays readable and writable (delivery-checker.ts, final-requests.ts).
   | "guest-served"
   // Maps and queues stay within their limits (limits-checker.ts), and hedged reads within their budget
   // (hedging-checker.ts).

@@ -2,7 +2,7 @@
  * Runs one seed with guests. The phases are:
  * - faults: members, honest guests, a rogue guest and an operator act while the fault plan runs
  * - settling: the faults end, and records and access lists must converge within SETTLE_MS_MAX
- * - final service: the operator restores the widest roles, and honest guests must be served (`final-service.ts`)
+ * - final service: the operator restores the widest roles, and honest guests must be served (`final-requests.ts`)
  *
  * The same seed and options give a byte-identical result on every platform. `without` also accepts "rogue".
  */
@@ -33,7 +33,7 @@ import { calmNetwork } from "../world/virtual-network.ts";
 import { AccessCheckers } from "./access-checkers.ts";
 import { AccessOperator } from "./access-operator.ts";
 import { Classroom } from "./classroom.ts";
-import { FinalService } from "./final-service.ts";
+import { FinalRequests } from "./final-requests.ts";
 import { checkNoForgeryTookEffect } from "./forged-messages.ts";
 import { type GuestPlan, LATE_MS_MAX, describePlan, sampleGuestPlan } from "./guest-plan.ts";
 import { GuestTabs } from "./guest-tabs.ts";
@@ -57,7 +57,7 @@ export class GuestRun {
   readonly #callers: HonestCallers;
   readonly #operator: AccessOperator;
   readonly #rogue: Rogue;
-  readonly #service: FinalService;
+  readonly #service: FinalRequests;
   readonly #founder: NodeId;
   readonly #faults: FaultInjector;
   #settledMs: Millis | undefined;
@@ -94,7 +94,7 @@ export class GuestRun {
     this.#callers = new HonestCallers(this.#world, prng.fork());
     this.#operator = new AccessOperator(this.#world, prng.fork());
     this.#rogue = new Rogue(this.#world, prng.fork());
-    this.#service = new FinalService(this.#world, this.#callers, prng.fork());
+    this.#service = new FinalRequests(this.#world, this.#callers, prng.fork());
     const own = { ...config, capacity: founderCapacity, zone: founderCapacity === 0 ? "seed" : "zone-0" };
     this.#founder = simulator.add({
       name: "n0",

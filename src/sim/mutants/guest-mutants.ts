@@ -468,7 +468,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: '    case "recover":\n      return ask;',
     },
   },
-  "core/tables/guest-service.ts": {
+  "core/tables/guest-requests.ts": {
     "table-reply-outlives-its-right": {
       trap: "A guest reads an item after losing the right.",
       bug: "A table request is checked only before it runs.",

@@ -10,7 +10,9 @@ export interface GuestSupport {
   readonly outbox: GuestDelivery;
   readonly rejected: RejectedDots;
   assertAllowed(action: "read" | "write", key: Key): void;
-  /** Returns the Unicode forms that the role allows, because a pattern matches only one form. Throws if there is none. */
+  /**
+   * Returns the Unicode forms that the role allows, because a pattern matches only one form. Throws if there is none.
+   */
   allowedForms(action: "read" | "write", forms: KeyForms): KeyForms;
   /** Why these keys may not be followed, apart from the limit on their number. */
   followRefusal(wanted: Pick<WantedKeys, "prefix" | "isOneKey">): Error | undefined;

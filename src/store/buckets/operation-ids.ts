@@ -1,4 +1,6 @@
-/** The operation ids that buckets derive, rather than generate. Guests use another layout (`guest-operation-ids.ts`). */
+/**
+ * The operation ids that buckets derive, rather than generate. Guests use another layout (`guest-operation-ids.ts`).
+ */
 
 import { COMMON, halfId } from "./versions.ts";
 

@@ -87,7 +87,7 @@ test("a foreign, moved or unsealed value fails every call by name, and stays unc
   }
 });
 
-test("under last-write-wins, a write replaces the values that it can unseal, but not a concurrent foreign one", async () => {
+test("under last-write-wins, a write replaces what it can unseal, but not a concurrent foreign one", async () => {
   const { member, ada } = await guestRoom();
   const open = (store: Store, key: string) => store.bucket<string>("notes", { seal: key, policy: "last-write-wins" });
   for (const store of [member, ada, member]) await open(store, seal).put("a", "tea");

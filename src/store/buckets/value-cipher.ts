@@ -16,7 +16,9 @@ import { concatBytes } from "@noble/hashes/utils.js";
 import { bytesEqual, toHex, utf8Encode } from "../../base/bytes.ts";
 import { SealError } from "./seal-error.ts";
 
-/** No UTF-8 text contains 0xff, so a JSON bucket never mistakes a sealed value for data. The last byte is the format. */
+/**
+ * No UTF-8 text contains 0xff, so a JSON bucket never mistakes a sealed value for data. The last byte is the format.
+ */
 const MAGIC = Uint8Array.of(0xff, 0x54, 0x53, 1);
 const CHECK_BYTES = 4;
 const NONCE_BYTES = 24;

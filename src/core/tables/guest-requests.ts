@@ -24,7 +24,7 @@ const IN_FLIGHT_PER_PERSON_MAX = 256;
 const READ_BYTES_ALLOWED = 4_096;
 const SEEN_MAX = 4_096;
 
-export interface GuestServiceParts {
+export interface GuestRequestsParts {
   /** Undefined unless this node knows the group's era. */
   group(): Pick<Group, "onGuest"> | undefined;
   /** Whether this node's disk or gossip suggests that the cluster has tables. */
@@ -33,15 +33,15 @@ export interface GuestServiceParts {
   denied(guest: NodeId): void;
 }
 
-export class GuestService {
-  readonly #parts: GuestServiceParts;
+export class GuestRequests {
+  readonly #parts: GuestRequestsParts;
   readonly #inFlight = new Map<string, number>();
   /** As in `requests.ts`, but separate, so that guests cannot evict the attempts of members. */
   #seen = [new Set<string>(), new Set<string>()] as const;
   /** The replies built here, with their conditions. No other table message may reach a guest. */
   readonly #replies = new WeakMap<TableMessage, (to: NodeId, rights: Rights) => boolean>();
 
-  constructor(parts: GuestServiceParts) {
+  constructor(parts: GuestRequestsParts) {
     this.#parts = parts;
   }
 

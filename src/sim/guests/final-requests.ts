@@ -19,7 +19,7 @@ import { getOf, transactionOf } from "./table-traffic.ts";
 const SERVED_MS_MAX: Millis = 60_000;
 const RETRY_MS: Millis = 500;
 
-export class FinalService {
+export class FinalRequests {
   readonly #world: GuestWorld;
   readonly #callers: HonestCallers;
   readonly #prng: Prng;
