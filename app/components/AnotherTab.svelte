@@ -1,4 +1,4 @@
-<!-- Replaces the invite box on a pupil's page, which has no secret, and on a projected page, which must not show it. -->
+<!-- Replaces the invite box on a pupil's page, which has no secret, and on a projected page, which hides it. -->
 <script lang="ts">
   import { type Invite, fragmentOf, guestInvite, linkOf } from "../shared/invite.ts";
   import Loaded from "./Loaded.svelte";

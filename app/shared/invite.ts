@@ -65,8 +65,10 @@ export function isLight({ light, grant }: Invite): boolean {
 }
 
 export function fragmentOf(invite: Invite): string {
-  if (invite.projected === true)
-    return `#/class/${invite.cluster}${invite.class === "teacher" ? "" : "/shop"}${invite.light === true ? "?light" : ""}`;
+  if (invite.projected === true) {
+    const page = invite.class === "teacher" ? "" : "/shop";
+    return `#/class/${invite.cluster}${page}${invite.light === true ? "?light" : ""}`;
+  }
   const cart = invite.cart === undefined ? "" : `&cart=${invite.cart}`;
   const light = invite.light === true ? "&light" : "";
   const place = invite.sameBrowser === true ? "&same-browser" : "";

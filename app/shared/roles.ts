@@ -14,7 +14,7 @@ export const CLASS_CARTS = "class/";
 
 const SHOP_CHANNELS = ["rare-books", "hint-news", "shop-build"];
 
-/** While the class is stopped, answers are read-only. The shop stays writable, so no cart change in flight is refused. */
+/** While the class is stopped, answers are read-only. The shop stays writable, so no cart change is lost. */
 export function pupilRole(isStopped: boolean): Role {
   const shop = ["carts/{self}", `carts/${CLASS_CARTS}*`, "sessions/{self}", "sales/"];
   return {

@@ -1,4 +1,4 @@
-<!-- The page of a read-only cart link. Titles and prices come from this build, because the link covers only the cart. -->
+<!-- The page of a read-only cart link. Titles and prices come from this build, as the link covers only the cart. -->
 <script lang="ts">
   import { onMount } from "svelte";
   import Bookshelf from "../components/Bookshelf.svelte";
