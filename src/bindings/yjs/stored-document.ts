@@ -258,8 +258,14 @@ function wholePieces<Found extends Part>(found: readonly Found[]): Found[][] {
   return found.flatMap(({ key }) => {
     const [, piece, parts] = /^(.*)\/0\/([1-9]\d{0,3})$/s.exec(key) ?? [];
     if (piece === undefined) return [];
-    const all = Array.from({ length: Number(parts) }, (_, part) => byKey.get(`${piece}/${part}/${parts}`));
-    return all.every((part) => part !== undefined) ? [all] : [];
+    const all: Found[] = [];
+    // Stop at the first gap, because a guest can claim thousands of parts in each of many keys.
+    while (all.length < Number(parts)) {
+      const next = byKey.get(`${piece}/${all.length}/${parts}`);
+      if (next === undefined) return [];
+      all.push(next);
+    }
+    return [all];
   });
 }
 
