@@ -14,7 +14,6 @@ import { personIn } from "./access/person.ts";
 import type { FollowRelay } from "./follow/follow-relay.ts";
 import type { FailureDetector } from "./membership/failure-detector.ts";
 import type { PeerSender } from "./membership/peer-sender.ts";
-import type { Overlay } from "./overlay/overlay.ts";
 import type { Environment } from "./protocol/environment.ts";
 import type { Millis, NodeId } from "./protocol/identifiers.ts";
 import type { Message } from "./protocol/message.ts";
@@ -22,7 +21,6 @@ import type { ClientRequests } from "./requests/client-requests.ts";
 
 interface NodeParts {
   readonly detector: FailureDetector;
-  readonly overlay: Overlay;
   readonly sender: PeerSender;
   readonly requests: ClientRequests;
   readonly followRelay: FollowRelay;
@@ -59,10 +57,10 @@ export class MemberAccess {
     this.#follows = new GuestFollows(env, parts.followRelay, denied);
     this.sessions = new GuestSessions(env, this.lists, detector, {
       wall,
+      // The overlay is not told, because transports count guests' links separately from those that members need.
       link: (node) => {
         detector.onConnected(node);
         detector.onLightHello(node);
-        parts.overlay.onConnected(node);
       },
       changed: (node, rights) => this.#follows.onRights(node, rights),
     });

@@ -445,7 +445,8 @@ export class Simulator extends EventQueue {
 
   /** As in `WebRtcTransport`, a server has no link limit, and a link to a server is always accepted. */
   #accepts(node: NodeId, peer: NodeId, links: number): boolean {
-    if (isGuestId(peer) && !this.#supportsGuests(node)) return false;
+    // Guests have their own link slots, more than any seed needs.
+    if (isGuestId(peer)) return this.#supportsGuests(node);
     const config = this.configOf(node);
     // For a light client, `linksMax` is the number of links that it opens, not the limit of its transport.
     const limit = this.isLight(node) ? defaultConfig.linksMax : config.linksMax;

@@ -18,6 +18,7 @@ import type { Lane } from "../../core/protocol/effect.ts";
 import type { Epoch, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import { PROTOCOL_VERSION, formOf } from "../../core/protocol/protocol-versions.ts";
+import { isGuestId } from "../../core/access/person.ts";
 
 export const STALLED_MAX = 50_000;
 /** The copy of a message that `duplicateFlight` duplicates arrives this much later. */
@@ -225,8 +226,9 @@ export class VirtualNetwork {
     return this.#ends.get(node)?.has(peer) ?? false;
   }
 
+  /** Links to guests are not counted, as in the real transport. */
   linksOf(node: NodeId): number {
-    return this.#ends.get(node)?.size ?? 0;
+    return [...(this.#ends.get(node)?.keys() ?? [])].filter((peer) => !isGuestId(peer)).length;
   }
 
   /** Whether messages from `from` to `to` are blocked. */
